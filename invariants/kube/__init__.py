@@ -1,1 +1,9 @@
-"""What must hold of the control plane."""
+"""Invariants of the Kubernetes control plane and kubelet, in one folder per component.
+
+Every module in and below this package is discovered and checked without registration.
+``wavetank invariants --component NAME`` lists the invariants of one folder.
+
+An invariant with an ``anomaly`` is false of real Kubernetes, and is checked only in a hunt for that
+anomaly. A ``sometimes`` invariant is a coverage target: a state that a bug needs before it can do
+harm, and from which the random search continues.
+"""

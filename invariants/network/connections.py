@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.endpoints import conditions_of, pods_behind
+from wavetank.invariants.kube.oracle.endpoints import backend_pods, endpoint_conditions
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
@@ -51,7 +51,7 @@ def connections_end_with_their_endpoints(
         service = before.object(Service.kind, seen.service)
         if seen.outcome.fate != ANSWERED or service is None:
             continue
-        behind = pods_behind(service, before.objects(Pod.kind))
-        ready = {pod.metadata.uid for pod in behind if conditions_of(service, pod)[0]}
+        behind = backend_pods(service, before.objects(Pod.kind))
+        ready = {pod.metadata.uid for pod in behind if endpoint_conditions(service, pod)[0]}
         if seen.uid not in ready:
             yield f"{seen.sentence()}, which is no endpoint of Service {seen.service} any more"

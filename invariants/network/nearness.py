@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually
-from wavetank.invariants.kube.patience import rounds_to_rest
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.network.proxies import slices_of
 from wavetank.invariants.network.requests import serving
 from wavetank.model.api.node import Node
@@ -35,7 +35,7 @@ def zone_of(plane: ControlPlane, node: str) -> str:
 @eventually(
     "network",
     source="Kubernetes documentation: Service, trafficDistribution",
-    within=rounds_to_rest,
+    within=rounds_to_converge,
 )
 def endpoints_are_meant_for_their_zone(plane: ControlPlane) -> Iterator[str]:
     """Every ready endpoint of such a Service is meant for the zone that it is in."""

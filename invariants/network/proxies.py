@@ -13,7 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.invariants.invariant import eventually, history, transition
-from wavetank.invariants.kube.patience import rounds_to_rest
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.client.view import View
@@ -159,7 +159,7 @@ def a_node_sends_where_its_proxy_knows_pods(
 @eventually(
     "network",
     source="Kubernetes documentation: Virtual IPs and Service Proxies [EP-5]",
-    within=rounds_to_rest,
+    within=rounds_to_converge,
 )
 def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
     """Every node sends connections where the endpoints of today are, and knows no others."""

@@ -14,8 +14,8 @@ from attrs import frozen
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
-from wavetank.invariants.kube.endpoints import conditions_of, pods_behind
-from wavetank.invariants.kube.patience import rounds_to_rest
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.endpoints import backend_pods, endpoint_conditions
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
@@ -126,7 +126,7 @@ def last_requests(
 @eventually(
     "network",
     source="Kubernetes documentation: Service; Ingress; DNS for Services and Pods",
-    within=rounds_to_rest,
+    within=rounds_to_converge,
     ghosts=(last_requests,),
 )
 def every_service_with_a_ready_pod_answers(plane: ControlPlane, latest: Latest) -> Iterator[str]:
@@ -135,8 +135,8 @@ def every_service_with_a_ready_pod_answers(plane: ControlPlane, latest: Latest) 
         service = plane.object(Service.kind, seen.service)
         if service is None or seen.outcome.fate == ANSWERED or _is_for_some(service, seen):
             continue
-        pods = pods_behind(service, plane.objects(Pod.kind))
-        if any(conditions_of(service, pod)[1] for pod in pods):
+        pods = backend_pods(service, plane.objects(Pod.kind))
+        if any(endpoint_conditions(service, pod)[1] for pod in pods):
             yield seen.sentence()
 
 
@@ -241,7 +241,7 @@ def last_failures(
 
 def serving(plane: ControlPlane, service: Service) -> Iterator[str]:
     """The pods of a Service that could answer, whatever anybody thinks of them."""
-    for pod in pods_behind(service, plane.objects(Pod.kind)):
+    for pod in backend_pods(service, plane.objects(Pod.kind)):
         machine = plane.machines.get(pod.spec.node_name)
         runs = None if machine is None else machine.pods.get(pod.metadata.uid)
         if runs is not None and runs.ready and runs.state == "running":

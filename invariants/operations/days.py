@@ -12,8 +12,12 @@ from typing import Any
 
 from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.patience import ROUNDS, SECONDS_A_ROUND, rounds_to_rest
-from wavetank.invariants.kube.pods import has_ended, is_ready
+from wavetank.invariants.kube.oracle.convergence import (
+    BASE_ROUNDS,
+    SECONDS_PER_ROUND,
+    rounds_to_converge,
+)
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.operations.reasons import Refusals, refusals, why_missing
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -36,14 +40,14 @@ LACKS_PODS = "does not get its pods ready"
 OF_EACH_POD = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
 """Labels that tell the pods of a StatefulSet apart."""
 
-SHORTER = ROUNDS - 12
+SHORTER = BASE_ROUNDS - 12
 """Rounds less than after faults, of which some are only noticed after minutes: two minutes stay."""
 
 
 def _rounds(plane: ControlPlane) -> int:
     """Rounds in which every rollout can end, and every pod that is told to stop can be gone."""
     graces = [pod.spec.termination_grace_period_seconds for pod in plane.objects(Pod.kind)]
-    return rounds_to_rest(plane) - SHORTER + max(graces, default=0) // SECONDS_A_ROUND
+    return rounds_to_converge(plane) - SHORTER + max(graces, default=0) // SECONDS_PER_ROUND
 
 
 def _answers(pod: Pod | None) -> bool:
@@ -63,7 +67,7 @@ def a_service_keeps_a_ready_pod(
     for seen in observed:
         if seen.kind != Pod.kind or not _answers(seen.before):
             continue
-        if seen.verb != "deleted" and (_answers(seen.obj) or has_ended(seen.obj)):
+        if seen.verb != "deleted" and (_answers(seen.obj) or is_terminal(seen.obj)):
             continue  # one that has done its work is no outage
         space, labels = seen.obj.metadata.namespace, seen.obj.metadata.labels
         for service in after.objects(Service.kind):
@@ -118,7 +122,7 @@ def _left_on(plane: ControlPlane, node: NodeName) -> list[Pod]:
         pod
         for pod in plane.objects(Pod.kind)
         if pod.spec.node_name == node
-        and not has_ended(pod)
+        and not is_terminal(pod)
         and all(owner.kind != DaemonSet.kind for owner in pod.metadata.owner_references)
     ]
 
@@ -126,8 +130,10 @@ def _left_on(plane: ControlPlane, node: NodeName) -> list[Pod]:
 def _waited_for(plane: ControlPlane, budget: PodDisruptionBudget) -> Iterator[str]:
     """Those that the budget waits for."""
     pods = [each for each in plane.objects(Pod.kind) if _guards(budget, each)]
-    waiting = [pod for pod in pods if not pod.spec.node_name and not has_ended(pod)]
-    unready = [pod for pod in pods if pod.spec.node_name and not (has_ended(pod) or is_ready(pod))]
+    waiting = [pod for pod in pods if not pod.spec.node_name and not is_terminal(pod)]
+    unready = [
+        pod for pod in pods if pod.spec.node_name and not (is_terminal(pod) or is_ready(pod))
+    ]
     if unready:
         yield f"it waits for {counted(len(unready), 'pod')} to get ready"
     elif waiting:
@@ -182,7 +188,7 @@ def missing_pods(plane: ControlPlane, owner: Any, refused: str | None = None) ->
         for pod in plane.objects(Pod.kind)
         if pod.metadata.namespace == owner.metadata.namespace
         and matches(owner.spec.selector, pod.metadata.labels)
-        and not has_ended(pod)
+        and not is_terminal(pod)
         and (not pod.spec.node_name or pod.spec.node_name in nodes)
     ]
     wanted = (

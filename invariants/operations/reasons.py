@@ -7,7 +7,8 @@ from collections.abc import Iterator, Sequence
 
 from wavetank.invariants.counted import counted
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.kube.pods import has_ended, is_ready, why_not_on
+from wavetank.invariants.kube.oracle.filters import find_unfit_reason
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.claims import class_name, class_of, waits_for_a_pod
 from wavetank.model.api.container_status import ContainerStatus
@@ -112,11 +113,11 @@ def _no_node_for(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
     if len(nodes) * len(there) > PAIRS_MAX:
         yield f"{number} without a node"
         return
-    placed = [(p, str(p.spec.node_name)) for p in there if p.spec.node_name and not has_ended(p)]
+    placed = [(p, str(p.spec.node_name)) for p in there if p.spec.node_name and not is_terminal(p)]
     against = Counter(
         "it is cordoned"
         if node.spec.unschedulable
-        else why_not_on(pod, node, nodes, placed)
+        else find_unfit_reason(pod, node, nodes, placed)
         or ("its volume cannot be there" if any(claims_of(pod)) else "it fits")
         for node in nodes.values()
     )

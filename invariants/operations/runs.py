@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.counted import counted
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.pods import counts, has_ended
+from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.kinds import store_key
@@ -66,7 +66,7 @@ def who_is_evicted_comes_again(
     for seen in observed:
         if seen.kind != Pod.kind or seen.by != KUBECTL or seen.before is None:
             continue
-        if controller_of(seen.obj) is None and not has_ended(seen.before):
+        if controller_of(seen.obj) is None and not is_terminal(seen.before):
             yield f"Pod {seen.key} does not come back"
             yield "it has no controller that would make a new one"
 
@@ -145,10 +145,10 @@ def pods_lost(losses: Losses, before: ControlPlane, seen: ApiEvent, after: Contr
 
 def _is_lost(seen: ApiEvent) -> bool:
     """Whether a pod ends that neither a user nor its own controller has asked to."""
-    if seen.kind != Pod.kind or seen.before is None or not counts(seen.before):
+    if seen.kind != Pod.kind or seen.before is None or not is_active(seen.before):
         return False
     is_meant = seen.by == KUBECTL or seen.by.endswith("set-controller")
-    return not is_meant and (seen.verb == "deleted" or not counts(seen.obj))
+    return not is_meant and (seen.verb == "deleted" or not is_active(seen.obj))
 
 
 @transition(
@@ -171,6 +171,6 @@ def pods_are_not_replaced_without_end(
             continue
         made_by = after.object(owner.kind, f"{space}/{owner.name}")
         top = (made_by and controller_of(made_by)) or owner
-        fate = f"fails ({seen.obj.status.reason})" if has_ended(seen.obj) else "is driven out"
+        fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is driven out"
         yield f"{top.kind} {space}/{top.name} makes pod after pod, and none stays"
         yield f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, as those before it"

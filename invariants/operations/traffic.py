@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.patience import rounds_to_rest
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.network.requests import serving
 from wavetank.invariants.operations.days import a_workload_has_its_pods
 from wavetank.model.api.meta import is_deleting
@@ -42,7 +42,7 @@ def no_request_fails(
 @eventually(
     "traffic",
     source="Kubernetes documentation: Deployments, complete Deployment",
-    within=rounds_to_rest,
+    within=rounds_to_converge,
 )
 def what_was_asked_for_is_over(plane: ControlPlane) -> Iterator[str]:
     """A rollout, a drain or a scaling comes to its end, and whoever had to go is gone."""

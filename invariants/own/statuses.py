@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually
-from wavetank.invariants.kube.patience import ROUNDS
+from wavetank.invariants.kube.oracle.convergence import BASE_ROUNDS
 from wavetank.invariants.own.alone import started_anew
 from wavetank.invariants.own.brought import Belongings, belongings, brought
 from wavetank.invariants.own.sources import FAQ
@@ -27,7 +27,7 @@ RUN_ONCE = ("Job", "Pod")
 """Kinds that need not come again."""
 
 
-@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
+@eventually("kube", source=FAQ, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: Belongings) -> Iterator[str]:
     """A status is kept up to date, and what a user has deleted comes again whatever it says."""
     for name, controller in brought().items():

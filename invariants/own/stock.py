@@ -13,8 +13,12 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.contents import agreed, differences, essence
-from wavetank.invariants.kube.patience import ROUNDS
+from wavetank.invariants.kube.oracle.convergence import BASE_ROUNDS
+from wavetank.invariants.kube.oracle.object_diff import (
+    describe_differences,
+    desired_state,
+    mask_differences,
+)
 from wavetank.invariants.own.alone import Tried, started_anew
 from wavetank.invariants.own.brought import (
     Again,
@@ -68,7 +72,7 @@ def _running(plane: ControlPlane) -> Iterator[Controller]:
 # -- it converges -------------------------------------------------------------------------------
 
 
-@eventually("kube", source=FAQ, within=ROUNDS, lasting=AT_REST, ghosts=(stir,))
+@eventually("kube", source=FAQ, within=BASE_ROUNDS, lasting=AT_REST, ghosts=(stir,))
 def a_controller_comes_to_rest(plane: ControlPlane, stir: Stir) -> Iterator[str]:
     """Left alone, a controller stops changing things."""
     for controller in _running(plane):
@@ -114,7 +118,7 @@ def _anew(controller: Controller, plane: ControlPlane) -> Tried:
     return started_anew(controller, plane)
 
 
-@eventually("kube", source=FAQ, within=ROUNDS)
+@eventually("kube", source=FAQ, within=BASE_ROUNDS)
 def a_controller_misses_nothing(plane: ControlPlane) -> Iterator[str]:
     """A controller that is at rest would not find anything to do if it started again."""
     for controller in _running(plane):
@@ -165,10 +169,10 @@ def _wherein(change: ApiEvent) -> str:
     if change.verb != "updated":
         return ""
     was, now = ({**encode_object(each), "metadata": {}} for each in (change.before, change.obj))
-    return next((f" ({clause})" for clause in differences(was, now)), "")
+    return next((f" ({clause})" for clause in describe_differences(was, now)), "")
 
 
-@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
+@eventually("kube", source=FAQ, within=BASE_ROUNDS, ghosts=(belongings,))
 def what_a_controller_made_is_up_to_date(plane: ControlPlane, made: Belongings) -> Iterator[str]:
     """What a controller has made is as it would make it today."""
     for controller in _running(plane):
@@ -182,14 +186,16 @@ def what_a_controller_made_is_up_to_date(plane: ControlPlane, made: Belongings) 
             # It may tell of what has come of the others meanwhile: the addresses of pods, say.
             wanted = _made_again(controller, plane, now) or wanted
             later = _made_again(controller, evolve(plane, clock=plane.clock + LATER), now) or wanted
-            for said in differences(agreed(_said(wanted), _said(later)), _said(now)):
+            for said in describe_differences(
+                mask_differences(_said(wanted), _said(later)), _said(now)
+            ):
                 yield (
                     f"{each.kind} {each.key} is as {controller.name} made it once, and not as it "
                     f"would make it today: {said}"
                 )
 
 
-@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
+@eventually("kube", source=FAQ, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_controller_finishes_what_it_began(plane: ControlPlane, made: Belongings) -> Iterator[str]:
     """Nothing is left out for good because a controller was stopped between two writes."""
     ever = {(each.kind, each.key) for each in made.values()}
@@ -207,7 +213,7 @@ def a_controller_finishes_what_it_began(plane: ControlPlane, made: Belongings) -
 
 
 def _said(obj: KubeObject) -> object:
-    said = essence(encode_object(obj))
+    said = desired_state(encode_object(obj))
     if obj.kind == "Pod":
         said["spec"] = {k: v for k, v in said["spec"].items() if k not in BY_ADMISSION}
     return said
@@ -249,7 +255,7 @@ def _from_nothing(controller: Controller, plane: ControlPlane, made: Belongings)
 # -- what it owns, and what not -----------------------------------------------------------------
 
 
-@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
+@eventually("kube", source=FAQ, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_controller_leaves_nothing_behind(plane: ControlPlane, made: Belongings) -> Iterator[str]:
     """What a controller has made goes with what it was made for."""
     for controller in _running(plane):
@@ -268,7 +274,7 @@ def a_controller_leaves_nothing_behind(plane: ControlPlane, made: Belongings) ->
                 )
 
 
-@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
+@eventually("kube", source=FAQ, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_controller_removes_what_is_not_wanted(plane: ControlPlane, made: Belongings) -> Iterator[str]:
     """What only an earlier spec has asked for goes."""
     for controller in _running(plane):
@@ -288,7 +294,7 @@ def a_controller_removes_what_is_not_wanted(plane: ControlPlane, made: Belonging
                 )
 
 
-@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(finalizers,))
+@eventually("kube", source=FAQ, within=BASE_ROUNDS, ghosts=(finalizers,))
 def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName]) -> Iterator[str]:
     """A controller takes its finalizer off an object of its kind that was deleted."""
     for controller in _running(plane):
@@ -302,7 +308,7 @@ def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName
                     )
 
 
-@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
+@eventually("kube", source=FAQ, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_controller_makes_nothing_twice(plane: ControlPlane, made: Belongings) -> Iterator[str]:
     """Of what a controller names by ``generate_name`` there is no more than it would make today."""
     for controller in _running(plane):

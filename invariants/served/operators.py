@@ -13,7 +13,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.contents import differences, essence
+from wavetank.invariants.kube.oracle.object_diff import describe_differences, desired_state
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.json_text import json_value
 from wavetank.model.api.meta import is_deleting, key_of
@@ -63,7 +63,9 @@ def present(plane: ControlPlane, made: Made) -> dict[str, Any]:
             data = encode_object(obj)
             if _is_orphan(data, uids):
                 continue
-            said = _named({"labels": data["metadata"].get("labels", {}), **essence(data)}, uids)
+            said = _named(
+                {"labels": data["metadata"].get("labels", {}), **desired_state(data)}, uids
+            )
         elif isinstance(obj, CustomResource):
             data = encode_object(obj)
             said = {"being deleted": True} if "deletionTimestamp" in data["metadata"] else {}
@@ -141,7 +143,7 @@ def _unlike(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
         elif key not in expected:
             yield f"{key} is there, and should not be"
         else:
-            for each in differences(expected[key], found[key]):
+            for each in describe_differences(expected[key], found[key]):
                 yield f"{key}: {each}"
 
 

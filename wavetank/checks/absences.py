@@ -13,7 +13,7 @@ from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, rounds
 from wavetank.checks.outcomes import NOT_LET_IN, WITHIN_LIMITS
 from wavetank.checks.ports import asked_at
-from wavetank.invariants.kube.pods import why_not_on
+from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.invariants.operations.purposes import (
     a_daemon_runs_somewhere,
     pods_are_let_in,
@@ -68,7 +68,7 @@ def _nowhere(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
     """No node would take such a pod, even if it had no other."""
     owner, nodes = workload.template_of, {key_of(each): each for each in manifests.of_kind("Node")}
     pod = Pod(ObjectMeta(workload.name, workload.namespace, labels=workload.labels), workload.spec)
-    if not nodes or not all(why_not_on(pod, node, nodes, ()) for node in nodes.values()):
+    if not nodes or not all(find_unfit_reason(pod, node, nodes, ()) for node in nodes.values()):
         return
     is_daemon = workload.kind == "DaemonSet"
     yield Cause(

@@ -18,7 +18,7 @@ from wavetank.invariants.feasibility import (
     feasible,
 )
 from wavetank.invariants.feasibility.problem import affinity_of, anti_affinity_of, spreads_of
-from wavetank.invariants.kube.patience import is_waited_for
+from wavetank.invariants.kube.oracle.convergence import completes_within_limit
 from wavetank.invariants.operations.days import a_service_keeps_a_ready_pod
 from wavetank.invariants.operations.purposes import what_is_asked_for_runs
 from wavetank.inventory.demand import Wanted
@@ -233,7 +233,7 @@ def paused_causes(manifests: Manifests) -> Iterator[Cause]:
 def slow_causes(manifests: Manifests) -> Iterator[Cause]:
     """A rollout that rightly takes longer than a run waits for it: nobody sees how it ends."""
     for deployment in manifests.of_kind("Deployment"):
-        if not is_waited_for(deployment):
+        if not completes_within_limit(deployment):
             spec = deployment.spec
             yield Cause(
                 "a rollout is not followed to its end",

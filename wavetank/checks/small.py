@@ -13,7 +13,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.plans import ZONE
-from wavetank.invariants.kube.pods import why_not_on
+from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.inventory.installation import as_created
 from wavetank.inventory.placeholders import granted
 from wavetank.inventory.workloads import about, pod_of, with_pod_spec
@@ -78,7 +78,7 @@ def _suited(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> tuple[N
         against = sum(
             pod.spec.node_name != name
             if pod.spec.node_name
-            else why_not_on(pod, node, {name: node}, ()) is not None
+            else find_unfit_reason(pod, node, {name: node}, ()) is not None
             for pod in pods
         )
         sort = against, node.metadata.labels.get(ZONE, "")

@@ -12,7 +12,7 @@ from operator import itemgetter
 from typing import Any
 
 from wavetank.invariants.counted import counted
-from wavetank.invariants.kube.patience import SECONDS_A_ROUND
+from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.invariants.operations.reasons import containers_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_wishes import SwitchOff
@@ -62,7 +62,7 @@ def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
     told += [line for line, _ in lines[-LINES_MAX:]]
     if run.calm is not None:
         first, *rest = evidence[1:4] or evidence
-        minutes = counted(run.calm.rounds * SECONDS_A_ROUND // 60, "minute")
+        minutes = counted(run.calm.rounds * SECONDS_PER_ROUND // 60, "minute")
         told += [f"{minutes} later: {first}", *(rest if with_evidence else ())]
     elif evidence[0] not in told:
         told.append(evidence[0])

@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from wavetank.hunts.budget import Budget
-from wavetank.invariants.kube.contents import ANY, differences
+from wavetank.invariants.kube.oracle.object_diff import WILDCARD, describe_differences
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.json_text import json_text
 from wavetank.model.cluster.clients import Call
@@ -159,7 +159,7 @@ class Hunt:
         if given == ():
             return baseline.outcome
         outcome, undisturbed = self.run(plan, given), baseline.end
-        if any(differences(undisturbed, outcome.tank.present())):
+        if any(describe_differences(undisturbed, outcome.tank.present())):
             undisturbed = self._common_end_of(plan)
         outcome.tank.judge(json_text(undisturbed))
         return outcome
@@ -296,9 +296,9 @@ def _moved(oddities: tuple[Oddity, ...], gone: int) -> Iterator[Oddity]:
 
 
 def _agreed(left: Any, right: Any) -> Any:
-    """Return the JSON that two runs share, with ``ANY`` wherever they differ."""
+    """Return the JSON that two runs share, with ``WILDCARD`` wherever they differ."""
     if isinstance(left, dict) and isinstance(right, dict):
         return {name: _agreed(left.get(name), right.get(name)) for name in sorted({*left, *right})}
     if isinstance(left, list) and isinstance(right, list) and len(left) == len(right):
         return [_agreed(first, second) for first, second in zip(left, right, strict=True)]
-    return left if left == right else ANY
+    return left if left == right else WILDCARD

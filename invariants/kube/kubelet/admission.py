@@ -1,75 +1,109 @@
-"""What must hold of what kubelets decide: whom they take on, and who is ready.
+"""Kubelet admission: pods are rejected for capacity, node labels or node pressure.
 
-Sources: Kubernetes documentation (Assigning Pods to Nodes; Pod Lifecycle), and
-``kubernetes_invariants`` names in brackets. Rules of this file: machines are looked at, and what a
-kubelet's cache shows; what a node has room for is added up here.
+Sources: Kubernetes documentation (Assigning Pods to Nodes; Node-pressure Eviction) and
+``pkg/kubelet/lifecycle``. Decisions are compared with the node's containers and the kubelet's
+cache.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.pods import has_ended, in_all
-from wavetank.invariants.kube.views import machines
-from wavetank.invariants.selection import node_is_wanted
-from wavetank.model.api.meta import key_of
+from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.kube.kubelet.node_pressure import CRITICAL_PRIORITY, cached_object
+from wavetank.invariants.kube.oracle.containers import is_static
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests, total_requests
+from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.selection import node_is_wanted, stands
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import Taint
 from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Answered, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.containers import BecomeReady
-from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.machine import Sandbox
-from wavetank.model.machines.observed import PodRejected
-from wavetank.model.sorts import ProcessName
+from wavetank.model.machines.machine import Machine
+from wavetank.model.machines.observed import PodRejected, PodStarted
+from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.world import Action
 
-NO_ROOM = "OutOf"
-"""What the reasons begin with with which a kubelet refuses a pod for want of room."""
+OUT_OF_RESOURCE_PREFIX = "OutOf"
+"""Prefix of the rejection reasons for insufficient resources, such as ``OutOfcpu``."""
 
 
-def _cached(plane: ControlPlane, node: str, kind: str) -> Cache:
-    """What the node's kubelet has been told of this kind."""
+def _kubelet_cache(plane: ControlPlane, node: str, kind: str) -> Cache:
+    """Return the kubelet's cache for this kind."""
     return plane.informers[f"{kind}@{node}"][ProcessName(f"kubelet-{node}")].objects
 
 
-def _pod(plane: ControlPlane, node: str, key: str) -> Pod | None:
-    cached = _cached(plane, node, Pod.kind).get(key)
+def cached_pod(plane: ControlPlane, node: str, key: str) -> Pod | None:
+    """Return the pod with this key from the kubelet's cache, or None."""
+    cached = _kubelet_cache(plane, node, Pod.kind).get(key)
     return None if cached is None else cached.obj
 
 
-def _fit(pods: Iterable[Pod], node: Node) -> bool:
-    """Whether the node has what the pods ask for together."""
-    has = node.status.allocatable
-    return all(amount <= has.get(resource, 0) for resource, amount in in_all(pods).items())
+def _cached_live_pods(plane: ControlPlane, node: str) -> Iterator[Pod]:
+    """Yield the non-terminal pods in the kubelet's cache."""
+    for cached in _kubelet_cache(plane, node, Pod.kind).values():
+        if not is_terminal(cached.obj):
+            yield cached.obj
+
+
+def _fit_together(pods: Iterable[Pod], node: Node) -> bool:
+    """Return whether the pods' total requests fit into the node's allocatable resources."""
+    allocatable = node.status.allocatable
+    return all(
+        amount <= allocatable.get(resource, 0) for resource, amount in total_requests(pods).items()
+    )
+
+
+@always(
+    "kube",
+    source="pkg/kubelet/lifecycle: admission",
+    each=machines,
+)
+def a_machine_has_what_it_promises(name: str, machine: Machine) -> Iterator[str]:
+    """The requests of the pods that run on a node never exceed its allocatable resources."""
+    running = [each for each in machine.pods.values() if each.state != "stopped"]
+    total = {"pods": len(running)}
+    for each in running:
+        for resource, amount in each.requests.items():
+            total[resource] = total.get(resource, 0) + amount
+    for resource, amount in total.items():
+        allocatable = machine.node.status.allocatable.get(resource, 0)
+        if amount > allocatable:
+            yield (
+                f"the pods that run on {name} were promised {resource} {amount}, it has "
+                f"{allocatable}"
+            )
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
 def without_room_at_a_start(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
-    """The pods that did not fit beside those that came no later, when their kubelet started.
+    """The UIDs of the pods that did not fit beside pods no younger when their kubelet started.
 
-    It judges all of them at once (``HandlePodAdditions``); room that comes afterwards is too late.
+    The kubelet admits all pods at once (``HandlePodAdditions``), so capacity freed later does not
+    help.
     """
     if not seen.process.startswith("kubelet-") or seen.memory.has_begun:
         return uids
     node = seen.process.removeprefix("kubelet-")
-    pods = [(pod.metadata.creation_timestamp, pod) for pod in _pods_of(before, node)]
+    pods = [(pod.metadata.creation_timestamp, pod) for pod in _cached_live_pods(before, node)]
     return uids.union(
         pod.metadata.uid
-        for born, pod in pods
-        if not _fit((other for at, other in pods if at <= born), before.machines[node].node)
+        for created, pod in pods
+        if not _fit_together(
+            (other for at, other in pods if at <= created), before.machines[node].node
+        )
     )
 
 
 @transition(
     "kube",
-    source="pkg/kubelet/lifecycle/predicate.go: generalFilter [NODE-2]",
+    source="pkg/kubelet/lifecycle/predicate.go: generalFilter",
     ghosts=(without_room_at_a_start,),
     sees=(PodRejected, Answered),
 )
@@ -80,35 +114,99 @@ def kubelets_refuse_what_does_not_fit(
     observed: tuple[PodRejected | Answered, ...],
     without_room: frozenset[str],
 ) -> Iterator[str]:
-    """A kubelet refuses a pod for its node's labels, or for want of room, only where that is so.
+    """A kubelet rejects a pod for node affinity or insufficient resources only if that is true.
 
-    Of labels it has to know the newest: it has just asked, or what it goes by is right.
+    A rejection for node affinity must follow a live read of the Node, or match its current labels.
     """
     refused = [seen for seen in observed if isinstance(seen, PodRejected)]
     for seen in refused:
-        pod, machine = _pod(before, seen.node, seen.pod), before.machines[seen.node]
+        pod, machine = cached_pod(before, seen.node, seen.pod), before.machines[seen.node]
         if pod is None:
             continue
         if seen.reason == "NodeAffinity":
-            has_asked = any(isinstance(each, Answered) for each in observed)
+            has_read_node = any(isinstance(each, Answered) for each in observed)
             node: Node | None = before.object(Node.kind, seen.node)
             required = None if pod.spec.affinity is None else pod.spec.affinity.node
-            if has_asked or node is None:
+            if has_read_node or node is None:
                 continue
             if node_is_wanted(pod.spec.node_selector, required, node.metadata.labels, seen.node):
                 yield f"{seen.sentence()}, though the node has the labels that the pod asks for"
-        elif seen.reason.startswith(NO_ROOM) and seen.uid not in without_room:
-            there = {each.metadata.uid: each for each in _pods_of(before, seen.node)}
-            gone = [uid for uid in machine.pods if uid not in there]
-            if not gone and _fit({**there, pod.metadata.uid: pod}.values(), machine.node):
+        elif seen.reason.startswith(OUT_OF_RESOURCE_PREFIX) and seen.uid not in without_room:
+            cached = {each.metadata.uid: each for each in _cached_live_pods(before, seen.node)}
+            gone = [uid for uid in machine.pods if uid not in cached]
+            if not gone and _fit_together({**cached, pod.metadata.uid: pod}.values(), machine.node):
                 yield f"{seen.sentence()}, though it fits beside all that run there"
 
 
-def _pods_of(plane: ControlPlane, node: str) -> Iterator[Pod]:
-    """The pods that take room there, as the kubelet's cache has them."""
-    for cached in _cached(plane, node, Pod.kind).values():
-        if not has_ended(cached.obj):
-            yield cached.obj
+@transition(
+    "kube",
+    source="pkg/kubelet/lifecycle: admission; Node-pressure Eviction",
+    sees=(PodStarted, PodRejected),
+    ghosts=(without_room_at_a_start,),
+)
+def a_node_takes_what_it_has_room_for(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[PodStarted | PodRejected, ...],
+    without_room: frozenset[str],
+) -> Iterator[str]:
+    """A kubelet rejects a pod exactly when node pressure applies to that pod.
+
+    Any other rejection requires a node affinity mismatch or insufficient resources.
+    """
+    for seen in observed:
+        node, machine = seen.node, before.machines[seen.node]
+        pod = cached_object(after, node, Pod.kind, seen.pod)
+        if not isinstance(pod, Pod) or is_static(machine, seen.pod):
+            continue
+        known = cached_object(after, node, Node.kind, node)
+        conditions = (
+            {each.type for each in known.status.conditions if each.status == "True"}
+            if isinstance(known, Node)
+            else set()
+        )
+        taint = Taint("node.kubernetes.io/memory-pressure", effect="NoSchedule")
+        tolerates_pressure = bool(conditions - {"Ready"}) and (
+            any(map(pod_requests(pod).get, ("cpu", "memory")))
+            or any(stands(each, taint) for each in pod.spec.tolerations)
+        )
+        is_blocked = pod.spec.priority < CRITICAL_PRIORITY and (
+            "DiskPressure" in conditions
+            or ("MemoryPressure" in conditions and not tolerates_pressure)
+        )
+        if isinstance(seen, PodStarted):
+            if is_blocked:
+                yield f"{seen.sentence()}, which is short of something"
+        elif seen.reason == "Evicted":
+            if not is_blocked:
+                yield f"{seen.sentence()}, which is short of nothing that matters to it"
+        elif seen.reason != "NodeAffinity" and not (
+            seen.uid in without_room or _is_full(after, node, pod)
+        ):
+            yield f"{seen.sentence()}, and there is room"
+
+
+def _is_full(plane: ControlPlane, node: NodeName, pod: Pod) -> bool:
+    """Return whether the pod does not fit beside the running pods and those created no later."""
+    machine, created = plane.machines[node], pod.metadata.creation_timestamp
+    cache = plane.informers[f"Pod@{node}"][ProcessName(KUBELET_PREFIX + node)].objects
+    ahead = [
+        pod_requests(other)
+        for other in (cached.obj for _, cached in cache.items())
+        if other.metadata.uid not in (pod.metadata.uid, *machine.pods)
+        and other.metadata.creation_timestamp <= created
+        and not is_terminal(other)
+    ]
+    sandboxes = [each for each in machine.pods.values() if each.state != "stopped"]
+    for resource, amount in pod_requests(pod).items():
+        taken = sum(
+            1 if resource == "pods" else each.requests.get(resource, 0) for each in sandboxes
+        )
+        taken += sum(each.get(resource, 0) for each in ahead)
+        if amount and taken + amount > machine.node.status.allocatable.get(resource, 0):
+            return True
+    return False
 
 
 @transition(
@@ -120,16 +218,16 @@ def _pods_of(plane: ControlPlane, node: str) -> Iterator[Pod]:
 def kubelets_have_room_for_what_is_sent(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodRejected, ...]
 ) -> Iterator[str]:
-    """A pod that has room on its node, by what the API says, is not refused for want of it."""
+    """A kubelet does not reject a pod for resources if all pods bound to the node fit on it."""
     for seen in observed:
-        if not seen.reason.startswith(NO_ROOM):
+        if not seen.reason.startswith(OUT_OF_RESOURCE_PREFIX):
             continue
         bound = [
             pod
             for pod in before.objects(Pod.kind)
-            if pod.spec.node_name == seen.node and not has_ended(pod)
+            if pod.spec.node_name == seen.node and not is_terminal(pod)
         ]
-        if _fit(bound, before.machines[seen.node].node):
+        if _fit_together(bound, before.machines[seen.node].node):
             yield f"{seen.sentence()}, though all that are bound to it have room there"
 
 
@@ -142,59 +240,8 @@ def kubelets_have_room_for_what_is_sent(
 def pods_that_run_are_left_alone(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodRejected, ...]
 ) -> Iterator[str]:
-    """A kubelet does not refuse a pod that runs on its node already."""
+    """A kubelet does not reject a pod that is already running on its node."""
     for seen in observed:
-        there = before.machines[seen.node].pods.get(seen.uid)
-        if there is not None and there.state == "running":
-            yield f"{seen.sentence()}, which runs there since {there.start_time}"
-
-
-@transition(
-    "kube",
-    source="Kubernetes documentation: Pod Lifecycle, probes [PROBE-1]",
-    when=machines,
-)
-def containers_are_ready_once_they_answer(
-    before: ControlPlane, action: Action, after: ControlPlane
-) -> Iterator[str]:
-    """A container with a readiness probe gets ready when that succeeds, and not before."""
-    if isinstance(action, BecomeReady):
-        return
-    for name, machine in after.machines.items():
-        was = before.machines.get(name)
-        if was is None or machine.pods is was.pods:
-            continue
-        for uid, sandbox in machine.pods.items():
-            if sandbox is not was.pods.get(uid):
-                for run in _got_ready(sandbox, was.pods.get(uid)):
-                    pod = _pod(after, name, sandbox.key)
-                    if pod is None or _is_taken_over(before, name, pod, run):
-                        continue
-                    if pod.metadata.uid == uid and _is_probed(pod, run.name):
-                        yield (
-                            f"container {run.name} of pod {key_of(pod)} counts as ready on {name}, "
-                            "though its probe has not succeeded"
-                        )
-
-
-def _is_taken_over(plane: ControlPlane, node: str, pod: Pod, run: ContainerRun) -> bool:
-    """Whether a kubelet that begins goes by what the API says of this very container."""
-    memory: Any = plane.processes[ProcessName(f"kubelet-{node}")].memory
-    told = ((each.name, each.restart_count) for each in pod.status.container_statuses if each.ready)
-    return not memory.has_begun and (run.name, run.restarts) in told
-
-
-def _got_ready(now: Sandbox, before: Sandbox | None) -> Iterator[ContainerRun]:
-    """The containers that have just become ready, but for those whose behaviour is known."""
-    runs = {run.name: run for run in before.containers} if before is not None else {}
-    for run in now.containers:
-        was = runs.get(run.name)
-        same = was is not None and was.ready and was.restarts == run.restarts
-        if run.ready and run.behaviour is None and not same:
-            yield run
-
-
-def _is_probed(pod: Pod, container: str) -> bool:
-    return any(
-        each.name == container and each.readiness_probe is not None for each in pod.spec.containers
-    )
+        sandbox = before.machines[seen.node].pods.get(seen.uid)
+        if sandbox is not None and sandbox.state == "running":
+            yield f"{seen.sentence()}, which runs there since {sandbox.start_time}"

@@ -1,8 +1,7 @@
-"""Containers that end are started again, ever more slowly; and only if they are to run again.
+"""Container start order, restart policy and CrashLoopBackOff.
 
 Sources: Kubernetes documentation (Pod Lifecycle: how Pods handle problems with containers; Init
-Containers; Sidecar Containers), and ``kubernetes_invariants`` names in brackets. Rules of this
-file: who is to run again is told anew from the documentation.
+Containers; Sidecar Containers).
 """
 
 from __future__ import annotations
@@ -11,113 +10,72 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.views import machines
-from wavetank.model.api.meta import key_of
+from wavetank.invariants.kube.oracle.containers import has_started, should_start, started_containers
+from wavetank.invariants.kube.oracle.kubelet_syncs import SyncStart, completed_syncs, last_look
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
 from wavetank.model.api.pod import Pod
+from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
-KUBELET = "kubelet-"
-
-FIRST, LONGEST, FORGOTTEN_AFTER = 10, 300, 600
-"""Seconds: the first wait, the longest, and how long all must go well for the next to be none."""
+INITIAL_BACKOFF, MAX_BACKOFF, BACKOFF_RESET = 10, 300, 600
+"""The first delay, the longest delay, and the run time that resets the backoff, in seconds."""
 
 BackOffs = FrozenMap[str, tuple[int, int, int]]
-"""By uid and container: how long it waits when it ends again, when it was started again, and how
-many seconds too early that was."""
+"""(next delay, time of the last restart, seconds by which it was early), by "UID/container"."""
 
 
-def _from_the_warm_up(plane: ControlPlane) -> BackOffs:
-    """Of what was before the run began, the kubelets' word is taken."""
-    kubelets = (plane.processes[ProcessName(KUBELET + node)] for node in plane.machines)
+def _initial_back_offs(plane: ControlPlane) -> BackOffs:
+    """Return the kubelets' own backoff records, which are trusted for the unobserved warm-up."""
+    kubelets = (plane.processes[ProcessName(KUBELET_PREFIX + node)] for node in plane.machines)
     known = (pair for each in kubelets for pair in each.memory.back_offs.items())
     return FrozenMap({name: (last.seconds, last.since, 0) for name, last in known})
 
 
-def begun(
-    before: ControlPlane, after: ControlPlane
-) -> Iterator[tuple[str, Sandbox, ContainerRun, ContainerRun | None]]:
-    """(node, pod, container, as it was) of the containers that were started in the step."""
-    for node, machine in after.machines.items():
-        was = before.machines.get(node)
-        if machine is was or was is None or machine.pods is was.pods:
-            continue
-        for uid, sandbox in machine.pods.items():
-            old = was.pods.get(uid)
-            if sandbox is old:
-                continue
-            runs = {} if old is None else {each.name: each for each in old.containers}
-            for run in sandbox.containers:
-                earlier = runs.get(run.name)
-                if run.state == "running" and (
-                    earlier is None
-                    or earlier.state != "running"
-                    or earlier.restarts != run.restarts
-                ):
-                    yield node, sandbox, run, earlier
-
-
-def is_static(machine: Machine, key: str) -> bool:
-    """Whether a file of the node says that this pod runs there, whatever the API says."""
-    return any(key_of(each) == key for each in machine.static)
-
-
-def runs_again_from(known: BackOffs, name: str, run: ContainerRun) -> int:
-    """From when on a container may be started again, in seconds on the node's clock."""
+def earliest_restart(known: BackOffs, name: str, run: ContainerRun) -> int:
+    """Return the earliest time, on the node's clock, at which the container may restart."""
     if run.finished_at is None:
         return 0
     seconds, since, _ = known.get(name, (0, 0, 0))
-    return run.finished_at + (0 if run.finished_at - since > FORGOTTEN_AFTER else seconds)
+    return run.finished_at + (0 if run.finished_at - since > BACKOFF_RESET else seconds)
 
 
-def goes_on(pod: Pod, run: ContainerRun) -> bool:
-    """Whether a container that does not run is to be started (again), by the restart policy."""
-    if run.exit_code is None:
-        return True
-    inits = {each.name: each for each in pod.spec.init_containers}
-    if run.name in inits and inits[run.name].restart_policy == "Always":
-        return True
-    policy = pod.spec.restart_policy
-    if run.name in inits or policy == "OnFailure":
-        return policy != "Never" and (run.exit_code != 0 or bool(run.stopped_for))
-    return policy == "Always"
-
-
-@ghost("kube", start=_from_the_warm_up, when=machines)
+@ghost("kube", start=_initial_back_offs, when=machines)
 def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlPlane) -> BackOffs:
-    """How long each container waits that was started again, and since when."""
-    for _, sandbox, run, _ in begun(before, after):
+    """The current backoff of each restarted container."""
+    for _, sandbox, run, _ in started_containers(before, after):
         if run.finished_at is None:
             continue
         name, now = f"{sandbox.uid}/{run.name}", run.started_at or 0
         seconds, since, _ = known.get(name, (0, 0, 0))
-        again = seconds and run.finished_at - since <= FORGOTTEN_AFTER
-        early = max(0, runs_again_from(known, name, run) - now)
-        known = known.set(name, (min(2 * seconds, LONGEST) if again else FIRST, now, early))
+        again = seconds and run.finished_at - since <= BACKOFF_RESET
+        early = max(0, earliest_restart(known, name, run) - now)
+        known = known.set(
+            name, (min(2 * seconds, MAX_BACKOFF) if again else INITIAL_BACKOFF, now, early)
+        )
     return known
 
 
 @transition(
     "kube",
-    source="Kubernetes documentation: Pod Lifecycle, container restart policy; Init Containers "
-    "[KUB-4]",
+    source="Kubernetes documentation: Pod Lifecycle, container restart policy; Init Containers",
     when=machines,
     ghosts=(back_offs,),
 )
 def containers_are_started_in_their_turn(
     before: ControlPlane, action: Action, after: ControlPlane, known: BackOffs
 ) -> Iterator[str]:
-    """Init containers run one after the other, then the others; none that is over runs again.
+    """Init containers start in order before app containers, and restarts follow the restart policy.
 
-    One that ends again and again waits longer and longer, unless its kubelet was started anew.
+    Restarts back off exponentially, unless a process or node has crashed, and each one is counted.
     """
-    forgets = has_struck(after, "crash process", "crash node")
-    for node, sandbox, run, was in begun(before, after):
-        cached = after.informers[f"Pod@{node}"][ProcessName(KUBELET + node)].objects.get(
+    has_crashed = was_fault_injected(after, "crash process", "crash node")
+    for node, sandbox, run, previous in started_containers(before, after):
+        cached = after.informers[f"Pod@{node}"][ProcessName(KUBELET_PREFIX + node)].objects.get(
             sandbox.key
         )
         if cached is None or cached.obj.metadata.uid != sandbox.uid:
@@ -126,51 +84,88 @@ def containers_are_started_in_their_turn(
         name = f"container {run.name} of {sandbox.key}"
         if sandbox.state != "running":
             yield f"{name} is started, while its pod is {sandbox.state}"
-        last = was or _as_told(pod, run.name)
-        if not goes_on(pod, last):
+        last = previous or _run_from_status(pod, run.name)
+        if not should_start(pod, last):
             yield f"{name} has ended with {last.exit_code}, and runs again"
-        if was is None:
+        if previous is None:
             on_disk = after.machines[node].restarts.get(sandbox.uid, FrozenMap[str, int]())
-            yield from _after_a_loss(pod, run, name, on_disk.get(run.name, 0))
+            yield from _check_lost_container(pod, run, name, on_disk.get(run.name, 0))
         early = known.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
-        if early and not forgets and was is not None and was.finished_at is not None:
+        if early and not has_crashed and previous is not None and previous.finished_at is not None:
             yield f"{name} runs again {early} seconds before its time"
-        if was is not None and run.restarts != was.restarts + (
-            was.state == "running" or was.exit_code is not None
+        if previous is not None and run.restarts != previous.restarts + (
+            previous.state == "running" or previous.exit_code is not None
         ):
-            yield f"{name} has run {run.restarts} times before, it is said, and {was.restarts} then"
+            yield (
+                f"{name} has run {run.restarts} times before, it is said, and {previous.restarts} "
+                "then"
+            )
         for container in pod.spec.init_containers:
             if container.name == run.name:
                 break
             first = next(each for each in sandbox.containers if each.name == container.name)
-            is_helper = container.restart_policy == "Always"
-            if not is_up(first) if is_helper else first.exit_code != 0:
+            is_sidecar = container.restart_policy == "Always"
+            if not has_started(first) if is_sidecar else first.exit_code != 0:
                 yield f"{name} is started before {first.name} has done its work"
 
 
-def is_up(run: ContainerRun) -> bool:
-    """Whether it runs, and its postStart hook and its startup probe are behind it."""
-    return run.state == "running" and not run.starting
-
-
-def _after_a_loss(pod: Pod, run: ContainerRun, name: str, on_disk: int) -> Iterator[str]:
-    """A container that the machine has lost has failed, and is counted."""
-    for told in pod.status.container_statuses:
-        if told.name == run.name and told.state.running is not None:
+def _check_lost_container(pod: Pod, run: ContainerRun, name: str, on_disk: int) -> Iterator[str]:
+    """Check that a container which the node has lost is treated as failed and its restart
+    counted.
+    """
+    for status in pod.status.container_statuses:
+        if status.name == run.name and status.state.running is not None:
             if pod.spec.restart_policy == "Never":
                 yield f"{name} was lost, is never to be restarted, and runs again"
-            elif run.restarts != max(on_disk, told.restart_count) + 1:
-                yield f"{name} was lost after {told.restart_count} restarts, and has {run.restarts}"
+            elif run.restarts != max(on_disk, status.restart_count) + 1:
+                yield (
+                    f"{name} was lost after {status.restart_count} restarts, and has {run.restarts}"
+                )
 
 
-def _as_told(pod: Pod, name: str) -> ContainerRun:
-    """A container of which the machine knows nothing, as the pod's status tells it."""
-    told = next((each for each in pod.status.container_statuses if each.name == name), None)
-    ended = None if told is None else told.state.terminated
+def _run_from_status(pod: Pod, name: str) -> ContainerRun:
+    """Return a container of which the node has no record, as the pod's status describes it."""
+    status = next((each for each in pod.status.container_statuses if each.name == name), None)
+    ended = None if status is None else status.state.terminated
     return ContainerRun(name, exit_code=None if ended is None else ended.exit_code)
 
 
-def has_struck(plane: ControlPlane, *faults: str) -> bool:
-    """Whether one of these faults has struck in the run so far."""
-    had, left = plane.config.faults, plane.faults.left
-    return any(left.get(each, 0) != had.get(each, 0) for each in faults)
+@transition(
+    "kube",
+    source="Kubernetes documentation: Pod Lifecycle, container restart policy",
+    sees=(ReconcileRan,),
+    ghosts=(last_look, back_offs),
+    by=(KUBELET_PREFIX,),
+)
+def what_should_run_is_started(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ReconcileRan, ...],
+    look: SyncStart,
+    known: BackOffs,
+) -> Iterator[str]:
+    """A pod sync starts every container that is due, and schedules a sync for the next one."""
+    for sync in completed_syncs(after, observed, look):
+        if sync.sandbox is None:
+            yield f"{sync.process.name} has done nothing about {sync.pod.metadata.name}"
+            continue
+        if sync.sandbox.evicted:
+            continue
+        if (deadline := sync.pod.spec.rest.get("activeDeadlineSeconds")) and sync.runs:
+            due = sync.sandbox.start_time + deadline
+            yield from () if sync.looks_again_by(due) else (f"{sync.sandbox.key} outlives {due}",)
+        for run in sync.runs:
+            name = f"container {run.name} of {sync.sandbox.key}"
+            if run.state != "running" and not run.held_up_by and should_start(sync.pod, run):
+                due = earliest_restart(known, f"{sync.sandbox.uid}/{run.name}", run)
+                if due <= sync.now:
+                    yield f"{name} should run, and does not"
+                elif not sync.looks_again_by(due):
+                    yield f"{name} is not started when it is due"
+            if run.held_up_by and run.exit_code is None and not sync.looks_again_by(sync.now + 10):
+                yield f"{name} is held up, and not tried again within ten seconds"
+            if run.stage == "init" and (run.state != "ended" or run.exit_code):
+                break  # later containers wait for it
+            if run.starting == "postStart" or (run.stage == "sidecar" and not has_started(run)):
+                break

@@ -1,36 +1,33 @@
-"""Containers start with what they need, and see it change where they should.
+"""Pod dependencies: images, ConfigMaps, Secrets and volumes.
 
-Sources: Kubernetes documentation (ConfigMaps; Secrets; Volumes; Images), and
-``kubernetes_invariants`` names in brackets. Rules of this file: what a pod needs is read from its
-spec anew; machines are looked at, and no kubelet is asked.
+Sources: Kubernetes documentation (ConfigMaps; Secrets; Volumes; Images). Dependencies are derived
+from the pod spec, and compared with the versions that the containers on the node actually use.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.kubelet.container_restarts import begun
-from wavetank.invariants.kube.kubelet.termination import known_pod
-from wavetank.invariants.kube.patience import rounds_to_rest
-from wavetank.invariants.kube.pods import has_ended
-from wavetank.invariants.kube.probing import container_of
-from wavetank.invariants.kube.views import machines
-from wavetank.invariants.kube.wellness import (
+from wavetank.invariants.invariant import always, eventually, transition
+from wavetank.invariants.kube.oracle.config_references import (
+    env_references,
     has_key,
-    needs_of,
-    needs_of_environments,
-    needs_of_volumes,
+    required_references,
+    volume_references,
 )
+from wavetank.invariants.kube.oracle.containers import cached_pod_of, started_containers
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
+from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
+from wavetank.invariants.kube.oracle.state import machines
 from wavetank.model.api.kinds import store_key
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.apiserver.requests import Delete, Get
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.machine import Sandbox
 from wavetank.model.world import Action
-
-MIRROR = "kubernetes.io/config.mirror"
 
 
 @transition(
@@ -39,96 +36,194 @@ MIRROR = "kubernetes.io/config.mirror"
 def containers_start_with_what_they_need(
     before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:
-    """Its image, what its environment and its pod's volumes are made of, and attached disks."""
-    for node, sandbox, run, _ in begun(before, after):
-        pod = known_pod(after, node, sandbox)
+    """A container starts only with its image, its required ConfigMaps and Secrets, and its
+    volumes.
+    """
+    for node, sandbox, run, _ in started_containers(before, after):
+        pod = cached_pod_of(after, node, sandbox)
         container = None if pod is None else container_of(pod, run.name)
         if pod is None or container is None:
             continue
         name = f"container {run.name} of {sandbox.key}"
         if container.image in after.config.missing_images:
             yield f"{name} runs, and nobody has its image {container.image}"
-        space = pod.metadata.namespace
-        shared, own = needs_of_volumes(pod.spec), needs_of_environments(container)
-        for needs, has in ((shared, sandbox.mounted), (own, run.given)):
-            for kind, wanted, key in needs:
-                read = f"{kind} {space}/{wanted}"
+        namespace = pod.metadata.namespace
+        from_volumes, from_env = volume_references(pod.spec), env_references(container)
+        for references, versions in ((from_volumes, sandbox.mounted), (from_env, run.given)):
+            for kind, wanted, key in references:
+                read = f"{kind} {namespace}/{wanted}"
                 if read in after.config.granted:
                     continue
-                if read not in has:
+                if read not in versions:
                     yield f"{name} runs without {read}"
                     continue
-                there = after.store.keys.get(store_key(kind, f"{space}/{wanted}"))
-                if not key or there is None or there.mod_revision != has[read]:
+                current = after.store.keys.get(store_key(kind, f"{namespace}/{wanted}"))
+                if not key or current is None or current.mod_revision != versions[read]:
                     continue
-                if key not in {*there.value.data, *(there.value.rest.get("binaryData") or ())}:
+                if key not in {*current.value.data, *(current.value.rest.get("binaryData") or ())}:
                     yield f"{name} runs without {key} of {read}"
-        claims = sum(1 for _ in _claims(pod.spec))
+        claims = sum(1 for _ in _claim_names(pod.spec))
         if after.machines[node].attaches and len(sandbox.volumes) != claims:
             yield f"{name} runs with {len(sandbox.volumes)} of its {claims} volumes"
 
 
-def _claims(spec: PodSpec) -> Iterator[str]:
+def _claim_names(spec: PodSpec) -> Iterator[str]:
     for volume in (spec.rest.get("volumes") or ()) if spec.rest else ():
         if volume.get("persistentVolumeClaim"):
             yield volume["persistentVolumeClaim"]["claimName"]
 
 
-def sees_single_files(pod: Pod) -> bool:
-    """Whether it has some volume by ``subPath`` alone."""
-    both = (*pod.spec.init_containers, *pod.spec.containers)
-    mounts = [mount for each in both for mount in each.rest.get("volumeMounts") or ()]
-    whole = {each.get("name") for each in mounts if not each.get("subPath")}
-    return any(each.get("name") not in whole for each in mounts)
-
-
 @eventually(
-    "kube", source="Kubernetes documentation: ConfigMaps; Secrets [KUB-5]", within=rounds_to_rest
+    "kube", source="Kubernetes documentation: ConfigMaps; Secrets", within=rounds_to_converge
 )
 def who_has_what_it_needs_starts(plane: ControlPlane) -> Iterator[str]:
-    """A container is held up only while its pod lacks an image, or a ConfigMap, a Secret or a key
-    that is not optional. Claims are left to ``volumes_find_their_places``."""
+    """A container stays waiting only if its pod lacks an image or a required ConfigMap, Secret or
+    key.
+
+    Pods with claims are covered by ``volumes_find_their_places``.
+    """
     for node, machine in plane.machines.items():
         for sandbox in machine.pods.values():
             held = [run for run in sandbox.containers if run.held_up_by]
-            pod = known_pod(plane, node, sandbox) if held and sandbox.state == "running" else None
-            if pod is None or any(_claims(pod.spec)):
+            pod = (
+                cached_pod_of(plane, node, sandbox) if held and sandbox.state == "running" else None
+            )
+            if pod is None or any(_claim_names(pod.spec)):
                 continue
-            space, containers = (
+            namespace, containers = (
                 pod.metadata.namespace,
                 pod.spec.init_containers + pod.spec.containers,
             )
             if all(each.image not in plane.config.missing_images for each in containers) and all(
-                f"{kind} {space}/{name}" in plane.config.granted
-                or has_key(plane, kind, space, name, key)
-                for kind, name, key in needs_of(pod.spec)
+                f"{kind} {namespace}/{name}" in plane.config.granted
+                or has_key(plane, kind, namespace, name, key)
+                for kind, name, key in required_references(pod.spec)
             ):
                 yield f"{sandbox.key} has all that it needs, and waits: {held[0].held_up_by}"
 
 
 @transition(
     "kube",
-    source="Kubernetes documentation: ConfigMaps, subPath; Static Pods [CM-1]",
+    source="kubelet_pods.go: makeEnvironmentVariables; pkg/volume/configmap: SetUpAt",
+    sees=(Answered,),
+    by=(KUBELET_PREFIX,),
+)
+def what_cannot_be_read_is_not_missing(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """A server error while reading a ConfigMap or Secret keeps at least one container waiting.
+
+    Only a 404 response lets a pod start without an optional one.
+    """
+    if len(observed) != 1 or not isinstance(observed[0].request, Get):
+        return
+    seen, kind = observed[0], observed[0].request.kind
+    if kind not in ("ConfigMap", "Secret") or seen.response.code < SERVER_ERROR:
+        return
+    first = [
+        sandbox
+        for node, sandbox, _, was in started_containers(before, after)
+        if KUBELET_PREFIX + node == seen.process and (was is None or was.started_at is None)
+    ]
+    if first and first.count(first[0]) == len(first[0].containers):
+        yield f"{seen.sentence()}, and {first[0].key} starts without it"
+
+
+def has_sub_path_only_volume(pod: Pod) -> bool:
+    """Return whether the pod mounts some volume only through ``subPath``."""
+    containers = (*pod.spec.init_containers, *pod.spec.containers)
+    mounts = [mount for each in containers for mount in each.rest.get("volumeMounts") or ()]
+    whole = {each.get("name") for each in mounts if not each.get("subPath")}
+    return any(each.get("name") not in whole for each in mounts)
+
+
+MIRROR_ANNOTATION = "kubernetes.io/config.mirror"
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: ConfigMaps, subPath; Static Pods",
     sees=(Asked,),
     by=("kubelet-",),
 )
 def kubelets_ask_for_a_reason(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
-    """A kubelet deletes no pod that is well and wanted, be it a mirror; and it does not read again
-    what running containers have only by ``subPath``."""
+    """A kubelet deletes no active pod or current mirror pod, and does not refresh ``subPath``
+    mounts.
+    """
     for seen in observed:
         request = seen.request
         if isinstance(request, Delete):
             pod = seen.view.get(Pod, request.key)
-            files = after.machines[seen.process[8:]].static
-            uid = next((each.metadata.uid for each in files if key_of(each) == request.key), None)
-            is_own = pod and uid in (None, pod.metadata.annotations.get(MIRROR))
-            if pod and is_own and not is_deleting(pod) and not has_ended(pod):
+            static_pods = after.machines[seen.process[8:]].static
+            uid = next(
+                (each.metadata.uid for each in static_pods if key_of(each) == request.key), None
+            )
+            is_current = pod and uid in (None, pod.metadata.annotations.get(MIRROR_ANNOTATION))
+            if pod and is_current and not is_deleting(pod) and not is_terminal(pod):
                 yield f"{seen.sentence()}, and nobody wants it to go"
         elif isinstance(request, Get) and request.kind in ("ConfigMap", "Secret"):
             pod = seen.view.get(Pod, str(seen.key))
-            if pod and len(pod.spec.rest.get("volumes") or ()) == 1 and sees_single_files(pod):
+            if (
+                pod
+                and len(pod.spec.rest.get("volumes") or ()) == 1
+                and has_sub_path_only_volume(pod)
+            ):
                 sandbox = after.machines[pod.spec.node_name].pods.get(pod.metadata.uid)
                 if sandbox and all(run.state == "running" for run in sandbox.containers):
                     yield f"{seen.sentence()}, which {sandbox.key} has by subPath alone"
+
+
+def _pods_with_mounts(plane: ControlPlane) -> Iterator[tuple[str, Sandbox, Pod]]:
+    """Yield (node, sandbox, pod) for each active pod that mounts a ConfigMap or Secret."""
+    for node, machine in plane.machines.items():
+        for sandbox in machine.pods.values():
+            pod = plane.object(Pod.kind, sandbox.key) if sandbox.mounted else None
+            if pod is not None and pod.metadata.uid == sandbox.uid and is_active(pod):
+                yield node, sandbox, pod
+
+
+@eventually(
+    "kube", source="Kubernetes documentation: ConfigMaps, volumes", within=rounds_to_converge
+)
+def mounted_configuration_is_followed(plane: ControlPlane) -> Iterator[str]:
+    """A mounted ConfigMap or Secret is eventually updated to its latest version.
+
+    Pods that mount a volume only through ``subPath`` are exempt.
+    """
+    for node, sandbox, pod in _pods_with_mounts(plane):
+        references = volume_references(pod.spec)
+        namespace = pod.metadata.namespace
+        if not all(
+            has_key(plane, kind, namespace, source, key) for kind, source, key in references
+        ):
+            continue  # a volume whose source is missing keeps its contents
+        for name, version in sandbox.mounted.items() if not has_sub_path_only_volume(pod) else ():
+            now = plane.store.get(store_key(*name.split(" ", 1)))
+            if now is not None and now.mod_revision != version:
+                yield (
+                    f"pod {sandbox.key} on {node} has {name} as of {version}, and it is of "
+                    f"{now.mod_revision} by now"
+                )
+
+
+@always(
+    "kube",
+    source="Kubernetes documentation: ConfigMaps, volumes",
+    when=machines,
+    anomaly="H14",
+)
+def replicas_have_one_configuration(plane: ControlPlane) -> Iterator[str]:
+    """All pods of one controller see the same version of each mounted ConfigMap and Secret."""
+    seen: dict[tuple[str, str], tuple[int, str]] = {}
+    for node, sandbox, pod in _pods_with_mounts(plane):
+        owner = controller_of(pod)
+        for name, version in sandbox.mounted.items() if owner is not None else ():
+            uid = "" if owner is None else owner.uid
+            first = seen.setdefault((uid, name), (version, f"{sandbox.key} on {node}"))
+            if first[0] != version:
+                yield (
+                    f"pod {sandbox.key} on {node} has {name} as of {version}, and pod {first[1]} "
+                    f"as of {first[0]}"
+                )

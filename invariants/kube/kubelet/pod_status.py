@@ -1,8 +1,7 @@
-"""What kubelets tell of their pods is what there is.
+"""Pod status: the kubelet reports the actual state of a pod's containers.
 
-Sources: Kubernetes documentation (Pod Lifecycle: pod phase, container states, pod conditions), and
-``kubernetes_invariants`` names in brackets. Rules of this file: the status is worked out anew from
-what is on the machine; no kubelet is asked.
+Source: Kubernetes documentation (Pod Lifecycle: pod phase, container states, pod conditions). The
+expected status is derived from the containers on the node.
 """
 
 from __future__ import annotations
@@ -10,68 +9,62 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.kubelet.container_restarts import goes_on, is_static
-from wavetank.invariants.kube.pods import has_ended, is_ready
-from wavetank.invariants.kube.wellness import gates_to_open
+from wavetank.invariants.invariant import sometimes, transition
+from wavetank.invariants.kube.oracle.containers import expected_phase, is_static
+from wavetank.invariants.kube.oracle.missed_events import ends_that_were_forgotten
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pod_health import required_readiness_gates
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
+from wavetank.invariants.kube.oracle.state import (
+    ApiEvents,
+    stored_keys,
+    updated_objects,
+    written_objects,
+)
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.world import Action
 
-KUBELET = "kubelet-"
 
+def _as_reported(pod: Pod, sandbox: Sandbox, creating_reason: str) -> Iterator[ContainerRun]:
+    """Yield the containers as a status shows them.
 
-def phase(pod: Pod, sandbox: Sandbox) -> str:
-    """The pod's phase, by the containers that are on its machine."""
-    inits = {each.name for each in pod.spec.init_containers}
-    helpers = {each.name for each in pod.spec.init_containers if each.restart_policy == "Always"}
-    mains = [run for run in sandbox.containers if run.name not in inits]
-    first = [run for run in sandbox.containers if run.name in inits - helpers]
-    if pod.spec.restart_policy == "Never" and any(
-        r.exit_code and r.state == "ended" for r in first
-    ):
-        return "Failed"
-    if any(r.state == "running" or r.exit_code is None for r in first):
-        return "Pending"
-    if any(run.state != "running" and run.exit_code is None for run in mains):
-        return "Pending"
-    if any(run.state == "running" or goes_on(pod, run) for run in mains):
-        return "Running"
-    return "Failed" if any(run.exit_code for run in mains) else "Succeeded"
-
-
-def _shown(pod: Pod, sandbox: Sandbox, made: str) -> Iterator[ContainerRun]:
-    """Its containers; those wait that are in their postStart hook, or restarted for a probe."""
+    A container is waiting while its postStart hook runs, and before a restart caused by a probe.
+    """
     for run in sandbox.containers:
         is_restarted = run.stopped_for and pod.spec.restart_policy != "Never"
         if run.starting == "postStart":
-            yield evolve(run, state="waiting", held_up_by=made)
+            yield evolve(run, state="waiting", held_up_by=creating_reason)
         else:
             yield evolve(run, state="waiting") if is_restarted and run.state == "ended" else run
 
 
-def _differences(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterator[str]:
-    """What the pod's status says, and is not so."""
-    made = "PodInitializing" if pod.spec.init_containers else "ContainerCreating"
-    runs_on = any(run.state == "running" for run in sandbox.containers)
-    sandbox = evolve(sandbox, containers=tuple(_shown(pod, sandbox, made)))
-    said, real = pod.status.phase, phase(pod, sandbox)
-    if runs_on and real in ("Succeeded", "Failed"):  # sidecars have to stop first
+def _find_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterator[str]:
+    """Yield each difference between the pod's status and its containers."""
+    creating_reason = "PodInitializing" if pod.spec.init_containers else "ContainerCreating"
+    any_running = any(run.state == "running" for run in sandbox.containers)
+    sandbox = evolve(sandbox, containers=tuple(_as_reported(pod, sandbox, creating_reason)))
+    reported, actual = pod.status.phase, expected_phase(pod, sandbox)
+    if any_running and actual in ("Succeeded", "Failed"):  # sidecars must stop first
         is_early = any(r.state == "waiting" and r.exit_code is None for r in sandbox.containers)
-        real = "Pending" if is_early else "Running"
-    if said != real:
-        yield f"it is {said}, and it is {real}"
+        actual = "Pending" if is_early else "Running"
+    if reported != actual:
+        yield f"it is {reported}, and it is {actual}"
     inits = {each.name for each in pod.spec.init_containers if each.restart_policy != "Always"}
-    ready = real == "Running" and all(r.ready for r in sandbox.containers if r.name not in inits)
-    true = {each.type for each in pod.status.conditions if each.status == "True"}
-    ready = ready and not sandbox.overdue and true >= gates_to_open(pod.spec, granted)
+    ready = actual == "Running" and all(r.ready for r in sandbox.containers if r.name not in inits)
+    conditions = {each.type for each in pod.status.conditions if each.status == "True"}
+    ready = (
+        ready and not sandbox.overdue and conditions >= required_readiness_gates(pod.spec, granted)
+    )
     if is_ready(pod) != ready:
         yield f"it is{'' if is_ready(pod) else ' not'} ready, and it is{'' if ready else ' not'}"
     runs = {run.name: run for run in sandbox.containers}
@@ -80,50 +73,60 @@ def _differences(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterat
         yield f"it has {len(statuses)} containers, and there are {len(runs)}"
     for each in statuses:
         run = runs[each.name]
-        if (each.restart_count, each.ready, _state(each.state)) != _told(run):
-            yield f"container {each.name} is {_state(each.state)}, and it is {_told(run)}"
-        elif _why(each) != _real_why(run, made):
-            yield f"container {each.name} tells {_why(each)}, and it is {_real_why(run, made)}"
+        if (each.restart_count, each.ready, _state_and_exit_code(each.state)) != _actual_status(
+            run
+        ):
+            yield (
+                f"container {each.name} is {_state_and_exit_code(each.state)}, and it is "
+                f"{_actual_status(run)}"
+            )
+        elif _reported_details(each) != _actual_details(run, creating_reason):
+            yield (
+                f"container {each.name} tells {_reported_details(each)}, and it is "
+                f"{_actual_details(run, creating_reason)}"
+            )
 
 
-def _why(told: ContainerStatus) -> tuple[str, int | None, int | None]:
-    """The reason of its state, when it has begun, and the exit code of its run before."""
-    state, last = told.state, told.last_state.terminated
+def _reported_details(status: ContainerStatus) -> tuple[str, int | None, int | None]:
+    """Return the reported (reason, start time, previous exit code) of a container."""
+    state, last = status.state, status.last_state.terminated
     reason = getattr(state.waiting or state.terminated, "reason", "")
     began = getattr(state.running or state.terminated, "started_at", None)
     return reason, began, None if last is None else last.exit_code
 
 
-def _real_why(run: ContainerRun, made: str) -> tuple[str, int | None, int | None]:
+def _actual_details(run: ContainerRun, creating_reason: str) -> tuple[str, int | None, int | None]:
     if run.state == "ended":
         return run.ended_for or ("Error" if run.exit_code else "Completed"), run.started_at, None
     if run.state == "running":
         return "", run.started_at, run.exit_code
-    usual = made if run.exit_code is None else "CrashLoopBackOff"
-    return run.held_up_by.split(":")[0] or usual, None, run.exit_code
+    default = creating_reason if run.exit_code is None else "CrashLoopBackOff"
+    return run.held_up_by.split(":")[0] or default, None, run.exit_code
 
 
-def _state(said: object) -> tuple[str, int | None]:
-    """Waiting, running or terminated, and the exit code."""
-    terminated = getattr(said, "terminated", None)
+def _state_and_exit_code(state: object) -> tuple[str, int | None]:
+    """Return "waiting", "running" or "terminated", and the exit code."""
+    terminated = getattr(state, "terminated", None)
     if terminated is not None:
         return "terminated", terminated.exit_code
-    return ("running" if getattr(said, "running", None) is not None else "waiting"), None
+    return ("running" if getattr(state, "running", None) is not None else "waiting"), None
 
 
-def _told(run: ContainerRun) -> tuple[int, bool, tuple[str, int | None]]:
+def _actual_status(run: ContainerRun) -> tuple[int, bool, tuple[str, int | None]]:
     state = {"running": "running", "ended": "terminated"}.get(run.state, "waiting")
     ready = run.ready or (run.stage, run.state, run.exit_code) == ("init", "ended", 0)
     return run.restarts, ready, (state, run.exit_code if state == "terminated" else None)
 
 
-@transition("kube", source="Kubernetes documentation: Pod Lifecycle", sees=(Asked,), by=(KUBELET,))
+@transition(
+    "kube", source="Kubernetes documentation: Pod Lifecycle", sees=(Asked,), by=(KUBELET_PREFIX,)
+)
 def a_pods_status_is_what_there_is(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
-    """A kubelet tells phase, readiness and containers of a pod as they are on its machine."""
+    """A kubelet reports a pod's phase, readiness and container statuses as they are on the node."""
     for seen in observed:
-        if seen.process[:8] != KUBELET or not isinstance(seen.request, UpdateStatus):
+        if seen.process[:8] != KUBELET_PREFIX or not isinstance(seen.request, UpdateStatus):
             continue
         pod = seen.request.obj
         if not isinstance(pod, Pod) or is_deleting(pod):
@@ -133,12 +136,12 @@ def a_pods_status_is_what_there_is(
         if is_static(machine, key_of(pod)):
             continue
         if sandbox is None or sandbox.state == "stopped":
-            if not has_ended(pod):
+            if not is_terminal(pod):
                 yield f"{seen.sentence()}: it is {pod.status.phase}, and nothing of it is there"
             continue
         if sandbox.evicted:
             continue
-        for difference in _differences(pod, sandbox, after.config.granted):
+        for difference in _find_status_errors(pod, sandbox, after.config.granted):
             yield f"{seen.sentence()}: {key_of(pod)}: {difference}"
 
 
@@ -146,8 +149,8 @@ def a_pods_status_is_what_there_is(
 def statuses_in_doubt(
     uids: frozenset[str], before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> frozenset[str]:
-    """Of the objects whose status a kubelet has last written in vain, for all it knows."""
-    if seen.process[:8] != KUBELET or not isinstance(seen.request, UpdateStatus):
+    """The UIDs of the objects whose last status update by a kubelet returned an error."""
+    if seen.process[:8] != KUBELET_PREFIX or not isinstance(seen.request, UpdateStatus):
         return uids
     uid = seen.request.obj.metadata.uid
     return uids ^ {uid} if seen.response.ok == (uid in uids) else uids
@@ -157,7 +160,7 @@ def statuses_in_doubt(
     "kube",
     source="pkg/kubelet/status: a status is written when it changes",
     sees=(Asked,),
-    by=(KUBELET,),
+    by=(KUBELET_PREFIX,),
     ghosts=(statuses_in_doubt,),
 )
 def kubelets_write_what_has_changed(
@@ -167,18 +170,82 @@ def kubelets_write_what_has_changed(
     observed: tuple[Asked, ...],
     in_doubt: frozenset[str],
 ) -> Iterator[str]:
-    """A kubelet tells nothing that the API says already, and its cache shows.
+    """A kubelet does not write a status that both its cache and the API server already have.
 
-    But within a sync in which a write has failed it cannot know what the API says.
+    A sync in which a write has failed is exempt, because the kubelet cannot know the stored status.
     """
     for seen in observed:
-        if seen.process[:8] != KUBELET or not isinstance(seen.request, UpdateStatus):
+        if seen.process[:8] != KUBELET_PREFIX or not isinstance(seen.request, UpdateStatus):
             continue
         if not seen.first and seen.request.obj.metadata.uid in in_doubt:
             continue
         obj = seen.request.obj
-        known, there = seen.view.get(type(obj), key_of(obj)), after.object(obj.kind, key_of(obj))
-        if known is None or there is None or not obj.metadata.uid:
+        cached, current = seen.view.get(type(obj), key_of(obj)), after.object(obj.kind, key_of(obj))
+        if cached is None or current is None or not obj.metadata.uid:
             continue
-        if known.status == obj.status == there.status:
+        if cached.status == obj.status == current.status:
             yield f"{seen.sentence()}, which says so already"
+
+
+@transition(
+    "kube",
+    source="Pod lifecycle: Succeeded and Failed are final",
+    ghosts=(ends_that_were_forgotten,),
+    sees=(ApiEvent,),
+    of=("Pod",),
+)
+def a_pod_that_has_ended_stays_so(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    forgotten: frozenset[str],
+) -> Iterator[str]:
+    """A pod's phase never leaves Succeeded or Failed.
+
+    There are two exceptions. A rebooted node may act on a stale list (kubernetes issue 59848). And
+    a kubelet's status write has only a UID precondition, so it may arrive after the pod garbage
+    collector has failed the pod.
+    """
+    for was, now in written_objects(observed, "Pod"):
+        same = was is not None and now is not None and was.metadata.uid == now.metadata.uid
+        same = same and was.metadata.uid not in forgotten
+        if same and is_terminal(was) and was.status.phase != now.status.phase:
+            if any(each.reason == "DeletionByPodGC" for each in was.status.conditions):
+                continue
+            yield f"pod {key_of(now)} went from {was.status.phase} to {now.status.phase}"
+
+
+@transition("kube", source="Kubernetes documentation: Pod lifecycle", sees=(ApiEvent,), of=("Pod",))
+def restarts_are_not_forgotten(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """A container's restartCount never decreases.
+
+    The exception is a status write that the kubelet has abandoned. It has only a UID precondition,
+    so the API server may apply it after a later one.
+    """
+    for event, was, now in updated_objects(observed):
+        if not isinstance(now, Pod) or event.by == f"kubelet-{now.spec.node_name}{GIVEN_UP}":
+            continue
+        counts = {each.name: each.restart_count for each in was.status.container_statuses}
+        for each in now.status.container_statuses:
+            if each.restart_count < counts.get(each.name, 0):
+                yield (
+                    f"pod {event.key}: {each.name} was restarted {counts[each.name]} times, and "
+                    f"now {each.restart_count}"
+                )
+
+
+@sometimes(
+    "kube",
+    source="Kubernetes documentation: Pod Lifecycle",
+    each=stored_keys,
+    needs=lambda plane: any(
+        obj.kind == "Pod" and obj.spec.node_name
+        for obj in (*plane.config.objects, *plane.config.edits)
+    ),
+)
+def a_pod_has_ended(key: str, kv: KeyValue) -> bool:
+    """A pod is in a terminal phase and is not being deleted."""
+    return kv.value.kind == "Pod" and is_terminal(kv.value) and not is_deleting(kv.value)

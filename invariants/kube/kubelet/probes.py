@@ -1,253 +1,151 @@
-"""What must hold when a kubelet has looked at a pod: all is done that there was to do by then.
+"""Startup, liveness and readiness probes.
 
-Sources: Kubernetes documentation (Pod Lifecycle; Liveness, Readiness, and Startup Probes), and
-``kubernetes_invariants`` names in brackets. Rules of this file: its machine is looked at, and the
-pod as its cache shows it; no kubelet is asked. Where time has passed while it waited for an answer
-nothing is said.
+Sources: Kubernetes documentation (Liveness, Readiness, and Startup Probes) and
+``pkg/kubelet/prober``. Containers are compared with :mod:`invariants.kube.oracle.probes`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
-from attrs import frozen
-
-from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.kubelet.container_restarts import (
-    BackOffs,
-    back_offs,
-    goes_on,
-    is_static,
-    is_up,
-    runs_again_from,
-)
-from wavetank.invariants.kube.kubelet.termination import has_to_stop, killed_at
-from wavetank.invariants.kube.pods import has_ended
-from wavetank.invariants.kube.probing import Life, container_of, life_of
-from wavetank.model.api.meta import is_deleting
+from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.kube.kubelet.admission import cached_pod
+from wavetank.invariants.kube.oracle.containers import has_started
+from wavetank.invariants.kube.oracle.kubelet_syncs import SyncStart, completed_syncs, last_look
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.state import machines
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.observed import Notified, ReconcileBegan, ReconcileRan
-from wavetank.model.client.process import Process
+from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.containers import BecomeReady
 from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.machine import Machine, Sandbox
-from wavetank.model.sorts import Moment, ProcessName
+from wavetank.model.machines.machine import Sandbox
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
-
-KUBELET = "kubelet-"
-
-Look = tuple[str, str, int]
-"""The process and the key that somebody began to look at last, and when, on its own clock."""
-
-
-@ghost("kube", start=lambda plane: ("", "", 0), sees=(ReconcileBegan, Notified))
-def last_look(
-    look: Look, before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane
-) -> Look:
-    """Which kubelet began to look at which pod last, and when; none after news of pods."""
-    if isinstance(seen, Notified):
-        return ("", "", 0) if seen.process == look[0] and seen.stream[:3] == "Pod" else look
-    if seen.process[:8] != KUBELET:
-        return look
-    return seen.process, str(seen.key), seen.view.now
-
-
-def is_just_now(look: Look, plane: ControlPlane, process: str, key: object) -> bool:
-    """Whether the last look is that of this process at this key, and its clock has not moved."""
-    return look[:2] == (process, key) and look[2] == plane.now(
-        plane.processes[ProcessName(process)]
-    )
-
-
-@frozen
-class Looked:
-    """A kubelet is done with a ``pod`` of its own, ``now`` on the node's clock.
-
-    ``sandbox``: what is on its machine of the pod, None for nothing.
-    """
-
-    now: Moment
-    process: Process
-    machine: Machine
-    pod: Pod
-    sandbox: Sandbox | None
-
-    @property
-    def runs(self) -> tuple[ContainerRun, ...]:
-        """The containers of a pod that goes on."""
-        goes = self.sandbox is not None and self.sandbox.state == "running"
-        if self.sandbox is not None and has_to_stop(self.pod, self.sandbox, self.now):
-            return ()
-        return self.sandbox.containers if self.sandbox is not None and goes else ()
-
-    @property
-    def lives(self) -> Iterator[tuple[ContainerRun, Life]]:
-        """The containers that run and are asked, with what their probes lead to."""
-        for run in self.runs:
-            container = container_of(self.pod, run.name)
-            if container is None or run.behaviour is None or run.state != "running":
-                continue
-            if container not in self.pod.spec.init_containers or container.restart_policy:
-                yield run, life_of(container, run)
-
-    def looks_again_by(self, when: int) -> bool:
-        """Whether it will look at the pod again at this time at the latest."""
-        key = f"{self.pod.metadata.namespace}/{self.pod.metadata.name}"
-        return key in self.process.queue or any(
-            each == key and due <= when for due, each in self.process.later
-        )
-
-
-def _looked(
-    plane: ControlPlane, observed: tuple[ReconcileRan, ...], look: Look, *, deleted: bool = False
-) -> Iterator[Looked]:
-    """What kubelets are done with that was begun just now, of pods that nobody has deleted.
-
-    ``deleted``: of those that somebody has.
-    """
-    for seen in observed:
-        if not is_just_now(look, plane, seen.process, seen.key):
-            continue
-        node = seen.process[8:]
-        process, machine = plane.processes[seen.process], plane.machines[node]
-        cached = plane.informers[f"Pod@{node}"][ProcessName(seen.process)].objects.get(
-            str(seen.key)
-        )
-        if cached is None or is_static(machine, str(seen.key)):
-            continue
-        if seen.key in process.queue:  # something has happened to the pod while it was looked at
-            continue
-        pod = cached.obj
-        if is_deleting(pod) is deleted and not has_ended(pod):
-            sandbox = machine.pods.get(pod.metadata.uid)
-            yield Looked(plane.now(process), process, machine, pod, sandbox)
 
 
 @transition(
     "kube",
-    source="pkg/kubelet/prober [PROBE-1]",
+    source="pkg/kubelet/prober",
     sees=(ReconcileRan,),
     ghosts=(last_look,),
-    by=(KUBELET,),
+    by=(KUBELET_PREFIX,),
 )
 def probes_are_heeded(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: Look,
+    look: SyncStart,
 ) -> Iterator[str]:
-    """A container is ready, or has to stop, exactly when its probes have said so often enough."""
+    """A container is started, ready or killed exactly when its probes reach their thresholds."""
     if not after.config.behaviours:
         return
-    for done in _looked(after, observed, look):
-        for run, life in done.lives:
-            may_be_ready = life.is_ready(done.now) or life.is_over(done.now)
-            if run.started_at == done.now and (not run.ready or may_be_ready):
-                continue  # it was started after its probes were looked at
-            name = f"container {run.name} of {done.sandbox and done.sandbox.key}"
-            if run.ready != life.is_ready(done.now):
+    for sync in completed_syncs(after, observed, look):
+        for run, timeline in sync.lives:
+            may_be_ready = timeline.is_ready(sync.now) or timeline.is_over(sync.now)
+            if run.started_at == sync.now and (not run.ready or may_be_ready):
+                continue  # it started after this sync evaluated the probes
+            name = f"container {run.name} of {sync.sandbox and sync.sandbox.key}"
+            if run.ready != timeline.is_ready(sync.now):
                 yield f"{name} is{'' if run.ready else ' not'} ready, against its probes"
-            if is_up(run) != (life.up is not None and life.up <= done.now):
-                yield f"{name} has{'' if is_up(run) else ' not'} started, against its probes"
-            if life.killed is None or not life.is_over(done.now):
+            if has_started(run) != (timeline.up is not None and timeline.up <= sync.now):
+                yield f"{name} has{'' if has_started(run) else ' not'} started, against its probes"
+            if timeline.killed is None or not timeline.is_over(sync.now):
                 if run.stopped_for:
                     yield f"{name} is stopped, and no probe has failed"
-            elif run.stopped_for != life.killed[1]:
-                yield f"{name} goes on, though its {life.killed[1]} probe has failed"
+            elif run.stopped_for != timeline.killed[1]:
+                yield f"{name} goes on, though its {timeline.killed[1]} probe has failed"
 
 
 @transition(
     "kube",
-    source="Kubernetes documentation: Pod Lifecycle, container restart policy [KUB-4]",
-    sees=(ReconcileRan,),
-    ghosts=(last_look, back_offs),
-    by=(KUBELET,),
-)
-def what_should_run_is_started(
-    before: ControlPlane,
-    action: Action,
-    after: ControlPlane,
-    observed: tuple[ReconcileRan, ...],
-    look: Look,
-    known: BackOffs,
-) -> Iterator[str]:
-    """A kubelet starts each container that is to run by now, and looks again when one is due."""
-    for done in _looked(after, observed, look):
-        if done.sandbox is None:
-            yield f"{done.process.name} has done nothing about {done.pod.metadata.name}"
-            continue
-        if done.sandbox.evicted:
-            continue
-        if (most := done.pod.spec.rest.get("activeDeadlineSeconds")) and done.runs:
-            due = done.sandbox.start_time + most
-            yield from () if done.looks_again_by(due) else (f"{done.sandbox.key} outlives {due}",)
-        for run in done.runs:
-            name = f"container {run.name} of {done.sandbox.key}"
-            if run.state != "running" and not run.held_up_by and goes_on(done.pod, run):
-                due = runs_again_from(known, f"{done.sandbox.uid}/{run.name}", run)
-                if due <= done.now:
-                    yield f"{name} should run, and does not"
-                elif not done.looks_again_by(due):
-                    yield f"{name} is not started when it is due"
-            if run.held_up_by and run.exit_code is None and not done.looks_again_by(done.now + 10):
-                yield f"{name} is held up, and not tried again within ten seconds"
-            if run.stage == "init" and (run.state != "ended" or run.exit_code):
-                break  # those after it wait
-            if run.starting == "postStart" or (run.stage == "sidecar" and not is_up(run)):
-                break
-
-
-@transition(
-    "kube",
-    source="pkg/kubelet/prober [PROBE-1]",
+    source="pkg/kubelet/prober",
     sees=(ReconcileRan,),
     ghosts=(last_look,),
-    by=(KUBELET,),
+    by=(KUBELET_PREFIX,),
 )
 def no_turn_of_a_probe_is_slept_through(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
     observed: tuple[ReconcileRan, ...],
-    look: Look,
+    look: SyncStart,
 ) -> Iterator[str]:
-    """A kubelet looks at a pod again when a probe of it has its next result."""
+    """A kubelet syncs a pod again no later than the next change of a probe result."""
     if not after.config.behaviours:
         return
-    for done in _looked(after, observed, look):
-        for run, life in done.lives:
-            turn = life.next_turn(done.now)
-            if turn is not None and not run.stopped_for and not done.looks_again_by(turn):
-                yield f"{done.process.name} sleeps while container {run.name} turns at {turn}"
+    for sync in completed_syncs(after, observed, look):
+        for run, timeline in sync.lives:
+            next_change = timeline.next_turn(sync.now)
+            if (
+                next_change is not None
+                and not run.stopped_for
+                and not sync.looks_again_by(next_change)
+            ):
+                yield (
+                    f"{sync.process.name} sleeps while container {run.name} turns at {next_change}"
+                )
 
 
 @transition(
     "kube",
-    source="Kubernetes documentation: Pod Lifecycle, Termination of Pods [KUB-2]",
-    sees=(ReconcileRan,),
-    ghosts=(last_look,),
-    by=(KUBELET,),
+    source="Kubernetes documentation: Pod Lifecycle, probes",
+    when=machines,
 )
-def deleted_pods_stop_in_time(
-    before: ControlPlane,
-    action: Action,
-    after: ControlPlane,
-    observed: tuple[ReconcileRan, ...],
-    look: Look,
+def containers_are_ready_once_they_answer(
+    before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:
-    """When the grace period is over nothing runs any more, and its kubelet looks at that time."""
-    for done in (*_looked(after, observed, look, deleted=True), *_looked(after, observed, look)):
-        if done.sandbox is None or done.sandbox.state == "stopped" or done.sandbox.evicted:
+    """A container with a readiness probe becomes ready only after that probe succeeds."""
+    if isinstance(action, BecomeReady):
+        return
+    for name, machine in after.machines.items():
+        old_machine = before.machines.get(name)
+        if old_machine is None or machine.pods is old_machine.pods:
             continue
-        deadline = killed_at(done.pod, done.sandbox)
-        if deadline is None:
-            runs = any(run.state == "running" for run in done.sandbox.containers)
-            if runs and has_to_stop(done.pod, done.sandbox, done.now):
-                yield f"{done.sandbox.key} is at its end, and nobody stops it"
-            continue
-        if done.now >= deadline:
-            yield f"{done.sandbox.key} still runs, {done.now - deadline} seconds after its time"
-        elif not done.looks_again_by(deadline):
-            yield f"{done.process.name} does not see to it that {done.sandbox.key} stops"
+        for uid, sandbox in machine.pods.items():
+            if sandbox is not old_machine.pods.get(uid):
+                for run in _newly_ready(sandbox, old_machine.pods.get(uid)):
+                    pod = cached_pod(after, name, sandbox.key)
+                    if pod is None or _inherits_readiness(before, name, pod, run):
+                        continue
+                    if pod.metadata.uid == uid and _has_readiness_probe(pod, run.name):
+                        yield (
+                            f"container {run.name} of pod {key_of(pod)} counts as ready on {name}, "
+                            "though its probe has not succeeded"
+                        )
+
+
+def _inherits_readiness(plane: ControlPlane, node: str, pod: Pod, run: ContainerRun) -> bool:
+    """Return whether a starting kubelet takes this container's readiness from the pod's status."""
+    memory: Any = plane.processes[ProcessName(f"kubelet-{node}")].memory
+    reported_ready = (
+        (each.name, each.restart_count) for each in pod.status.container_statuses if each.ready
+    )
+    return not memory.has_begun and (run.name, run.restarts) in reported_ready
+
+
+def _newly_ready(now: Sandbox, before: Sandbox | None) -> Iterator[ContainerRun]:
+    """Yield the containers that have just become ready and have no configured behaviour."""
+    runs = {run.name: run for run in before.containers} if before is not None else {}
+    for run in now.containers:
+        was = runs.get(run.name)
+        same = was is not None and was.ready and was.restarts == run.restarts
+        if run.ready and run.behaviour is None and not same:
+            yield run
+
+
+def _has_readiness_probe(pod: Pod, container: str) -> bool:
+    return any(
+        each.name == container and each.readiness_probe is not None for each in pod.spec.containers
+    )
+
+
+@always("kube", source="kubernetes/website issue 39911", when=machines, anomaly="H12")
+def one_failure_leaves_the_others_serving(plane: ControlPlane) -> Iterator[str]:
+    """When one of several pods fails, at least one pod stays ready."""
+    pods = [each for machine in plane.machines.values() for each in machine.pods.values()]
+    if len(pods) > 1 and not any(each.ready for each in pods):
+        yield f"none of {len(pods)} pods is ready"

@@ -7,9 +7,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.invariants.invariant import declared
-from wavetank.invariants.kube import (
-    offspring,
-)
+from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
 from wavetank.model.api.batch import (
     CronJob,
     CronJobSpec,
@@ -68,7 +66,7 @@ def said_of(monitor: Any, request: Any, *shown: Any) -> list[str]:
         for kind in KINDS
     )
     for name in invariant.by:
-        if offspring.MAKERS.get(name, (None,))[0] is type(shown[0]):
+        if WORKLOAD_KINDS.get(name, (None,))[0] is type(shown[0]):
             process = name
     view = View(tuple(KINDS), caches, NOW)  # type: ignore[arg-type]
     seen = Asked(process, key_of(shown[0]), request, True, view, None)  # type: ignore[arg-type]

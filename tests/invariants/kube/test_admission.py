@@ -5,8 +5,10 @@ from attrs import evolve
 from tests.invariants.kube.test_single_writes import POD, STEP, event
 from tests.whatif.dumps import decoded, thing
 from wavetank.defects.kube.j8_webhook_guards_itself import GUARD, NAME
-from wavetank.invariants.kube.admission import what_a_webhook_denies_is_not_made as check
-from wavetank.invariants.kube.progress import no_quota_is_charged_beyond_its_limit
+from wavetank.invariants.kube.apiserver.admission_webhooks import (
+    what_a_webhook_denies_is_not_made as check,
+)
+from wavetank.invariants.kube.policy.resource_quotas import no_quota_is_charged_beyond_its_limit
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.cluster.cluster import ControlPlane

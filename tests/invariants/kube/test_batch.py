@@ -9,7 +9,21 @@ import pytest
 from attrs import evolve
 
 from tests.invariants.kube.test_single_writes import PLANE, STEP, event
-from wavetank.invariants.kube import autoscaling, cron_jobs, jobs
+from wavetank.invariants.kube.autoscaling.scaling_rules import LOAD_PREFIX
+from wavetank.invariants.kube.autoscaling.scaling_rules import an_autoscaler_keeps_within_its_bounds
+from wavetank.invariants.kube.autoscaling.scaling_rules import little_use_never_adds_pods
+from wavetank.invariants.kube.batch.cron_jobs import CRON_JOB_CONTROLLER
+from wavetank.invariants.kube.batch.cron_jobs import SCHEDULED_TIME_ANNOTATION
+from wavetank.invariants.kube.batch.cron_jobs import a_time_has_one_job
+from wavetank.invariants.kube.batch.cron_jobs import jobs_that_may_not_overlap_do_not
+from wavetank.invariants.kube.batch.jobs import FinishedPods
+from wavetank.invariants.kube.batch.jobs import a_job_counts_each_pod_once
+from wavetank.invariants.kube.batch.jobs import a_job_ends_for_a_reason
+from wavetank.invariants.kube.batch.jobs import a_job_has_no_pods_too_many
+from wavetank.invariants.kube.batch.jobs import ended_pods
+from wavetank.invariants.kube.batch.jobs import what_a_job_has_counted_stays_counted
+from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
+from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerSpec,
@@ -36,7 +50,7 @@ JOB = evolve(
     batch_job(JobSpec(2, 2, 1, LabelSelector())), metadata=ObjectMeta("work", uid=Uid("job"))
 )
 NEW = JobStatus()
-ONE_OF_EACH = jobs.Ended(frozenset({("job", "pod-1")}), frozenset({("job", "pod-2")}))
+ONE_OF_EACH = FinishedPods(frozenset({("job", "pod-1")}), frozenset({("job", "pod-2")}))
 
 
 def said_of(status: JobStatus, before: JobStatus = NEW) -> list[str]:
@@ -44,9 +58,9 @@ def said_of(status: JobStatus, before: JobStatus = NEW) -> list[str]:
     was, now = (evolve(JOB, status=each) for each in (before, status))
     written = (event("updated", was, now, UpdateStatus(now)),)
     about: list[Iterable[str]] = [
-        jobs.a_job_counts_each_pod_once(PLANE, STEP, PLANE, written, ONE_OF_EACH),
-        jobs.a_job_ends_for_a_reason(PLANE, STEP, PLANE, written, ONE_OF_EACH),
-        jobs.what_a_job_has_counted_stays_counted(PLANE, STEP, PLANE, written),
+        a_job_counts_each_pod_once(PLANE, STEP, PLANE, written, ONE_OF_EACH),
+        a_job_ends_for_a_reason(PLANE, STEP, PLANE, written, ONE_OF_EACH),
+        what_a_job_has_counted_stays_counted(PLANE, STEP, PLANE, written),
     ]
     return [sentence for each in about for sentence in each]
 
@@ -93,27 +107,27 @@ def sentences(monitor: Any) -> list[str]:
 
 def test_pods_that_are_not_seen_yet_count_for_a_job() -> None:
     about = ObjectMeta("work-1", uid=Uid("pod"), owner_references=(owner_of(JOB),))
-    seen = asked(jobs.JOBS, Create(Pod(ObjectMeta())), JOB, Pod(about), memory=FrozenMap({"x": 1}))
-    assert sentences(jobs.a_job_has_no_pods_too_many(FrozenMap(), seen)) == []
+    seen = asked(JOB_CONTROLLER, Create(Pod(ObjectMeta())), JOB, Pod(about), memory=FrozenMap({"x": 1}))
+    assert sentences(a_job_has_no_pods_too_many(FrozenMap(), seen)) == []
     hidden = FrozenMap({"default/work-2": "job"})
-    (sentence,) = sentences(jobs.a_job_has_no_pods_too_many(hidden, seen))
+    (sentence,) = sentences(a_job_has_no_pods_too_many(hidden, seen))
     assert "1 of its pods run and 1 more are on their way, 2 may run at once" in sentence
 
 
 def test_a_time_has_one_job_and_none_beside_another_where_that_is_forbidden() -> None:
     cron = CronJob(ObjectMeta("tick", uid=Uid("cron")), CronJobSpec(concurrency_policy="Forbid"))
-    notes = FrozenMap({cron_jobs.SCHEDULED: "now"})
+    notes = FrozenMap({SCHEDULED_TIME_ANNOTATION: "now"})
     job = Job(ObjectMeta("tick-1", annotations=notes, owner_references=(owner_of(cron),)))
     made = (event("created", None, job, Create(job)),)
     there = changed(PLANE, store=PLANE.store.put(store_key_of(cron), cron))
     for count, plane, complaints in ((1, there, 0), (2, there, 1), (2, PLANE, 0)):
         started = FrozenMap({"cron now": count})
-        found = list(cron_jobs.a_time_has_one_job(PLANE, STEP, plane, made, started))
+        found = list(a_time_has_one_job(PLANE, STEP, plane, made, started))
         assert len(found) == complaints
     named = CronJobStatus((ObjectReference(Job.kind, "default", "tick-1"),))
     for told, count in ((cron, 0), (evolve(cron, status=named), 1)):
-        seen = asked(cron_jobs.CRON_JOBS, Create(job), told, job)
-        assert len(sentences(cron_jobs.jobs_that_may_not_overlap_do_not(None, seen))) == count
+        seen = asked(CRON_JOB_CONTROLLER, Create(job), told, job)
+        assert len(sentences(jobs_that_may_not_overlap_do_not(None, seen))) == count
 
 
 @pytest.mark.parametrize(
@@ -124,7 +138,7 @@ def test_an_autoscaler_has_bounds_and_reasons(
     replicas: int, load: str, bounds: int, little_use: int
 ) -> None:
     web = web_deployment(replicas)
-    notes = FrozenMap({f"{autoscaling.LOAD}cpu": load} if load else {})
+    notes = FrozenMap({f"{LOAD_PREFIX}cpu": load} if load else {})
     web = evolve(web, metadata=evolve(web.metadata, annotations=notes))
     pod = Pod(
         ObjectMeta("web-1", labels=web.spec.template.labels),
@@ -136,10 +150,10 @@ def test_an_autoscaler_has_bounds_and_reasons(
         HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 5),
         HorizontalPodAutoscalerStatus(1),
     )
-    seen = asked(autoscaling.AUTOSCALERS, Update(web), scaler, pod)
-    found = sentences(autoscaling.an_autoscaler_keeps_within_its_bounds(None, seen))
+    seen = asked(HPA_CONTROLLER, Update(web), scaler, pod)
+    found = sentences(an_autoscaler_keeps_within_its_bounds(None, seen))
     assert len(found) == bounds
-    assert len(sentences(autoscaling.little_use_never_adds_pods(None, seen))) == little_use
+    assert len(sentences(little_use_never_adds_pods(None, seen))) == little_use
 
 
 def test_a_pod_that_its_job_deletes_unaware_of_its_success_may_count_as_failed() -> None:
@@ -147,5 +161,5 @@ def test_a_pod_that_its_job_deletes_unaware_of_its_success_may_count_as_failed()
     about = ObjectMeta("work-1", uid=Uid("pod"), owner_references=(owner,), deletion_timestamp=9)
     pod = Pod(about, JOB.spec.template.spec, PodStatus(phase="Succeeded"))
     by_a_user = event("updated", pod, pod, Delete("Pod", "default/work-1"))
-    assert not jobs.ended_pods(jobs.Ended(), PLANE, by_a_user, PLANE).badly
-    assert jobs.ended_pods(jobs.Ended(), PLANE, evolve(by_a_user, by=jobs.JOBS), PLANE).badly
+    assert not ended_pods(FinishedPods(), PLANE, by_a_user, PLANE).badly
+    assert ended_pods(FinishedPods(), PLANE, evolve(by_a_user, by=JOB_CONTROLLER), PLANE).badly

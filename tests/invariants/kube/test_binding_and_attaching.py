@@ -14,9 +14,9 @@ from tests.invariants.kube.asked import (
     running,
     said_of,
 )
-from wavetank.invariants.kube import (
-    volumes,
-)
+from wavetank.invariants.kube.storage.attachments import a_volume_is_where_its_pods_are
+from wavetank.invariants.kube.storage.persistent_volumes import a_claim_gets_a_volume_that_fits
+from wavetank.invariants.kube.storage.persistent_volumes import a_volume_in_use_is_kept
 from wavetank.model.api.attachment import with_attached, with_in_use
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.storage import (
@@ -39,18 +39,18 @@ def disk(name: str, size: int, claim: str = "", policy: str = "Retain") -> Persi
 def test_volumes_fit_their_claims_and_stay_while_those_do() -> None:
     new = evolve(CLAIM, spec=evolve(CLAIM.spec, rest=Rest()))
     free = [disk("a", 4), disk("b", 6), disk("c", 8)]
-    monitor: Any = volumes.a_claim_gets_a_volume_that_fits
+    monitor: Any = a_claim_gets_a_volume_that_fits
     assert said_of(monitor, Update(disk("b", 6, "claim")), new, *free) == []
     assert "does not fit" in said_of(monitor, Update(disk("a", 4, "claim")), new, *free)[0]
     assert "though b would do" in said_of(monitor, Update(disk("c", 8, "claim")), new, *free)[0]
-    monitor = volumes.a_volume_in_use_is_kept
+    monitor = a_volume_in_use_is_kept
     used, gone = disk("b", 6, "claim", "Delete"), disk("c", 6, "other", "Delete")
     assert said_of(monitor, Delete(gone.kind, "c"), gone, CLAIM) == []
     assert "its claim is there" in said_of(monitor, Delete(used.kind, "b"), used, CLAIM)[0]
 
 
 def test_a_volume_is_where_its_pods_are() -> None:
-    monitor = volumes.a_volume_is_where_its_pods_are
+    monitor = a_volume_is_where_its_pods_are
     bound = evolve(CLAIM, status=evolve(CLAIM.status, phase="Bound"))
     said = freeze([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
     pod = running(evolve(MEMBER, spec=evolve(MEMBER.spec, rest=Rest({"volumes": said}))), SET, "p")

@@ -17,8 +17,13 @@ from tests.model.controllers.test_slicing import WEB
 from tests.model.controllers.test_slicing import pod as endpoint
 from wavetank.invariants.asking import fold
 from wavetank.invariants.invariant import declared
-from wavetank.invariants.kube import budgets, counts, scheduling, silent_nodes
-from wavetank.invariants.kube import endpoints as of_endpoints
+from wavetank.invariants.kube.apps.replica_set_expectations import only_surplus_pods_are_deleted
+from wavetank.invariants.kube.apps.replica_sets import a_replica_set_tells_what_there_is
+from wavetank.invariants.kube.lifecycle.nodes import silent_nodes_are_emptied_in_time
+from wavetank.invariants.kube.networking.endpoint_slices import an_endpoint_is_what_its_pod_is
+from wavetank.invariants.kube.policy.disruption_budgets import a_budget_tells_what_can_be_spared
+from wavetank.invariants.kube.scheduler.placement import the_scheduler_binds_where_the_pod_fits
+
 from wavetank.model.api.meta import ObjectMeta, OwnerReference
 from wavetank.model.api.pod import Pod, PodSpec, PodStatus, with_ready
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
@@ -101,7 +106,7 @@ def a_pod_is_scheduled() -> Driven:
     return controller
 
 
-SILENT = silent_nodes.silent_nodes_are_emptied_in_time
+SILENT = silent_nodes_are_emptied_in_time
 WRONG: list[tuple[Monitor, Callable[[], Driven], Any, str, Any]] = [
     (SILENT, a_node_is_lost, node_lifecycle, "is_full_disruption", lambda states: False),
     (SILENT, a_node_is_lost, node_lifecycle, "is_full_disruption", lambda states: True),
@@ -111,35 +116,35 @@ WRONG: list[tuple[Monitor, Callable[[], Driven], Any, str, Any]] = [
     (SILENT, a_node_is_lost, node_lifecycle, "overdue", lambda evictions, now: ()),
     (SILENT, a_node_is_lost, node_lifecycle, "taints_of", lambda node, now, **how: ()),
     (
-        counts.a_replica_set_tells_what_there_is,
+        a_replica_set_tells_what_there_is,
         a_replica_set_shrinks,
         replica_set,
         "is_available",
         lambda pod, seconds, now: True,
     ),
     (
-        counts.only_surplus_pods_are_deleted,
+        only_surplus_pods_are_deleted,
         a_replica_set_shrinks,
         replica_set,
         "victims",
         lambda active, *how: active,
     ),
     (
-        budgets.a_budget_tells_what_can_be_spared,
+        a_budget_tells_what_can_be_spared,
         a_budget_is_counted,
         disruption,
         "is_deleting",
         lambda pod: False,
     ),
     (
-        of_endpoints.an_endpoint_is_what_its_pod_is,
+        an_endpoint_is_what_its_pod_is,
         pods_are_behind_a_service,
         endpoints,
         "is_deleting",
         lambda pod: False,
     ),
     (
-        scheduling.the_scheduler_binds_where_the_pod_fits,
+        the_scheduler_binds_where_the_pod_fits,
         a_pod_is_scheduled,
         filters,
         "taint_toleration",

@@ -6,9 +6,25 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.invariants.kube import endings, namespaces, orphans, owners, volumes
-from wavetank.invariants.kube.endings import LeftBehind
-from wavetank.invariants.kube.owners import COLLECTORS
+from wavetank.invariants.kube.controllers.dependents import orphans_find_their_owner
+from wavetank.invariants.kube.lifecycle.garbage_collector import (
+    OrphanedDependents,
+    deletions_come_to_their_end,
+    foreground_waits_for_what_blocks,
+    left_behind,
+    nothing_outlives_all_its_owners,
+    orphans_stay,
+    what_an_owner_holds_is_not_collected,
+)
+from wavetank.invariants.kube.lifecycle.namespaces import (
+    a_deleted_namespace_goes,
+    a_namespace_goes_last,
+    nothing_new_in_a_terminating_namespace,
+    what_guards_pods_outlives_them,
+)
+from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
+from wavetank.invariants.kube.storage.attachments import BINDER
+from wavetank.invariants.kube.storage.persistent_volumes import a_volume_has_one_claim
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.kinds import owner_of, store_key_of
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
@@ -55,7 +71,7 @@ def plane_with(*objects: Any) -> ControlPlane:
     return changed(EMPTY, store=store, servers=FrozenMap(servers))
 
 
-def event(verb: str, obj: Any, before: Any = None, by: str = COLLECTORS[0]) -> ApiEvent:
+def event(verb: str, obj: Any, before: Any = None, by: str = GARBAGE_COLLECTORS[0]) -> ApiEvent:
     """What can be seen of a write."""
     request = Delete(obj.kind, key_of(obj))
     return ApiEvent(verb, obj.kind, key_of(obj), obj.metadata.uid, 9, by, obj, before, request, 0)
@@ -69,7 +85,7 @@ COLLECTED = event("deleted", CHILD, CHILD)
 def test_an_object_is_collected_whose_owner_is_there() -> None:
     def said(*objects: Any) -> list[str]:
         before = plane_with(*objects)
-        return list(owners.what_an_owner_holds_is_not_collected(before, TICK, before, (COLLECTED,)))
+        return list(what_an_owner_holds_is_not_collected(before, TICK, before, (COLLECTED,)))
 
     (sentence,) = said(OWNER, CHILD)
     assert "though its owner ConfigMap default/owner" in sentence
@@ -79,11 +95,11 @@ def test_an_object_is_collected_whose_owner_is_there() -> None:
 
 
 def test_an_object_outlives_its_owner() -> None:
-    (sentence,) = owners.nothing_outlives_all_its_owners(plane_with(CHILD))
+    (sentence,) = nothing_outlives_all_its_owners(plane_with(CHILD))
     assert "ConfigMap default/child is still there, and its owner is gone" in sentence
-    assert not list(owners.nothing_outlives_all_its_owners(plane_with(OWNER, CHILD)))
+    assert not list(nothing_outlives_all_its_owners(plane_with(OWNER, CHILD)))
     both = config_map("child", OWNER, config_map("other"))
-    assert not list(owners.nothing_outlives_all_its_owners(plane_with(OWNER, both)))
+    assert not list(nothing_outlives_all_its_owners(plane_with(OWNER, both)))
 
 
 def test_an_owner_is_let_go_before_what_blocks_it() -> None:
@@ -92,8 +108,8 @@ def test_an_owner_is_let_go_before_what_blocks_it() -> None:
     def said(*objects: Any) -> list[str]:
         found = {f"ConfigMap {key_of(obj)}": Cached(obj, 1) for obj in objects}
         view = View((EVERYTHING,), (Cache.of(FrozenMap(found)),))
-        asked = Asked(COLLECTORS[0], "owner", Update(OWNER, 1), True, view, None)
-        return list(endings.foreground_waits_for_what_blocks(None, asked))
+        asked = Asked(GARBAGE_COLLECTORS[0], "owner", Update(OWNER, 1), True, view, None)
+        return list(foreground_waits_for_what_blocks(None, asked))
 
     (sentence,) = said(waiting, CHILD)
     assert "ConfigMap default/child is still there" in sentence
@@ -104,13 +120,15 @@ def test_what_was_to_stay_is_collected() -> None:
     orphaning = config_map("owner", deletion_timestamp=5, finalizers=("orphan",))
     plane = plane_with(orphaning, CHILD)
     asked = event("updated", orphaning, OWNER, by="kubectl")
-    assert endings.left_behind(LeftBehind(), plane, asked, plane) == LeftBehind(), "not heard of"
+    assert left_behind(OrphanedDependents(), plane, asked, plane) == OrphanedDependents(), (
+        "not heard of"
+    )
     plane = start_process(crash(plane, COLLECTOR_OF_ALL), COLLECTOR_OF_ALL)
-    left = endings.left_behind(LeftBehind(), plane, asked, plane)
-    (sentence,) = endings.orphans_stay(plane, TICK, plane, (COLLECTED,), left)
+    left = left_behind(OrphanedDependents(), plane, asked, plane)
+    (sentence,) = orphans_stay(plane, TICK, plane, (COLLECTED,), left)
     assert "was to leave it" in sentence
     let_go = event("deleted", CHILD, config_map("child"))
-    assert not list(endings.orphans_stay(plane, TICK, plane, (let_go,), left))
+    assert not list(orphans_stay(plane, TICK, plane, (let_go,), left))
 
 
 TERMINATING = Namespace(ObjectMeta("x", "", uid="uid of x", deletion_timestamp=5))
@@ -118,29 +136,27 @@ INSIDE = config_map("inside", namespace="x")
 
 
 def test_a_namespace_stays_for_ever() -> None:
-    (sentence,) = namespaces.a_deleted_namespace_goes(plane_with(TERMINATING, INSIDE))
+    (sentence,) = a_deleted_namespace_goes(plane_with(TERMINATING, INSIDE))
     assert sentence == "the namespace x is still there, with 1 object"
     held = config_map("inside", namespace="x", finalizers=("example.com/held",))
-    assert not list(namespaces.a_deleted_namespace_goes(plane_with(TERMINATING, held)))
+    assert not list(a_deleted_namespace_goes(plane_with(TERMINATING, held)))
     others = evolve(TERMINATING, spec=NamespaceSpec(("kubernetes", "example.com/cleaner")))
-    assert not list(namespaces.a_deleted_namespace_goes(plane_with(others)))
+    assert not list(a_deleted_namespace_goes(plane_with(others)))
 
 
 def test_a_namespace_goes_before_what_is_in_it() -> None:
     gone = event("deleted", TERMINATING, TERMINATING)
-    (sentence,) = namespaces.a_namespace_goes_last(EMPTY, TICK, plane_with(INSIDE), (gone,))
+    (sentence,) = a_namespace_goes_last(EMPTY, TICK, plane_with(INSIDE), (gone,))
     assert sentence == "the namespace x is gone, and ConfigMap x/inside is in it"
-    assert not list(namespaces.a_namespace_goes_last(EMPTY, TICK, plane_with(OWNER), (gone,)))
+    assert not list(a_namespace_goes_last(EMPTY, TICK, plane_with(OWNER), (gone,)))
 
 
 def test_what_guards_pods_goes_before_they_have_ended() -> None:
     removed = event("deleted", INSIDE, by="namespace-controller")
     pod = Pod(ObjectMeta("web", "x", uid="uid of web", deletion_timestamp=30))
-    (sentence,) = namespaces.what_guards_pods_outlives_them(
-        plane_with(pod), TICK, EMPTY, (removed,)
-    )
+    (sentence,) = what_guards_pods_outlives_them(plane_with(pod), TICK, EMPTY, (removed,))
     assert sentence.endswith("while the pod x/web has not ended")
-    assert not list(namespaces.what_guards_pods_outlives_them(EMPTY, TICK, EMPTY, (removed,)))
+    assert not list(what_guards_pods_outlives_them(EMPTY, TICK, EMPTY, (removed,)))
 
 
 def test_something_new_in_a_namespace_on_its_way_out() -> None:
@@ -148,7 +164,7 @@ def test_something_new_in_a_namespace_on_its_way_out() -> None:
 
     def said(namespace: Namespace) -> list[str]:
         plane = plane_with(namespace)
-        return list(namespaces.nothing_new_in_a_terminating_namespace(plane, TICK, plane, (made,)))
+        return list(nothing_new_in_a_terminating_namespace(plane, TICK, plane, (made,)))
 
     (sentence,) = said(TERMINATING)
     assert "though the namespace x is on its way out" in sentence
@@ -166,8 +182,8 @@ def test_an_orphan_is_taken_in_and_a_stranger_let_go() -> None:
     right = Pod(ObjectMeta("a", labels=labels, owner_references=owned), template.spec)
     orphan = Pod(ObjectMeta("b", labels=labels), template.spec)
     stranger = Pod(ObjectMeta("c", owner_references=owned), template.spec)
-    assert list(orphans.orphans_find_their_owner(plane_with(rs, right))) == []
-    assert list(orphans.orphans_find_their_owner(plane_with(rs, orphan, stranger))) == [
+    assert list(orphans_find_their_owner(plane_with(rs, right))) == []
+    assert list(orphans_find_their_owner(plane_with(rs, orphan, stranger))) == [
         "Pod default/b is an orphan that ReplicaSet default/web-1 selects",
         "Pod default/c is of ReplicaSet default/web-1, which selects others",
     ]
@@ -177,9 +193,9 @@ def test_a_deletion_that_nothing_holds_up_ends() -> None:
     gone = config_map("gone", finalizers=("orphan",), deletion_timestamp=1)
     held = config_map("held", finalizers=("orphan", "example.com/backup"), deletion_timestamp=1)
     plane = plane_with(gone, held)
-    streams = {"ConfigMap": FrozenMap({COLLECTORS[0]: None})}
+    streams = {"ConfigMap": FrozenMap({GARBAGE_COLLECTORS[0]: None})}
     plane = changed(plane, informers=plane.informers.update(streams))
-    (sentence,) = orphans.deletions_come_to_their_end(plane)
+    (sentence,) = deletions_come_to_their_end(plane)
     assert "ConfigMap default/gone is still there, and nothing holds it" in sentence
 
 
@@ -189,6 +205,6 @@ def test_a_volume_stays_with_its_claim() -> None:
         return PersistentVolume(ObjectMeta("disk", ""), PersistentVolumeSpec(rest=rest))
 
     for uid, count in (("one", 0), ("two", 1)):
-        seen = event("updated", disk(uid), disk("one"), by=volumes.BINDER)
-        found = list(volumes.a_volume_has_one_claim(EMPTY, TICK, EMPTY, (seen,)))
+        seen = event("updated", disk(uid), disk("one"), by=BINDER)
+        found = list(a_volume_has_one_claim(EMPTY, TICK, EMPTY, (seen,)))
         assert len(found) == count

@@ -6,9 +6,16 @@ from attrs import evolve
 from wavetank.invariants.asking import Finding
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared
-from wavetank.invariants.kube import endpoints, scheduling
-from wavetank.invariants.kube import objects as kube
-from wavetank.invariants.kube import placement as kube_feasibility
+from wavetank.invariants.kube.apps.deployments import rollout_completes
+from wavetank.invariants.kube.apps.replica_sets import replicas_converge
+from wavetank.invariants.kube.controllers.informers import informers_catch_up
+from wavetank.invariants.kube.networking.endpoint_slices import endpoints_converge
+from wavetank.invariants.kube.scheduler.placement import a_pending_pod_has_no_placement
+from wavetank.invariants.kube.scheduler.placement import placed_by_hand
+from wavetank.invariants.kube.scheduler.placement import pods_are_bound_where_they_fit
+from wavetank.invariants.kube.scheduler.placement import what_is_bound_is_a_placement
+
+
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import ObjectMeta, key_of
@@ -37,13 +44,13 @@ def settled(rounds: int = 4) -> ControlPlane:
 
 PLANE = settled()
 AT_REST = [
-    kube.replicas_converge,
-    kube.rollout_completes,
-    scheduling.pods_are_bound_where_they_fit,
-    endpoints.endpoints_converge,
-    kube.informers_catch_up,
-    kube_feasibility.a_pending_pod_has_no_placement,
-    kube_feasibility.what_is_bound_is_a_placement,
+    replicas_converge,
+    rollout_completes,
+    pods_are_bound_where_they_fit,
+    endpoints_converge,
+    informers_catch_up,
+    a_pending_pod_has_no_placement,
+    what_is_bound_is_a_placement,
 ]
 
 
@@ -64,11 +71,11 @@ def test_the_example_world_comes_to_rest(check) -> None:
 def test_a_missing_pod_is_missed() -> None:
     pod = PLANE.objects("Pod")[0]
     short = without(PLANE, "Pod", f"default/{pod.metadata.name}")
-    assert "has 2 of 3 pods" in next(kube.replicas_converge(short))
-    assert "has the endpoints" in next(endpoints.endpoints_converge(short))
+    assert "has 2 of 3 pods" in next(replicas_converge(short))
+    assert "has the endpoints" in next(endpoints_converge(short))
     fresh = {name: start_api_server(each, short.store) for name, each in short.servers.items()}
     lost = evolve(short, servers=FrozenMap(fresh))
-    assert "still shows" in next(kube.informers_catch_up(lost))
+    assert "still shows" in next(informers_catch_up(lost))
 
 
 def test_a_pod_that_could_run_and_does_not() -> None:
@@ -76,9 +83,9 @@ def test_a_pod_that_could_run_and_does_not() -> None:
     name = pod.metadata.name
     pending = with_object(PLANE, evolve(pod, spec=evolve(pod.spec, node_name="")))
     assert f"pod default/{name} is pending" in next(
-        scheduling.pods_are_bound_where_they_fit(pending)
+        pods_are_bound_where_they_fit(pending)
     )
-    assert "though it fits on" in next(kube_feasibility.a_pending_pod_has_no_placement(pending))
+    assert "though it fits on" in next(a_pending_pod_has_no_placement(pending))
 
 
 @pytest.mark.parametrize("near", ["web", "nobody"])
@@ -89,8 +96,8 @@ def test_a_pending_pod_has_no_placement_far_from_those_it_must_be_near_to(near: 
     )
     plane = with_object(PLANE, Pod(ObjectMeta("late"), spec))
     for check in (
-        kube_feasibility.a_pending_pod_has_no_placement,
-        scheduling.pods_are_bound_where_they_fit,
+        a_pending_pod_has_no_placement,
+        pods_are_bound_where_they_fit,
     ):
         assert bool(list(check(plane))) == (near == "web"), check.__name__
 
@@ -100,7 +107,7 @@ def test_more_is_bound_than_any_placement_allows() -> None:
     for node in PLANE.objects("Node"):
         small = evolve(node.status, allocatable=node.status.allocatable.set("cpu", 100))
         plane = with_object(plane, evolve(node, status=small))
-    said = next(kube_feasibility.what_is_bound_is_a_placement(plane))
+    said = next(what_is_bound_is_a_placement(plane))
     assert "free cpu: 300m in all on 3 nodes" in said
 
 
@@ -109,7 +116,7 @@ def test_an_old_replica_set_that_stays() -> None:
     container = evolve(rs.spec.template.spec.containers[0], image="web:0")
     template = evolve(rs.spec.template, spec=evolve(rs.spec.template.spec, containers=(container,)))
     old = with_object(PLANE, evolve(rs, spec=evolve(rs.spec, template=template)))
-    said = list(kube.rollout_completes(old))
+    said = list(rollout_completes(old))
     assert said == [
         "Deployment default/web has no ReplicaSet for its template",
         f"old ReplicaSet {key_of(rs)} still has 3 replicas",
@@ -135,9 +142,9 @@ def test_a_pod_that_is_created_with_a_node_while_the_run_goes_on() -> None:
     created = ApiEvent(
         "created", "Pod", key_of(pod), pod.metadata.uid, 9, "kubectl", pod, None, Create(pod), 0
     )
-    assert kube.placed_by_hand(frozenset(), PLANE, created, PLANE) == {pod.metadata.uid}
+    assert placed_by_hand(frozenset(), PLANE, created, PLANE) == {pod.metadata.uid}
     unbound = evolve(created, obj=evolve(pod, spec=evolve(pod.spec, node_name="")))
-    assert not kube.placed_by_hand(frozenset(), PLANE, unbound, PLANE)
+    assert not placed_by_hand(frozenset(), PLANE, unbound, PLANE)
 
 
 def placed(checker: Checker, plane: ControlPlane, bound: Transition) -> tuple[Finding, ...]:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from wavetank.invariants.kube.lost_writes import (
+from wavetank.invariants.kube.apiserver.durability import (
     nothing_vanishes_without_a_deletion,
-    resource_versions_only_grow,
     what_was_acknowledged_is_there,
 )
+from wavetank.invariants.kube.apiserver.resource_versions import resource_versions_only_grow
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import ObjectMeta

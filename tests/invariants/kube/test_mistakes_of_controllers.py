@@ -8,8 +8,8 @@ from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.extensions import invariant_named, invariants_for
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.kube.admission import no_quota_is_overdrawn
-from wavetank.invariants.kube.services import a_service_keeps_its_address
+from wavetank.invariants.kube.networking.service_allocation import a_service_keeps_its_address
+from wavetank.invariants.kube.policy.resource_quotas import no_quota_is_overdrawn
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import ResourceQuota

@@ -9,9 +9,12 @@ import pytest
 from attrs import evolve
 
 from wavetank.defects.bank import defect_named
-from wavetank.invariants.kube import databases
-from wavetank.invariants.kube.databases import an_operator_deletes_for_the_owner_it_knows
-from wavetank.invariants.kube.overwritten import nobody_takes_back_what_he_has_not_seen
+from wavetank.invariants.kube.controllers.writes import nobody_takes_back_what_he_has_not_seen
+from wavetank.invariants.kube.operators.database import (
+    DATABASE_OPERATOR,
+    a_database_has_its_volumes,
+    an_operator_deletes_for_the_owner_it_knows,
+)
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Delete, Update
@@ -29,7 +32,7 @@ from wavetank.model.world import Action
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.kube import KUBE
 
-OPERATOR = databases.OPERATOR
+OPERATOR = DATABASE_OPERATOR
 OURS = f"{DATABASE} default/db"
 
 
@@ -51,7 +54,7 @@ def at_rest(*actions: Action, config: KubeConfig | None = None) -> ControlPlane:
 def test_a_database_has_a_volume_a_member(actions: tuple[Action, ...], claims: int) -> None:
     plane = at_rest(*actions)
     assert len(plane.objects("PersistentVolumeClaim")) == claims
-    assert list(databases.a_database_has_its_volumes(plane)) == []
+    assert list(a_database_has_its_volumes(plane)) == []
 
 
 def test_a_volume_that_nobody_needs_and_one_that_is_missing() -> None:
@@ -59,12 +62,12 @@ def test_a_volume_that_nobody_needs_and_one_that_is_missing() -> None:
     more = evolve(plane.object(DATABASE, "default/db"), spec=database("db", 2, 3).spec)
     (kv,) = (kv for kv in plane.store.keys.values() if kv.value.kind == DATABASE)
     plane = evolve(plane, store=plane.store.put(kv.key, more))
-    assert list(databases.a_database_has_its_volumes(plane)) == [
+    assert list(a_database_has_its_volumes(plane)) == [
         "claim default/db-0 asks for 1 GiB, db for 3",
         "the member db-1 has no claim",
     ]
     plane = evolve(plane, store=plane.store.delete(kv.key))
-    assert list(databases.a_database_has_its_volumes(plane)) == [
+    assert list(a_database_has_its_volumes(plane)) == [
         "claim default/db-0 is still there, and no member of db needs it"
     ]
 

@@ -49,7 +49,7 @@ def test_an_invariant_has_definitions_of_its_own(name: str) -> None:
         and hasattr(thing, "__code__")
         and word not in READS_A_FIELD | WHO_STANDS
     )
-    assert not asked, "tell it anew in invariants/kube, from the documentation"
+    assert not asked, "restate it in invariants/kube/oracle, from the documentation"
 
 
 def test_nothing_is_imported_from_who_decides() -> None:

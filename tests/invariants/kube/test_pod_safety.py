@@ -1,6 +1,6 @@
 """A pod that was replaced must not run again; one that was deleted by force is not counted."""
 
-from wavetank.invariants.kube.pod_safety import Running, one_pod_of_a_name_runs
+from wavetank.invariants.kube.apps.pod_safety import RunningPods, one_pod_of_a_name_runs
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodStarted, PodStopped
 from wavetank.model.sorts import NodeName, Uid
@@ -11,7 +11,7 @@ OLD, NEW = Uid("uid-1"), Uid("uid-2")
 
 def said(*history: PodStarted | PodStopped) -> list[str]:
     """All that is said of a history."""
-    running: Running = FrozenMap()
+    running: RunningPods = FrozenMap()
     found = []
     for seen in history:
         step = one_pod_of_a_name_runs(running, seen)

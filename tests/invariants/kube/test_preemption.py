@@ -10,7 +10,14 @@ from attrs import evolve
 
 from tests.model.controllers.conftest import Driven, granted
 from wavetank.invariants.asking import fold
-from wavetank.invariants.kube import preemption
+from wavetank.invariants.kube.scheduler.preemption import Cascade
+from wavetank.invariants.kube.scheduler.preemption import a_cascade_goes_down
+from wavetank.invariants.kube.scheduler.preemption import one_arrival_drives_out_once
+from wavetank.invariants.kube.scheduler.preemption import only_less_important_pods_make_room
+from wavetank.invariants.kube.scheduler.preemption import preemption_keeps_within_budgets
+from wavetank.invariants.kube.scheduler.preemption import room_is_made_where_it_costs_least
+from wavetank.invariants.kube.scheduler.preemption import room_that_is_made_is_kept
+from wavetank.invariants.kube.scheduler.preemption import victims_are_what_it_takes
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRequirements
 from wavetank.model.api.policy import (
@@ -78,23 +85,23 @@ def test_the_least_important_pods_go_and_no_budget_is_broken() -> None:
 
 WRONG: list[tuple[Any, dict[str, Any], str]] = [
     (
-        preemption.only_less_important_pods_make_room,
+        only_less_important_pods_make_room,
         {"node": "n3", "victims": ("default/equal",)},
         "default/equal is no less important",
     ),
-    (preemption.victims_are_what_it_takes, {"victims": ("default/small",)}, "no room left"),
+    (victims_are_what_it_takes, {"victims": ("default/small",)}, "no room left"),
     (
-        preemption.victims_are_what_it_takes,
+        victims_are_what_it_takes,
         {"victims": ("default/large", "default/small")},
         "fits beside default/small",
     ),
     (
-        preemption.room_is_made_where_it_costs_least,
+        room_is_made_where_it_costs_least,
         {"node": "n2", "victims": ("default/guarded",)},
         "on n1 it would cost less",
     ),
     (
-        preemption.preemption_keeps_within_budgets,
+        preemption_keeps_within_budgets,
         {"node": "n2", "victims": ("default/guarded",)},
         "budget default/guarded can spare 0",
     ),
@@ -130,7 +137,7 @@ def test_nobody_is_bound_into_the_room_of_a_more_important_pod(
     rooms: Any = FrozenMap()
     for seen in scheduler.observed:
         if isinstance(seen, MakesRoom | ReconcileBegan | Asked):
-            rooms = fold(preemption.room_that_is_made_is_kept(rooms, seen), sentences)
+            rooms = fold(room_that_is_made_is_kept(rooms, seen), sentences)
     words = "bind Pod default/successor to n1, where room was made for default/late"
     assert (words in "; ".join(sentences)) is not remembers
 
@@ -140,10 +147,10 @@ def test_a_cascade_that_does_not_go_down_is_seen() -> None:
     there = evolve(MADE, pod="default/small", victims=("default/large",))
     back = evolve(MADE, pod="default/large", victims=("default/small",))
     sentences: list[str] = []
-    so_far = fold(preemption.a_cascade_goes_down(preemption.Cascade(), there), sentences)
+    so_far = fold(a_cascade_goes_down(Cascade(), there), sentences)
     assert sentences == []
-    fold(preemption.a_cascade_goes_down(so_far, back), sentences)
+    fold(a_cascade_goes_down(so_far, back), sentences)
     assert "number 2 that follows from another" in "; ".join(sentences)
     sentences = []
-    fold(preemption.one_arrival_drives_out_once(so_far, back), sentences)
+    fold(one_arrival_drives_out_once(so_far, back), sentences)
     assert "stands in for a pod that had to go itself" in "; ".join(sentences)

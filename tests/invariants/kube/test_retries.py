@@ -2,7 +2,7 @@
 
 import pytest
 
-from wavetank.invariants.kube.retries import Sync, who_was_refused_tries_again
+from wavetank.invariants.kube.controllers.work_queues import SyncErrors, who_was_refused_tries_again
 from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
@@ -25,7 +25,7 @@ DONE, CONFLICT, DOWN = Response(), Response(409, "Conflict"), Response(503, "Ser
     ],
 )
 def test_who_looks_again(answers: tuple[Response, ...], again: int | None, complaint: str) -> None:
-    syncs: FrozenMap[ProcessName, Sync] = FrozenMap()
+    syncs: FrozenMap[ProcessName, SyncErrors] = FrozenMap()
     for answer in answers:
         heard = who_was_refused_tries_again(syncs, Answered(ME, ASK, answer))
         with pytest.raises(StopIteration) as end:

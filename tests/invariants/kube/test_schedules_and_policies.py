@@ -16,10 +16,14 @@ from tests.invariants.kube.asked import (
     said_of,
     telling,
 )
-from wavetank.invariants.kube import (
-    job_policies,
-    schedules,
-)
+from wavetank.invariants.kube.batch.cron_jobs import SCHEDULED_TIME_ANNOTATION
+from wavetank.invariants.kube.batch.cron_jobs import a_cron_job_tells_of_its_jobs
+from wavetank.invariants.kube.batch.cron_jobs import a_job_starts_when_its_schedule_says
+from wavetank.invariants.kube.batch.cron_jobs import jobs_that_run_are_kept
+from wavetank.invariants.kube.batch.cron_jobs import who_is_replaced_goes_first
+from wavetank.invariants.kube.batch.job_policies import a_failed_pod_is_made_again_later
+from wavetank.invariants.kube.batch.job_policies import a_job_is_over_by_its_policies
+from wavetank.invariants.kube.oracle.cron import latest_scheduled_time
 from wavetank.model.api.batch import (
     CronJob,
     CronJobStatus,
@@ -39,7 +43,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def due(at: str) -> Create:
-    notes = FrozenMap({schedules.SCHEDULED: f"2026-03-29T{at}:00Z"})
+    notes = FrozenMap({SCHEDULED_TIME_ANNOTATION: f"2026-03-29T{at}:00Z"})
     return Create(Job(ObjectMeta("tick-1", annotations=notes)))
 
 
@@ -58,7 +62,7 @@ def due(at: str) -> Create:
     ],
 )
 def test_jobs_start_when_their_schedule_says(it: CronJob, at: str, complaint: str) -> None:
-    found = said_of(schedules.a_job_starts_when_its_schedule_says, due(at), it)
+    found = said_of(a_job_starts_when_its_schedule_says, due(at), it)
     assert found == [] if not complaint else complaint in found[0]
 
 
@@ -70,22 +74,22 @@ def ended(name: str, type: str, at: int) -> Job:
 def test_a_cron_job_knows_and_keeps_its_jobs() -> None:
     old, new = ended("tick-1", "Complete", 60), ended("tick-2", "Complete", 120)
     tick = cron("* * * * *", successful_jobs_history_limit=1)
-    monitor: Any = schedules.jobs_that_run_are_kept
+    monitor: Any = jobs_that_run_are_kept
     assert said_of(monitor, Delete("Job", key_of(old)), tick, old, new) == []
     assert "1 are kept" in said_of(monitor, Delete("Job", key_of(new)), tick, old, new)[0]
-    monitor = schedules.a_cron_job_tells_of_its_jobs
+    monitor = a_cron_job_tells_of_its_jobs
     right = CronJobStatus(last_successful_time=120)
     assert said_of(monitor, telling(tick, right), tick, old, new) == []
     runs = evolve(right, active=(ObjectReference("Job", "default", "tick-2", "tick-2"),))
     assert "tick-2 runs, which has ended" in said_of(monitor, telling(tick, runs), tick, new)[0]
     other = evolve(tick, spec=evolve(tick.spec, concurrency_policy="Replace"), status=runs)
     begun = evolve(new, status=JobStatus())
-    monitor = schedules.who_is_replaced_goes_first
+    monitor = who_is_replaced_goes_first
     assert "tick-2 still runs" in said_of(monitor, Create(new), other, begun)[0]
 
 
 def test_a_job_is_over_when_its_policies_say_so() -> None:
-    monitor: Any = job_policies.a_job_is_over_by_its_policies
+    monitor: Any = a_job_is_over_by_its_policies
     since = JobStatus(start_time=NOW - 100)
     late = evolve(JOB, spec=evolve(JOB.spec, active_deadline_seconds=90), status=since)
     told = evolve(since, conditions=(Condition("FailureTarget", reason="DeadlineExceeded"),))
@@ -100,12 +104,12 @@ def test_a_job_is_over_when_its_policies_say_so() -> None:
 
 
 def test_a_number_that_has_failed_for_good_is_left_alone() -> None:
-    monitor = job_policies.a_failed_pod_is_made_again_later
+    monitor = a_failed_pod_is_made_again_later
     assert said_of(monitor, Create(WORKER), JOB) == []
     lost = evolve(JOB, status=JobStatus(failed_indexes="0-1"))
     assert "number 1 has failed for good" in said_of(monitor, Create(WORKER), lost)[0]
 
 
 def test_times_are_told_as_the_api_writes_them() -> None:
-    assert schedules.latest("0 3 * * *", "Europe/Berlin", 0, NOW) == NOW - 300
+    assert latest_scheduled_time("0 3 * * *", "Europe/Berlin", 0, NOW) == NOW - 300
     assert format_time(NOW - 300) == "2026-03-29T01:00:00Z"

@@ -9,7 +9,10 @@ from tests.model.controllers.conftest import Driven, granted
 from tests.model.controllers.test_volumes import claim, pod, storage
 from wavetank.defects.kube.h14_mixed_configuration import settings
 from wavetank.invariants.asking import fold
-from wavetank.invariants.kube import claims, configuration
+from wavetank.invariants.kube.kubelet.pod_dependencies import mounted_configuration_is_followed
+from wavetank.invariants.kube.kubelet.pod_dependencies import replicas_have_one_configuration
+from wavetank.invariants.kube.scheduler.placement import pods_go_where_their_volumes_are
+from wavetank.invariants.kube.storage.attachments import a_volume_of_one_node_is_attached_once
 from wavetank.model.api.attachment import with_attached
 from wavetank.model.api.meta import ObjectMeta, OwnerReference
 from wavetank.model.api.node import Node
@@ -46,7 +49,7 @@ def attached(plane: ControlPlane, *names: str) -> ControlPlane:
 
 
 def test_a_volume_of_one_node_on_two() -> None:
-    check = claims.a_volume_of_one_node_is_attached_once
+    check = a_volume_of_one_node_is_attached_once
     plane = with_object(PLANE, disk())
     assert list(check(attached(plane, "n1"))) == []
     assert list(check(attached(plane, "n1", "n2"))) == ["volume disk is attached to n1 and n2"]
@@ -74,7 +77,7 @@ def test_a_pod_is_sent_away_from_its_volume(monkeypatch) -> None:
         sentences: list[str] = []
         for seen in scheduler.observed:
             if isinstance(seen, Asked):
-                fold(claims.pods_go_where_their_volumes_are(None, seen), sentences)
+                fold(pods_go_where_their_volumes_are(None, seen), sentences)
         assert ("which cannot have its volume disk" in "; ".join(sentences)) is forgets
 
 
@@ -95,9 +98,9 @@ def test_a_configuration_that_is_not_followed() -> None:
     plane = with_object(PLANE, settings("blue"))
     newest = plane.store.revision
     plane = mounting(plane, "n1", "one", newest)
-    assert list(configuration.mounted_configuration_is_followed(plane)) == []
-    assert list(configuration.replicas_have_one_configuration(plane)) == []
+    assert list(mounted_configuration_is_followed(plane)) == []
+    assert list(replicas_have_one_configuration(plane)) == []
     plane = mounting(plane, "n2", "two", newest - 1)
-    (old,) = configuration.mounted_configuration_is_followed(plane)
+    (old,) = mounted_configuration_is_followed(plane)
     assert old.startswith(f"pod default/two on n2 has ConfigMap default/web as of {newest - 1}")
-    assert len(list(configuration.replicas_have_one_configuration(plane))) == 1
+    assert len(list(replicas_have_one_configuration(plane))) == 1

@@ -24,16 +24,21 @@ from tests.invariants.kube.asked import (
     said_of,
     telling,
 )
-from wavetank.invariants.kube import (
-    job_policies,
-    memories,
-    offspring,
-    schedules,
-    services,
-    statuses,
-    versions,
-    volumes,
-)
+from wavetank.invariants.kube.apps.daemon_sets import a_daemon_is_made_for_a_node
+from wavetank.invariants.kube.apps.daemon_sets import a_daemon_set_tells_what_there_is
+from wavetank.invariants.kube.apps.deployments import a_deployment_tells_what_there_is
+from wavetank.invariants.kube.apps.revision_history import the_newest_version_has_the_highest_number
+from wavetank.invariants.kube.apps.revision_history import versions_in_use_are_kept
+from wavetank.invariants.kube.apps.stateful_sets import a_claim_goes_with_whom_its_policy_names
+from wavetank.invariants.kube.apps.stateful_sets import a_stateful_pod_has_its_identity
+from wavetank.invariants.kube.apps.stateful_sets import a_stateful_set_tells_what_there_is
+from wavetank.invariants.kube.batch.cron_jobs import no_time_of_a_schedule_is_missed
+from wavetank.invariants.kube.batch.job_policies import a_job_that_cannot_end_well_fails
+from wavetank.invariants.kube.batch.jobs import a_job_pod_has_work_of_its_own
+from wavetank.invariants.kube.controllers.dependents import what_is_made_is_as_its_owner_says
+from wavetank.invariants.kube.controllers.expectations import nobody_waits_for_what_has_happened
+from wavetank.invariants.kube.networking.service_allocation import no_address_is_lost
+from wavetank.invariants.kube.storage.persistent_volumes import volumes_find_their_places
 from wavetank.model.api.batch import (
     JobSpec,
 )
@@ -67,42 +72,42 @@ from wavetank.model.worlds.kube import KUBE
     ("monitor", "owner", "right", "wrong", "complaint"),
     [
         (
-            offspring.what_is_made_is_as_its_owner_says,
+            what_is_made_is_as_its_owner_says,
             SET,
             MEMBER,
             named(MEMBER, owner_references=()),
             "not managed by StatefulSet default/db",
         ),
         (
-            offspring.what_is_made_is_as_its_owner_says,
+            what_is_made_is_as_its_owner_says,
             LOG,
             DAEMON,
             named(DAEMON, labels=FrozenMap()),
             "lacks labels",
         ),
         (
-            offspring.a_stateful_pod_has_its_identity,
+            a_stateful_pod_has_its_identity,
             SET,
             MEMBER,
             new_member(SET, SET.spec.template, "db-v2", 2),
             "none of db-0, db-1",
         ),
         (
-            offspring.a_stateful_pod_has_its_identity,
+            a_stateful_pod_has_its_identity,
             SET,
             MEMBER,
             evolve(MEMBER, spec=WEB.spec.template.spec),
             "its host is not called db-0",
         ),
         (
-            offspring.a_daemon_is_made_for_a_node,
+            a_daemon_is_made_for_a_node,
             LOG,
             DAEMON,
             evolve(DAEMON, spec=WEB.spec.template.spec),
             "not for one node",
         ),
         (
-            offspring.a_job_pod_has_work_of_its_own,
+            a_job_pod_has_work_of_its_own,
             JOB,
             WORKER,
             new_worker(JOB, 3, None),
@@ -118,13 +123,13 @@ def test_what_is_made_is_as_its_owner_says(
 
 
 def test_two_pods_never_work_on_one_number() -> None:
-    monitor = offspring.a_job_pod_has_work_of_its_own
+    monitor = a_job_pod_has_work_of_its_own
     busy = running(WORKER, JOB, "work-1-a")
     assert "work-1-a has number 1" in said_of(monitor, Create(WORKER), JOB, busy)[0]
 
 
 def test_a_claim_goes_with_whom_its_policy_names() -> None:
-    monitor = offspring.a_claim_goes_with_whom_its_policy_names
+    monitor = a_claim_goes_with_whom_its_policy_names
     policy = ClaimRetention(when_scaled="Delete")
     it = evolve(SET, spec=evolve(SET.spec, persistent_volume_claim_retention_policy=policy))
     kept, pods = PersistentVolumeClaim(ObjectMeta("data-db-0")), (owner_of(MEMBER),)
@@ -136,21 +141,21 @@ def test_a_claim_goes_with_whom_its_policy_names() -> None:
 
 def test_what_has_happened_is_not_waited_for() -> None:
     plane = KUBE.start(KubeConfig())
-    assert list(memories.nobody_waits_for_what_has_happened(plane, frozenset())) == []
+    assert list(nobody_waits_for_what_has_happened(plane, frozenset())) == []
     name = ProcessName("replicaset-controller")
     waits = changed(plane.processes[name], memory=FrozenMap({"uid": Expectations(1, ("pod",))}))
     plane = changed(plane, processes=plane.processes.set(name, waits))
-    (sentence,) = memories.nobody_waits_for_what_has_happened(plane, frozenset())
+    (sentence,) = nobody_waits_for_what_has_happened(plane, frozenset())
     assert "waits for 1 pods of uid to appear and 1 to go" in sentence
 
 
 def test_an_address_that_no_service_has_is_lost() -> None:
     config = KubeConfig(nodes=(), objects=(), controllers=("address-repair",), gives_addresses=True)
     plane = KUBE.start(config)
-    assert list(services.no_address_is_lost(plane)) == []
+    assert list(no_address_is_lost(plane)) == []
     given = RangeAllocation(ObjectMeta(ADDRESSES["IPv4"], ""), (5,))
     plane = changed(plane, store=plane.store.put(store_key_of(given), given))
-    assert list(services.no_address_is_lost(plane)) == [
+    assert list(no_address_is_lost(plane)) == [
         "1 addresses are given away, and Services have 0"
     ]
 
@@ -158,27 +163,27 @@ def test_an_address_that_no_service_has_is_lost() -> None:
 def test_a_status_tells_what_there_is() -> None:
     pods = [running(MEMBER, SET, "db-0"), running(MEMBER, SET, "db-1")]
     right = StatefulSetStatus(2, 2, 2, 2, 2, "db-v2", "db-v2")
-    monitor: Any = statuses.a_stateful_set_tells_what_there_is
+    monitor: Any = a_stateful_set_tells_what_there_is
     assert said_of(monitor, telling(SET, right), SET, *pods) == []
     wrong = evolve(right, ready_replicas=1)
     assert "ready_replicas is 1, it sees 2" in said_of(monitor, telling(SET, wrong), SET, *pods)[0]
 
     nodes, daemon = [example_node(f"n{n}", "a") for n in (1, 2)], running(DAEMON, LOG, "log-1")
     some = DaemonSetStatus(1, 0, 2, 1, 1, 1)
-    monitor = statuses.a_daemon_set_tells_what_there_is
+    monitor = a_daemon_set_tells_what_there_is
     assert said_of(monitor, telling(LOG, some), LOG, daemon, *nodes) == []
     found = said_of(monitor, telling(LOG, evolve(some, number_unavailable=0)), LOG, daemon, *nodes)
     assert "number_unavailable is 0, it sees 1" in found[0]
 
     available = Condition("Available", "False")
-    monitor = statuses.a_deployment_tells_what_there_is
+    monitor = a_deployment_tells_what_there_is
     assert said_of(monitor, telling(WEB, DeploymentStatus(conditions=(available,))), WEB) == []
     enough = DeploymentStatus(conditions=(Condition("Available", "True"),))
     assert "0 pods are available" in said_of(monitor, telling(WEB, enough), WEB)[0]
 
 
 def test_versions_in_use_are_kept() -> None:
-    monitor = versions.versions_in_use_are_kept
+    monitor = versions_in_use_are_kept
     old = ReplicaSet(ObjectMeta("web-1", uid="web-1", owner_references=(owner_of(WEB),)))
     keeps_none = evolve(WEB, spec=evolve(WEB.spec, revision_history_limit=0, paused=True))
     gone = Delete(old.kind, key_of(old))
@@ -219,16 +224,16 @@ def test_what_is_due_is_missed_until_it_is_done() -> None:
     )
     plane = KUBE.start(world)
     asks = (
-        volumes.volumes_find_their_places,
-        schedules.no_time_of_a_schedule_is_missed,
-        job_policies.a_job_that_cannot_end_well_fails,
+        volumes_find_their_places,
+        no_time_of_a_schedule_is_missed,
+        a_job_that_cannot_end_well_fails,
     )
     later = evolve(plane, clock=plane.clock + 100)
     assert [len(list(ask(later))) for ask in asks] == [1, 1, 1]
     for _ in range(8):
         plane = fair_round(KUBE, plane)
     assert [list(ask(plane)) for ask in asks] == [[], [], []]
-    ask = versions.the_newest_version_has_the_highest_number
+    ask = the_newest_version_has_the_highest_number
     assert list(ask(plane)) == []
     log = plane.object("DaemonSet", "default/log")
     rolled = evolve(log, spec=evolve(log.spec, template=fails.spec.template))

@@ -14,7 +14,15 @@ from attrs import evolve
 
 from tests.model.controllers.conftest import Driven
 from wavetank.invariants.invariant import declared
-from wavetank.invariants.kube import daemon_sets, stateful_sets, workloads
+from wavetank.invariants.kube.apps.daemon_sets import daemons_are_on_every_node
+from wavetank.invariants.kube.apps.daemon_sets import daemons_are_replaced_within_bounds
+from wavetank.invariants.kube.apps.deployments import a_rollout_stays_within_its_surge
+from wavetank.invariants.kube.apps.deployments import recreate_waits_for_old_pods
+from wavetank.invariants.kube.apps.replica_sets import pods_that_serve_go_last
+from wavetank.invariants.kube.apps.stateful_sets import a_pod_comes_once_its_old_claim_is_gone
+from wavetank.invariants.kube.apps.stateful_sets import stateful_pods_are_replaced_from_the_top
+from wavetank.invariants.kube.apps.stateful_sets import stateful_pods_come_and_go_in_order
+from wavetank.invariants.kube.apps.stateful_sets import stateful_sets_converge
 from wavetank.model.api.daemon_set import (
     DaemonSet,
     DaemonSetSpec,
@@ -105,7 +113,7 @@ def rollout(strategy: str = "RollingUpdate", paused: bool = False) -> Driven:
 
 
 def test_a_new_version_starts_within_the_surge(monkeypatch: pytest.MonkeyPatch) -> None:
-    monitor = workloads.a_rollout_stays_within_its_surge
+    monitor = a_rollout_stays_within_its_surge
     assert told(monitor, rollout().observed) == []
     assert told(monitor, rollout(paused=True).observed) == []
     made = "wavetank.model.controllers.new_replica_set.new_replica_set_replicas"
@@ -116,7 +124,7 @@ def test_a_new_version_starts_within_the_surge(monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_recreate_has_no_two_versions_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monitor = workloads.recreate_waits_for_old_pods
+    monitor = recreate_waits_for_old_pods
     assert told(monitor, rollout("Recreate").observed) == []
     monkeypatch.setattr(deployment, "is_terminal", lambda pod: True)
     assert "pod a is still there" in told(monitor, rollout("Recreate").observed)[0]
@@ -130,9 +138,9 @@ def test_a_ready_pod_is_not_deleted_before_one_that_is_not(monkeypatch: pytest.M
         driven.works()
         return driven
 
-    assert told(workloads.pods_that_serve_go_last, shrinks().observed) == []
+    assert told(pods_that_serve_go_last, shrinks().observed) == []
     monkeypatch.setattr(replica_set, "ranked", lambda pods, *_: pods)
-    said = told(workloads.pods_that_serve_go_last, shrinks().observed)
+    said = told(pods_that_serve_go_last, shrinks().observed)
     assert "default/a, though b is of less use" in said[0]
 
 
@@ -146,7 +154,7 @@ def stateful(*pods: tuple[str, bool], replicas: int = 3) -> Driven:
 
 
 def test_stateful_pods_wait_for_each_other(monkeypatch: pytest.MonkeyPatch) -> None:
-    monitor = stateful_sets.stateful_pods_come_and_go_in_order
+    monitor = stateful_pods_come_and_go_in_order
     up, down = ("db-0", True), ("db-0", False)
     for pods in ((up,), (down,), (up, ("db-1", True), ("db-3", True), ("db-4", True))):
         assert told(monitor, stateful(*pods).observed) == []
@@ -155,7 +163,7 @@ def test_stateful_pods_wait_for_each_other(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_stateful_pods_are_replaced_one_by_one(monkeypatch: pytest.MonkeyPatch) -> None:
-    monitor = stateful_sets.stateful_pods_are_replaced_from_the_top
+    monitor = stateful_pods_are_replaced_from_the_top
     all_up = [(f"db-{n}", True) for n in range(3)]
     assert told(monitor, stateful(*all_up).observed) == []
     right = sets.outdated
@@ -174,14 +182,14 @@ def test_daemons_are_replaced_node_by_node(monkeypatch: pytest.MonkeyPatch) -> N
         driven.works()
         return driven
 
-    assert told(daemon_sets.daemons_are_replaced_within_bounds, updates().observed) == []
+    assert told(daemons_are_replaced_within_bounds, updates().observed) == []
     right = placing.resolve_int_or_percent
     monkeypatch.setattr(
         placing,
         "resolve_int_or_percent",
         lambda said, of, round_up: 3 * right(said, of, round_up=True),
     )
-    said = told(daemon_sets.daemons_are_replaced_within_bounds, updates().observed)
+    said = told(daemons_are_replaced_within_bounds, updates().observed)
     assert "1 may wait for their new one, and n0 do already" in said[0]
 
 
@@ -189,16 +197,16 @@ def test_at_rest_every_number_and_every_node_has_its_pod() -> None:
     db = StatefulSet(ObjectMeta("db"), StatefulSetSpec(2, SELECTOR, OLD))
     logs = DaemonSet(ObjectMeta("logs"), DaemonSetSpec(SELECTOR, OLD))
     plane = KUBE.start(KubeConfig(objects=(db, logs)))
-    missing = list(stateful_sets.stateful_sets_converge(plane))
+    missing = list(stateful_sets_converge(plane))
     assert missing == [
         "StatefulSet default/db has no pod db-0",
         "StatefulSet default/db has no pod db-1",
     ]
-    assert len(list(daemon_sets.daemons_are_on_every_node(plane))) == 3
+    assert len(list(daemons_are_on_every_node(plane))) == 3
     for _ in range(3):
         plane = fair_round(KUBE, plane)
-    assert list(stateful_sets.stateful_sets_converge(plane)) == []
-    assert list(daemon_sets.daemons_are_on_every_node(plane)) == []
+    assert list(stateful_sets_converge(plane)) == []
+    assert list(daemons_are_on_every_node(plane)) == []
 
 
 @pytest.mark.parametrize(("policy", "is_excused"), [("Delete", True), ("Retain", False)])
@@ -216,8 +224,8 @@ def test_a_pod_may_have_waited_for_a_claim_that_went_unnoticed(
     db = StatefulSet(ObjectMeta("db"), spec)
     missing = ["StatefulSet default/db has no pod db-0"]
     nobody = KUBE.start(KubeConfig(objects=(db,)))
-    assert list(stateful_sets.stateful_sets_converge(nobody)) == ([] if is_excused else missing)
-    strict = list(stateful_sets.a_pod_comes_once_its_old_claim_is_gone(nobody))
+    assert list(stateful_sets_converge(nobody)) == ([] if is_excused else missing)
+    strict = list(a_pod_comes_once_its_old_claim_is_gone(nobody))
     assert strict == (missing if is_excused else [])
     size = ResourceRequirements(FrozenMap({"storage": GIB}))
     modes = Rest({"accessModes": ("ReadWriteOnce",)})
@@ -225,7 +233,7 @@ def test_a_pod_may_have_waited_for_a_claim_that_went_unnoticed(
         ObjectMeta("data-db-0"), PersistentVolumeClaimSpec(size, rest=modes)
     )
     kept = KUBE.start(KubeConfig(objects=(db, there)))
-    assert list(stateful_sets.stateful_sets_converge(kept)) == missing
+    assert list(stateful_sets_converge(kept)) == missing
 
 
 @pytest.mark.parametrize(("wanted", "is_excused"), [("gone", True), ("fast", False)])
@@ -243,9 +251,9 @@ def test_pods_may_wait_for_a_volume_whose_storage_class_is_gone(
     fast = StorageClass(ObjectMeta("fast", ""), "disks.example.com")
     plane = KUBE.start(KubeConfig(objects=(db, claim, fast)))
     missing = ["StatefulSet default/db has no pod db-0"]
-    assert list(stateful_sets.stateful_sets_converge(plane)) == ([] if is_excused else missing)
+    assert list(stateful_sets_converge(plane)) == ([] if is_excused else missing)
     elsewhere = KUBE.start(KubeConfig(objects=(db, claim)))  # nobody waits for volumes there
-    assert list(stateful_sets.stateful_sets_converge(elsewhere)) == missing
+    assert list(stateful_sets_converge(elsewhere)) == missing
 
 
 def test_a_surge_that_never_gets_ready_leaves_the_old_daemon_beside_the_new() -> None:
@@ -258,4 +266,4 @@ def test_a_surge_that_never_gets_ready_leaves_the_old_daemon_beside_the_new() ->
     for _ in range(3):
         plane = fair_round(KUBE, plane)
     assert len(plane.objects("Pod")) == 6
-    assert list(daemon_sets.daemons_are_on_every_node(plane)) == []
+    assert list(daemons_are_on_every_node(plane)) == []

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from tests.invariants.kube.test_kube_invariants import PLANE
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.kube.uids import Uids
+from wavetank.invariants.kube.apiserver.uids import UidSet
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Delete
@@ -126,12 +126,12 @@ def test_a_cache_shows_a_predecessor() -> None:
 
 @given(st.lists(st.integers(0, 12).map("uid-{:04}".format) | st.sampled_from(["a", "7", "x-7"])))
 def test_a_set_of_uids_agrees_with_set(uids: list[str]) -> None:
-    made, expected = Uids(), set()
+    made, expected = UidSet(), set()
     for uid in uids:
         assert (uid in made) == (uid in expected)
         made = made.add(uid)
         expected.add(uid)
-    forwards = Uids()
+    forwards = UidSet()
     for uid in sorted(expected):
         forwards = forwards.add(uid)
     assert (made, hash(made)) == (forwards, hash(forwards))

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from wavetank.invariants.kube.wellness import stay_well
+from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.model.api.attachment import attached_to, in_use_on
 from wavetank.model.api.claims import ZONE, can_be_on
 from wavetank.model.api.meta import KubeObject, ObjectMeta
@@ -127,10 +127,10 @@ def test_the_class_of_a_claim_may_be_named_by_its_annotation() -> None:
 def test_who_deletes_a_class_is_not_told_that_its_pods_are_missing() -> None:
     wants = pod("one", "n1").spec
     plane = after(0, storage("WaitForFirstConsumer"), claim())
-    assert stay_well(plane, wants, "default")
+    assert stays_healthy(plane, wants, "default")
     without = after(0, claim())
     without = evolve(without, config=plane.config)
-    assert not stay_well(without, wants, "default")
+    assert not stays_healthy(without, wants, "default")
 
 
 def test_a_volume_stays_in_the_zone_of_its_first_pod() -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from wavetank.invariants.kube.pods import why_not_on
+from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import (
     Container,
@@ -48,4 +48,4 @@ def test_where_a_pod_fits_beside_another(late: Pod, there: Pod, fits: list[str])
     snapshot = take_snapshot(NODES.values(), [there])
     assert [n.name for n in snapshot.nodes if CURRENT.refuses(late, n, snapshot) is None] == fits
     placed = [(there, there.spec.node_name)]
-    assert [n for n in NODES if why_not_on(late, NODES[n], NODES, placed) is None] == fits
+    assert [n for n in NODES if find_unfit_reason(late, NODES[n], NODES, placed) is None] == fits

@@ -19,7 +19,7 @@ from tests.whatif.dumps import (
     thing,
     with_disk,
 )
-from wavetank.invariants.kube.pods import why_not_on
+from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.watch_cache import Cached
@@ -151,5 +151,5 @@ def test_what_is_kept_is_what_counting_anew_gives() -> None:
         assert kept == snapshot_of_objects((*view.list("Node"), *view.list("Pod")))
         nodes = {info.name: info.node for info in kept.nodes}
         placed = [(each, each.spec.node_name) for each in view.list("Pod")]
-        refused = {name for name in nodes if why_not_on(pod, nodes[name], nodes, placed)}
+        refused = {name for name in nodes if find_unfit_reason(pod, nodes[name], nodes, placed)}
         assert decide(pod, kept).refusals.keys() == refused

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from attrs import evolve
 
-from wavetank.invariants.kube.leader_election import (
-    Deposed,
+from wavetank.invariants.kube.controllers.leader_election import (
+    LeaseHolders,
     each_component_has_a_leader,
     lease_transitions_count_the_holders,
     one_leader_at_any_time,
@@ -159,7 +159,7 @@ def test_transitions_of_a_lease(holder: str, transitions: int, is_right: bool) -
 def test_writes_of_a_leader_that_was_taken_over_from_are_counted() -> None:
     (pod, *_) = SETTLED.objects("Pod")
     write = ApiEvent("updated", "Pod", "default/web", "uid-9", 9, FIRST, pod, pod, Update(pod), 0)
-    deposed = Deposed(FrozenMap({"replicaset-controller": SECOND}), writes=1)
+    deposed = LeaseHolders(FrozenMap({"replicaset-controller": SECOND}), writes=1)
     (said,) = only_who_has_the_lease_writes(deposed, write)
     assert said.endswith(f"{SECOND} has the lease: write 2 of this kind")
     assert list(only_who_has_the_lease_writes(deposed, evolve(write, by=SECOND))) == []

@@ -7,7 +7,12 @@ from attrs import evolve
 
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.kube.patience import LONGEST, ROUNDS, rollout_rounds, rounds_to_rest
+from wavetank.invariants.kube.oracle.convergence import (
+    BASE_ROUNDS,
+    MAX_ROLLOUT_ROUNDS,
+    rollout_rounds,
+    rounds_to_converge,
+)
 from wavetank.model.api.workloads import Deployment, DeploymentStrategy, RollingUpdate
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
@@ -51,7 +56,7 @@ def calm_of(world: Any, layer: Layer[Any] = KUBE, name: str = "") -> CalmVerdict
 def test_a_rollout_whose_pods_have_to_be_ready_for_long_is_waited_for() -> None:
     verdict = calm_of(rolled_out(slow(1, 700)))
     assert (verdict.verdict, verdict.findings) == ("reached", ())
-    assert verdict.rounds > ROUNDS
+    assert verdict.rounds > BASE_ROUNDS
 
 
 def without_deployment_controller(plane: Any) -> tuple[Action, ...]:
@@ -67,17 +72,17 @@ def test_a_rollout_that_never_completes_is_told_however_slow_it_may_be() -> None
     assert "has no ReplicaSet for its template" in verdict.findings[0].evidence[0]
     never_the_same = evolve(stuck, shape=lambda _: object())
     late = calm_of(world, never_the_same, "rollout_completes")
-    assert (late.verdict, late.rounds) == ("not_reached", rounds_to_rest(world))
+    assert (late.verdict, late.rounds) == ("not_reached", rounds_to_converge(world))
 
 
 @pytest.mark.parametrize("replicas", [1, 3, 12])
 def test_the_bound_grows_with_the_batches_of_a_rollout(replicas: int) -> None:
     world = KUBE.start(KubeConfig(objects=(slow(replicas, 100),)))
-    assert rounds_to_rest(world) == ROUNDS + (replicas + 1) * 13
+    assert rounds_to_converge(world) == BASE_ROUNDS + (replicas + 1) * 13
 
 
 def test_what_takes_more_than_an_hour_is_not_waited_for() -> None:
     """However long its pods have to be ready, no calm becomes endless."""
     endless = slow(3, 2_000_000_000)
-    assert rollout_rounds(endless) > LONGEST
+    assert rollout_rounds(endless) > MAX_ROLLOUT_ROUNDS
     assert calm_of(rolled_out(endless)).verdict == "reached"

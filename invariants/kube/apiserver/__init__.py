@@ -1,0 +1,1 @@
+"""Invariants of the API server: reads, watches, writes, deletion and admission."""

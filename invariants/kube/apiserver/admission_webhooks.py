@@ -1,0 +1,80 @@
+"""Admission webhooks: an object that a webhook denies is not created.
+
+Source: Kubernetes documentation (Dynamic Admission Control). Webhook configurations are read
+directly, not through the model's admission chain.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.invariants.invariant import transition
+from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+_CONFIGURATION_KINDS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
+
+_EXEMPT_KINDS = ("IPAddress", "RangeAllocation", *_CONFIGURATION_KINDS)
+"""Kinds that bypass webhooks: the API server's internal objects and webhook configurations."""
+
+_BEHAVIOUR_PREFIX = "webhook.wavetank/"
+_SELECTORS = ("namespaceSelector", "objectSelector", "matchConditions")
+
+
+def _deny_all_webhooks(plane: ControlPlane) -> Iterator[tuple[str, Any]]:
+    """Yield (name, webhook) for each webhook that denies everything and is in all watch caches."""
+    caches = [each.cache.objects for each in plane.servers.values() if each.cache is not None]
+    for kind in _CONFIGURATION_KINDS:
+        known: list[Mapping[str, Any]] = [cache.get(kind) or {} for cache in caches]
+        for key, cached in (known[0] if known else {}).items():
+            if any(other.get(key) != cached for other in known):
+                continue
+            annotations = cached.obj.metadata.annotations
+            for hook in cached.obj.rest.get("webhooks") or ():
+                words = (
+                    annotations.get(f"{_BEHAVIOUR_PREFIX}{hook.get('name')}", "")
+                    .split(":")[0]
+                    .split()
+                )
+                if words == ["deny"] and not any(hook.get(each) for each in _SELECTORS):
+                    yield hook["name"], hook
+
+
+def _rule_matches_create(rule: Any, kind: str) -> bool:
+    """Return whether a webhook rule matches the creation of an object of this kind."""
+    row = kind_named(kind)
+    attributes = (
+        ("operations", "CREATE"),
+        ("apiGroups", row.group),
+        ("apiVersions", row.version),
+        ("resources", row.plural),
+    )
+    matches = all({word, "*"} & set(rule.get(field) or ()) for field, word in attributes)
+    return matches and rule.get("scope") in (None, "*")
+
+
+def _was_already_admitted(plane: ControlPlane, event: ApiEvent) -> bool:
+    """Return whether an API server was already handling the request, and so had admitted it."""
+    in_flight = (each for server in plane.servers.values() for each in server.handling.values())
+    return any(each.request is event.request for each in in_flight)
+
+
+@transition("kube", source="Kubernetes documentation: Dynamic Admission Control", sees=(ApiEvent,))
+def what_a_webhook_denies_is_not_made(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """No object is created while every API server knows of an admission webhook that denies it."""
+    for event in observed:
+        if (
+            event.verb != "created"
+            or event.kind in _EXEMPT_KINDS
+            or _was_already_admitted(before, event)
+        ):
+            continue
+        for name, hook in _deny_all_webhooks(before):
+            if any(_rule_matches_create(rule, event.kind) for rule in hook.get("rules") or ()):
+                yield f"{event.sentence()}, which webhook {name} denies"

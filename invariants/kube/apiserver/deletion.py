@@ -1,0 +1,106 @@
+"""Deletion: deletionTimestamp, finalizers, graceful pod deletion and preconditions.
+
+Sources: Kubernetes API conventions, and the Kubernetes documentation on pod termination.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects, written_objects
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Bind, Delete
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action, Observation
+
+
+@transition("kube", source="API conventions: deletion, finalizers", sees=(ApiEvent,))
+def deletion_is_not_taken_back(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """An object's deletionTimestamp is never cleared or moved later."""
+    for kind in ("Pod", "Deployment", "ReplicaSet", "Service"):
+        for was, now in written_objects(observed, kind):
+            if was is None or now is None or was.metadata.uid != now.metadata.uid:
+                continue
+            old, new = was.metadata.deletion_timestamp, now.metadata.deletion_timestamp
+            if old is not None and (new is None or new > old):
+                yield f"{kind} {key_of(now)}: deletion_timestamp went from {old} to {new}"
+
+
+_PROPAGATION_FINALIZERS = ("orphan", "foregroundDeletion")
+"""Finalizers that record the propagation policy. A later DELETE may change them."""
+
+
+@transition("kube", source=f"{CONVENTIONS}: finalizers", sees=(ApiEvent,))
+def no_finalizer_comes_after_the_deletion(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """No finalizer is added to an object that is being deleted.
+
+    The ``orphan`` and ``foregroundDeletion`` finalizers are exempt.
+    """
+    for event, was, now in updated_objects(observed):
+        new = set(now.metadata.finalizers) - set(was.metadata.finalizers)
+        if was.metadata.deletion_timestamp is not None and new - set(_PROPAGATION_FINALIZERS):
+            yield f"{event.kind} {event.key} is being deleted, and gets {', '.join(sorted(new))}"
+
+
+@transition("kube", source=f"{CONVENTIONS}: finalizers", sees=(ApiEvent,))
+def what_a_finalizer_holds_stays(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """A DELETE does not remove an object that still has finalizers.
+
+    The ``orphan`` and ``foregroundDeletion`` finalizers are exempt.
+    """
+    for event in observed:
+        if event.verb == "deleted" and isinstance(event.request, Delete):
+            left = [
+                name
+                for name in event.obj.metadata.finalizers
+                if name not in _PROPAGATION_FINALIZERS
+            ]
+            if left:
+                yield f"{event.sentence()}, though {', '.join(left)} was to let it go first"
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Pod termination",
+    sees=(ApiEvent,),
+    of=("Pod",),
+)
+def a_pod_has_its_time_to_end(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """A bound pod is removed only when it is terminal or its grace period is zero."""
+    for event in observed:
+        if event.verb != "deleted" or not isinstance(event.obj, Pod):
+            continue
+        pod, request = event.obj, event.request
+        requested_grace = getattr(request, "grace_period_seconds", None)
+        if pod.metadata.deletion_grace_period_seconds == 0:
+            continue  # the grace period was already zero, and something else delayed the removal
+        spec_grace = pod.spec.termination_grace_period_seconds
+        is_finished = pod.status.phase in ("Succeeded", "Failed")
+        if pod.spec.node_name and not is_finished and requested_grace != 0 and spec_grace != 0:
+            yield f"{event.sentence()}, while it was {pod.status.phase} on {pod.spec.node_name}"
+
+
+@history("kube", source="API server: delete preconditions", sees=(ApiEvent,))
+def preconditions_are_kept(nothing: None, seen: Observation) -> Generator[str, None, None]:
+    """A deletion or binding with a UID precondition never affects an object with another UID."""
+    if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete):
+        uid = seen.request.uid
+        is_same_object = seen.request.kind == seen.kind and seen.request.key == seen.key
+        if is_same_object and uid is not None and uid != seen.uid:
+            yield f"{seen.sentence()}: only uid {uid} was to be deleted, not {seen.uid}"
+    elif isinstance(seen, ApiEvent) and isinstance(seen.request, Bind):
+        uid = seen.request.uid
+        if uid not in (None, seen.uid):
+            yield f"{seen.sentence()}: only uid {uid} was to be bound, not {seen.uid}"

@@ -1,0 +1,87 @@
+"""Durability: stored objects and acknowledged writes are never lost.
+
+Kubernetes relies on etcd for these guarantees. They are checked against ``ControlPlane.store``, the
+state that etcd has applied, and never against a cache.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.state import stored
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.world import Action
+
+
+@transition(
+    "kube",
+    source="API conventions: deletion; etcd documentation: durability",
+    reads=stored,
+)
+def nothing_vanishes_without_a_deletion(
+    before: Store, action: Action, after: Store
+) -> Iterator[str]:
+    """A stored object stays unchanged until it is updated or deleted."""
+    if _continues_history(after, before):
+        return
+    changed = {event.key for event in after.events_after(before.revision)}
+    for key, kv in before.keys.items():
+        now = after.get(key)
+        if key in changed or (now is not None and now.mod_revision == kv.mod_revision):
+            continue
+        description = f"{kv.value.kind} {key_of(kv.value)} ({kv.value.metadata.uid})"
+        if now is None:
+            yield (
+                f"{description} of resourceVersion {kv.mod_revision} is gone, and nobody has "
+                "deleted it"
+            )
+        else:
+            yield (
+                f"{description} was at resourceVersion {kv.mod_revision}, is at "
+                f"{now.mod_revision}, "
+                "and nobody has changed it"
+            )
+
+
+def _continues_history(after: Store, before: Store) -> bool:
+    """Return whether the last event of ``before`` is also in the history of ``after``."""
+    if not before.history or before.revision < after.compact_revision:
+        return True
+    size = len(before.history)
+    last: Any = before.history[size - 1]
+    if len(after.history) >= size and after.history[size - 1] is last:
+        return True  # events were only appended
+    events = after.events_after(last.revision - 1)
+    return bool(events) and events[0] == last
+
+
+@transition("kube", source="Kubernetes API: what was answered is durable", sees=(Answered,))
+def what_was_acknowledged_is_there(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """An object whose creation was acknowledged exists until it is deleted."""
+    store = after.store
+    for answered in observed:
+        response = answered.response
+        if not response.ok or not isinstance(answered.request, Create) or response.obj is None:
+            continue
+        obj, version = response.obj, response.resource_version
+        key, uid = store_key(obj.kind, key_of(obj)), obj.metadata.uid
+        found = store.get(key)
+        if (found is not None and found.value.metadata.uid == uid) or (
+            version < store.compact_revision
+        ):
+            continue
+        later = store.events_after(version)
+        if not any(event.key == key and event.kind == "delete" for event in later):
+            yield (
+                f"{answered.process} was told that {obj.kind} {key_of(obj)} ({uid}) is created at "
+                f"resourceVersion {version}; it is not there, and nobody has deleted it"
+            )

@@ -1,0 +1,59 @@
+"""The pod binding subresource: when a pod's nodeName may be set.
+
+Sources: ``BindingREST`` in ``pkg/registry/core/pod/storage/storage.go``, and KEP-3521.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects, written_objects
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+
+@transition(
+    "kube",
+    source="Pod binding subresource: nodeName is set once",
+    sees=(ApiEvent,),
+    of=("Pod",),
+)
+def one_bind_a_pod(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A pod is bound at most once: its nodeName never changes after it is set."""
+    for was, now in written_objects(observed, "Pod"):
+        if was is None or now is None or was.metadata.uid != now.metadata.uid:
+            continue
+        if was.spec.node_name and was.spec.node_name != now.spec.node_name:
+            yield f"pod {key_of(now)} moved from {was.spec.node_name} to {now.spec.node_name}"
+
+
+@transition(
+    "kube",
+    source="pkg/registry/core/pod/storage/storage.go: BindingREST",
+    sees=(ApiEvent,),
+    of=("Pod",),
+)
+def a_pod_that_ends_is_not_bound(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """A pod that is being deleted is not bound to a node."""
+    for event, was, now in updated_objects(observed):
+        is_late = was.metadata.deletion_timestamp is not None
+        if isinstance(now, Pod) and is_late and was.spec.node_name != now.spec.node_name:
+            yield f"pod {event.key} is being deleted, and is bound to {now.spec.node_name}"
+
+
+@transition("kube", source="KEP-3521: Pod Scheduling Readiness", sees=(ApiEvent,), of=("Pod",))
+def a_gated_pod_is_not_bound(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """A pod that has scheduling gates is not bound to a node."""
+    for event, _, now in updated_objects(observed):
+        if isinstance(now, Pod) and now.spec.node_name and now.spec.rest.get("schedulingGates"):
+            yield f"pod {event.key} has scheduling gates, and is bound to {now.spec.node_name}"

@@ -1,0 +1,192 @@
+"""GET and LIST: each resourceVersion semantics gives its documented guarantee.
+
+Source: Kubernetes API concepts, "Resource versions". Responses are compared with etcd's history,
+not with an API server's cache. A consistent read is linearizable if it returns a state that existed
+between its request and its response. Compacted revisions cannot be checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from attrs import frozen
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import transition
+from wavetank.model.api.kinds import store_key, store_prefix
+from wavetank.model.apiserver.requests import Get, List, Response
+from wavetank.model.client.observed import Answered, Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+CONCEPTS = "Kubernetes API concepts: resource versions"
+
+ReadKey = tuple[str, str, str, int, bool]
+"""A read request: process, kind, key, resourceVersion (-1 if unset), and whether it is exact."""
+
+
+def _read_key(process: str, request: Get | List) -> ReadKey:
+    if isinstance(request, Get):
+        return (process, request.kind, request.key, -1, True)
+    version = -1 if request.resource_version is None else request.resource_version
+    return (process, request.kind, request.key, version, request.exact)
+
+
+@frozen
+class PendingReads:
+    """Identical reads that await a response.
+
+    ``since`` is etcd's revision when the first was sent. ``count`` is their number.
+    """
+
+    since: int
+    count: int = 1
+
+
+@frozen
+class ReadLog:
+    """The pending (``open``) reads, and for each ``answered`` read the revision when it was
+    sent.
+    """
+
+    open: FrozenMap[ReadKey, PendingReads] = FrozenMap()
+    answered: FrozenMap[ReadKey, int] = FrozenMap()
+
+
+@ghost("kube", start=lambda plane: ReadLog(), sees=(Asked, Answered))
+def reads(
+    so_far: ReadLog, before: ControlPlane, seen: Asked | Answered, after: ControlPlane
+) -> ReadLog:
+    """The etcd revision at which each read was sent."""
+    if not isinstance(seen.request, Get | List):
+        return so_far
+    read = _read_key(seen.process, seen.request)
+    pending = so_far.open.get(read)
+    if isinstance(seen, Asked):
+        # The step may write after sending the read, so use the revision before the step.
+        now = (
+            PendingReads(before.store.revision)
+            if pending is None
+            else PendingReads(pending.since, pending.count + 1)
+        )
+        return ReadLog(so_far.open.set(read, now), so_far.answered)
+    if pending is None:
+        return so_far
+    left = so_far.open.discard(read)
+    if pending.count > 1:
+        left = left.set(read, PendingReads(pending.since, pending.count - 1))
+    return ReadLog(left, so_far.answered.set(read, pending.since))
+
+
+@transition("kube", source=f"{CONCEPTS}, unset", sees=(Answered,), ghosts=(reads,))
+def a_get_shows_the_present(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Answered, ...],
+    known: ReadLog,
+) -> Iterator[str]:
+    """A GET without a resourceVersion returns a state that existed during the request."""
+    for answered in observed:
+        request, response = answered.request, answered.response
+        if not isinstance(request, Get) or response.code not in (200, 404):
+            continue
+        since = known.answered.get(_read_key(answered.process, request))
+        if since is None or since < after.store.compact_revision:
+            continue
+        found = response.resource_version if response.ok else 0
+        versions = _versions_since(after.store, store_key(request.kind, request.key), since)
+        if found not in versions:
+            yield (
+                f"{answered.process} gets {request.kind} {request.key} {_describe_version(found)}; "
+                "since it has "
+                f"asked it was {', then '.join(map(_describe_version, versions))}"
+            )
+
+
+def _describe_version(version: int) -> str:
+    return f"at resourceVersion {version}" if version else "not there"
+
+
+def _versions_since(store: Store, key: str, since: int) -> tuple[int, ...]:
+    """Return the versions that a key has had since a revision, with 0 for absent."""
+    found: list[int] = []
+    for event in store.events_after(since):
+        if event.key == key:
+            if not found:
+                found.append(0 if event.previous is None else event.previous.mod_revision)
+            found.append(0 if event.kind == "delete" else event.revision)
+    now = store.get(key)
+    return tuple(found) or (0 if now is None else now.mod_revision,)
+
+
+@transition("kube", source=f"{CONCEPTS}", sees=(Answered,), ghosts=(reads,))
+def a_list_is_as_new_as_was_asked(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Answered, ...],
+    known: ReadLog,
+) -> Iterator[str]:
+    """A LIST honours the requested resourceVersion: most recent, not older than, or exact."""
+    for answered in observed:
+        request, response = answered.request, answered.response
+        if not isinstance(request, List) or not response.ok:
+            continue
+        found, wanted = response.resource_version, request.resource_version
+        if wanted is None:
+            since = known.answered.get(_read_key(answered.process, request), 0)
+            if found < since:
+                yield (
+                    f"{answered.process} lists {request.kind} of now and is told the state at "
+                    f"{found}; when it asked there was {since} already"
+                )
+        elif found < wanted or (request.exact and found != wanted):
+            how = "at" if request.exact else "not older than"
+            yield (
+                f"{answered.process} lists {request.kind} {how} {wanted} and is told the state at "
+                f"{found}"
+            )
+
+
+@transition("kube", source=f"{CONCEPTS}, the resourceVersion of a list", sees=(Answered,))
+def a_list_shows_one_state(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """A LIST returns exactly the objects that existed at the resourceVersion that it reports."""
+    for answered in observed:
+        request, response = answered.request, answered.response
+        if isinstance(request, List) and response.ok:
+            for difference in _find_list_differences(after.store, request, response):
+                yield f"{answered.process} lists {request.kind}: {difference}"
+
+
+def _find_list_differences(store: Store, request: List, response: Response) -> Iterator[str]:
+    revision = response.resource_version
+    if revision < store.compact_revision:
+        return
+    if revision > store.revision:
+        yield f"it is told the state at {revision}, which is still to come"
+        return
+    expected = versions_at(store, store_prefix(request.kind) + request.key, revision)
+    listed = {kv.key: kv.mod_revision for kv in response.obj}
+    for key in sorted(expected.keys() | listed.keys()):
+        if expected.get(key) != listed.get(key):
+            stored_version, listed_version = expected.get(key, 0), listed.get(key, 0)
+            yield (
+                f"at {revision} {key} was {_describe_version(stored_version)}, it is told "
+                f"{_describe_version(listed_version)}"
+            )
+
+
+def versions_at(store: Store, prefix: str, revision: int) -> Mapping[str, int]:
+    """Return the versions, by key, that the objects with this prefix had at a revision."""
+    found = {kv.key: kv.mod_revision for kv in store.range(prefix)}
+    for event in reversed(store.events_after(revision)):
+        if event.key.startswith(prefix):
+            found.pop(event.key, None)
+            if event.previous is not None:
+                found[event.key] = event.previous.mod_revision
+    return found

@@ -1,0 +1,107 @@
+"""resourceVersions: each identifies one state, and updates use them for optimistic locking.
+
+Source: Kubernetes API conventions (resourceVersion; concurrency control).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.state import stored, stored_keys
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent, Corrupted
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action, Observation
+
+CONVENTIONS = "Kubernetes API conventions"
+
+
+@transition(
+    "kube",
+    source="API conventions: resourceVersion; etcd documentation: revisions",
+    reads=stored,
+)
+def resource_versions_only_grow(before: Store, action: Action, after: Store) -> Iterator[str]:
+    """The store's resourceVersion never decreases."""
+    if after.revision < before.revision:
+        yield f"the objects went from resourceVersion {before.revision} to {after.revision}"
+
+
+@transition(
+    "kube",
+    source=f"{CONVENTIONS}: resourceVersion",
+    each=stored_keys,
+)
+def a_resource_version_stands_for_one_state(
+    key: str, before: KeyValue | None, action: Action, after: KeyValue | None
+) -> Iterator[str]:
+    """Every change to an object increases its resourceVersion."""
+    if before is None or after is None or after.mod_revision > before.mod_revision:
+        return
+    if after.value != before.value:
+        yield f"{key} has changed from {before.mod_revision} to {after.mod_revision}"
+
+
+@transition("kube", source=f"{CONVENTIONS}: resourceVersion", sees=(Answered,))
+def an_answer_tells_what_was_written(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """The response to a write holds the object as it was stored, with that resourceVersion.
+
+    The exception is the update that removes the last finalizer of a terminating object, which
+    deletes the object.
+    """
+    store = after.store
+    for answered in observed:
+        request, response = answered.request, answered.response
+        if not response.ok or not isinstance(request, Create | Update | UpdateStatus):
+            continue
+        version, obj = response.resource_version, response.obj
+        if obj is None or version <= store.compact_revision:
+            continue
+        key = store_key(obj.kind, key_of(obj))
+        events = store.events_after(version - 1, version)
+        if not any(
+            each.key == key and (each.kind == "delete" or each.current.value == obj)
+            for each in events
+        ):
+            yield (
+                f"{answered.process} is told that {obj.kind} {key_of(obj)} is at {version}, where "
+                "it was never like that"
+            )
+
+
+@history(
+    "kube",
+    source="API server: optimistic concurrency",
+    start=FrozenMap(),
+    sees=(ApiEvent, Corrupted),
+)
+def no_update_is_lost(
+    versions: FrozenMap[str, int], seen: Observation
+) -> Generator[str, None, FrozenMap[str, int]]:
+    """An update with a resourceVersion succeeds only if that is the object's current version."""
+    if not isinstance(seen, ApiEvent | Corrupted):
+        return versions
+    key = f"{seen.kind} {seen.key}"
+    if isinstance(seen, Corrupted):
+        return versions.set(key, seen.resource_version)
+    request = seen.request
+    if isinstance(request, Update | UpdateStatus) and request.resource_version is not None:
+        current = versions.get(key)
+        is_same_object = request.obj.kind == seen.kind and key_of(request.obj) == seen.key
+        if is_same_object and current is not None and request.resource_version != current:
+            yield (
+                f"{seen.sentence()}: based on version {request.resource_version}, "
+                f"but {current} was there"
+            )
+    if seen.verb == "deleted":
+        return versions.discard(key)
+    return versions.set(key, seen.resource_version)

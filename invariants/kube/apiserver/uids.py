@@ -1,0 +1,131 @@
+"""UIDs: each identifies exactly one object over the lifetime of the cluster.
+
+Source: Kubernetes API conventions.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Generator, Iterator
+
+from attrs import frozen
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.state import stored_keys
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+
+@frozen
+class UidSet:
+    """An immutable set of UIDs, stored compactly because most are numbered consecutively.
+
+    ``runs`` maps a prefix to its ranges of numbers (first, last), ascending and not adjacent.
+    ``others`` holds the UIDs that do not end in a number.
+    """
+
+    runs: FrozenMap[str, tuple[tuple[int, int], ...]] = FrozenMap()
+    others: frozenset[str] = frozenset()
+
+    def __contains__(self, uid: str) -> bool:
+        text, number = _split_uid(uid)
+        if number is None:
+            return uid in self.others
+        runs = self.runs.get(text, ())
+        place = bisect_right(runs, number, key=lambda run: run[0]) - 1
+        return place >= 0 and number <= runs[place][1]
+
+    def add(self, uid: str) -> UidSet:
+        """Return the set with this UID added."""
+        if uid in self:
+            return self
+        text, number = _split_uid(uid)
+        if number is None:
+            return UidSet(self.runs, self.others | {uid})
+        runs = list(self.runs.get(text, ()))
+        place = bisect_right(runs, number, key=lambda run: run[0])
+        first = last = number
+        if place < len(runs) and runs[place][0] == number + 1:
+            last = runs.pop(place)[1]
+        if place and runs[place - 1][1] == number - 1:
+            place -= 1
+            first = runs.pop(place)[0]
+        runs.insert(place, (first, last))
+        return UidSet(self.runs.set(text, tuple(runs)), self.others)
+
+
+def _split_uid(uid: str) -> tuple[str, int | None]:
+    """Split a UID into a prefix and its trailing number. The prefix includes the digit count."""
+    text = uid.rstrip("0123456789")
+    digits = uid[len(text) :]
+    return (f"{text}{len(digits)} ", int(digits)) if digits and digits.isascii() else (uid, None)
+
+
+def _initial_uids(plane: ControlPlane) -> UidSet:
+    uids = UidSet()
+    for kv in plane.store.keys.values():
+        uids = uids.add(kv.value.metadata.uid)
+    return uids
+
+
+@ghost("kube", start=_initial_uids, sees=(ApiEvent,))
+def uids_given(given: UidSet, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> UidSet:
+    """Every UID that an object has ever had."""
+    return given.add(seen.uid) if seen.verb == "created" else given
+
+
+@history("kube", source="API conventions: uid", sees=(ApiEvent,), ghosts=(uids_given,))
+def uids_are_never_reused(
+    nothing: None, seen: ApiEvent, given: UidSet
+) -> Generator[str, None, None]:
+    """A UID is never assigned to a second object.
+
+    The API server's internal objects have no UID.
+    """
+    if seen.verb == "created" and seen.uid and seen.uid in given:
+        yield f"{seen.sentence()}: uid {seen.uid} was given before"
+
+
+KeysByUid = FrozenMap[str, str]
+
+
+def _initial_keys_by_uid(plane: ControlPlane) -> KeysByUid:
+    found: dict[str, str] = {}
+    for key, kv in plane.store.keys.items():
+        found.setdefault(kv.value.metadata.uid, key)
+    return FrozenMap(found)
+
+
+@ghost("kube", start=_initial_keys_by_uid, when=stored_keys)
+def bearers_of_uids(
+    bearers: KeysByUid, before: ControlPlane, seen: None, after: ControlPlane
+) -> KeysByUid:
+    """The key of the object that has each UID. If several have it, the key of the first."""
+    for key, was, now in after.store.keys.changes_from(before.store.keys):
+        old = None if was is None else was.value.metadata.uid
+        new = None if now is None else now.value.metadata.uid
+        if old != new:
+            if old is not None and bearers.get(old) == key:
+                bearers = bearers.discard(old)
+            if new is not None and new not in bearers:
+                bearers = bearers.set(new, key)
+    return bearers
+
+
+@transition(
+    "kube",
+    source="API conventions: uid",
+    each=stored_keys,
+    ghosts=(bearers_of_uids,),
+)
+def names_and_uids_are_unique(
+    key: str, before: KeyValue | None, action: Action, after: KeyValue | None, bearers: KeysByUid
+) -> Iterator[str]:
+    """No two existing objects have the same UID."""
+    uid = None if after is None else after.value.metadata.uid
+    if uid and bearers[uid] != key:
+        yield f"{bearers[uid]} and {key} both have uid {uid}"

@@ -1,0 +1,81 @@
+"""Updates: immutable metadata, the generation, and the status subresource.
+
+Source: Kubernetes API conventions. Each write is checked by comparing the object before and after
+it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.apiserver.requests import Bind, Update, UpdateStatus
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.evolve import evolve
+from wavetank.model.world import Action
+
+
+@transition("kube", source=f"{CONVENTIONS}: metadata", sees=(ApiEvent,))
+def an_identity_never_changes(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """An update never changes an object's UID, name, namespace or creationTimestamp."""
+    for event, was, now in updated_objects(observed):
+        for name in ("uid", "name", "namespace", "creation_timestamp"):
+            old, new = getattr(was.metadata, name), getattr(now.metadata, name)
+            if old != new:
+                yield f"{event.kind} {event.key}: {name} went from {old} to {new}"
+
+
+@transition("kube", source=f"{CONVENTIONS}: generation", sees=(ApiEvent,))
+def the_generation_counts_changes_of_the_spec(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """An object's generation increases by one when its spec changes, and otherwise stays the same.
+
+    It may also increase when deletion is requested, and when a Deployment's annotations change (the
+    registry's Deployment strategy). For a kind without a spec, everything but metadata counts as
+    the spec. Kinds without a generation are exempt. So are bindings, which the conventions do not
+    cover.
+    """
+    for event, was, now in updated_objects(observed):
+        old, new = was.metadata.generation, now.metadata.generation
+        if not old or isinstance(event.request, Bind):
+            continue
+        marked = was.metadata.deletion_timestamp != now.metadata.deletion_timestamp
+        has_changed = _spec_of(was) != _spec_of(now)
+        if event.kind == "Deployment":
+            marked |= was.metadata.annotations != now.metadata.annotations
+        if new != old + 1 if has_changed else new != old and not (marked and new == old + 1):
+            what = "has changed" if has_changed else "is the same"
+            yield f"{event.kind} {event.key}: generation {old} became {new}, the spec {what}"
+
+
+def _spec_of(obj: Any) -> Any:
+    return obj.spec if hasattr(obj, "spec") else evolve(obj, metadata=ObjectMeta())
+
+
+_WRITTEN_AND_KEPT = {UpdateStatus: ("status", "spec"), Update: ("spec", "status")}
+"""For each request type, the part of the object that it writes and the part that it keeps."""
+
+
+@transition("kube", source=f"{CONVENTIONS}: spec and status", sees=(ApiEvent,))
+def spec_and_status_are_written_apart(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """A status update does not change the spec, and a regular update does not change the status.
+
+    A new pod is Pending, whatever status the request contains.
+    """
+    for event in observed:
+        if event.verb == "created" and event.kind == "Pod" and event.obj.status.phase != "Pending":
+            yield f"{event.sentence()}: it begins as {event.obj.status.phase}"
+    for event, was, now in updated_objects(observed):
+        written, kept = _WRITTEN_AND_KEPT.get(type(event.request), ("", ""))
+        if kept and getattr(was, kept, None) != getattr(now, kept, None):
+            yield f"{event.sentence()}: its {written} was to be updated, its {kept} has changed"

@@ -1,0 +1,197 @@
+"""Watch caches: however far a cache lags, it shows a state that etcd has had.
+
+The check is incremental. A cache that was correct stays correct if exactly the objects written in
+between have changed.
+
+The coverage targets lead step by step to anomaly A1, in which a kubelet restarts against a stalled
+API server. They compare that server with the most current one, not with etcd.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+
+from attrs import frozen
+
+from wavetank.invariants.invariant import sometimes, transition
+from wavetank.invariants.kube.apiserver.reads import versions_at
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.api_server import ApiServer
+from wavetank.model.apiserver.watch_cache import NO_OBJECTS, Cached, WatchCache
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.stalls import STALL
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
+
+REGISTRY_PREFIX = "/registry/"
+NO_CACHED_OBJECTS: FrozenMap[str, Cached] = FrozenMap()
+
+
+@transition(
+    "kube",
+    source="Kubernetes API server, storage/cacher; etcd issue 15220",
+    when=attrgetter("servers"),
+)
+def a_watch_cache_shows_a_state_that_was(
+    before: ControlPlane, action: Action, after: ControlPlane
+) -> Iterator[str]:
+    """A watch cache at a resourceVersion holds exactly the objects that etcd held at that
+    version.
+    """
+    for name, server in after.servers.items():
+        cache, was = server.cache, before.servers[name].cache
+        if cache is None or cache is was:
+            continue
+        if (
+            was is None
+            or was.since != cache.since
+            or was.revision < after.store.compact_revision - 1
+        ):
+            differs = _compare_snapshot(after.store, cache)
+        else:
+            differs = _compare_increment(after.store, was, cache)
+        for key, version in differs:
+            how = f"not at {version}" if version else "still there"
+            yield f"{name} has seen everything up to {cache.revision}, and {key} is {how}"
+
+
+def _compare_snapshot(store: Store, cache: WatchCache) -> Iterator[tuple[str, int]]:
+    """Yield (key, expected version) where a newly filled cache is wrong. 0 means absent."""
+    if not store.compact_revision <= cache.revision <= store.revision:
+        return
+    expected = versions_at(store, REGISTRY_PREFIX, cache.revision)
+    actual = {
+        store_key(kind, key): cached.resource_version
+        for kind, objects in cache.objects.items()
+        for key, cached in objects.items()
+    }
+    for key in sorted(expected.keys() | actual.keys()):
+        if expected.get(key) != actual.get(key):
+            yield key, expected.get(key, 0)
+
+
+def _compare_increment(store: Store, was: WatchCache, now: WatchCache) -> Iterator[tuple[str, int]]:
+    """Yield (key, expected version) where a cache's changes differ from etcd's events."""
+    happened: dict[tuple[str, str], int] = {}
+    for event in store.events_after(was.revision, now.revision):
+        obj = event.current.value
+        happened[obj.kind, key_of(obj)] = 0 if event.kind == "delete" else event.revision
+    for (kind, name), version in happened.items():
+        cached = now.objects.get(kind, NO_CACHED_OBJECTS).get(name)
+        if version != (0 if cached is None else cached.resource_version):
+            yield store_key(kind, name), version
+    for kind, objects in now.objects.items():
+        earlier = was.objects.get(kind, NO_CACHED_OBJECTS)
+        if objects is not earlier:
+            for name, old, _ in objects.changes_from(earlier):
+                if (kind, name) not in happened:
+                    yield store_key(kind, name), 0 if old is None else old.resource_version
+
+
+@sometimes(
+    "kube",
+    source="API server: the watch cache lags behind etcd",
+    when=attrgetter("servers", "store"),
+)
+def an_api_server_lags(plane: ControlPlane) -> bool:
+    """A running API server has not received all of etcd's changes."""
+    return any(plane.is_behind(name) for name in plane.servers)
+
+
+STALE_CACHE_ISSUE = (
+    "kubernetes/kubernetes issue 59848: each API server has a watch cache of its own"
+)
+
+
+def _kubelet_name(node: str) -> ProcessName:
+    return ProcessName(f"kubelet-{node}")
+
+
+@frozen
+class StalePod:
+    """A deleted pod that an API server still shows.
+
+    - ``server``: that API server.
+    - ``was``: the pod that it shows.
+    - ``now``: the pod of the same name on the most current API server, or None.
+    """
+
+    server: str
+    was: Pod
+    now: Pod | None
+
+
+def _stale_pods(plane: ControlPlane) -> Iterator[StalePod]:
+    """Yield the deleted pods that stalled API servers show without a deletionTimestamp."""
+    if not plane.stalled:
+        return
+    pods = _cached_pods(max(plane.servers.values(), key=_cache_revision))
+    for name in plane.stalled:
+        server = plane.servers[name]
+        shown = _cached_pods(server)
+        if shown is pods or server.cache is None:
+            continue
+        for _, now, was in shown.changes_from(pods):
+            if was is None or is_deleting(was.obj):
+                continue
+            if now is None or now.obj.metadata.uid != was.obj.metadata.uid:
+                yield StalePod(server.name, was.obj, None if now is None else now.obj)
+
+
+def _cache_revision(server: ApiServer) -> int:
+    return -1 if server.cache is None else server.cache.revision
+
+
+def _cached_pods(server: ApiServer) -> FrozenMap[str, Cached]:
+    return NO_OBJECTS if server.cache is None else server.cache.objects.get(Pod.kind, NO_OBJECTS)
+
+
+def _may_stall(plane: ControlPlane) -> bool:
+    return len(plane.servers) > 1 and not plane.faults.is_spent(STALL)
+
+
+@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall)
+def an_api_server_shows_a_pod_that_is_gone(plane: ControlPlane) -> bool:
+    """A stalled API server shows a pod that another API server knows to be deleted."""
+    return any(True for _ in _stale_pods(plane))
+
+
+def _replaced_pods(plane: ControlPlane) -> Iterator[tuple[str, str]]:
+    """Yield (API server, node) where the server shows a stopped pod that was replaced elsewhere."""
+    for each in _stale_pods(plane):
+        node, now = each.was.spec.node_name, each.now
+        new_node = "" if now is None else now.spec.node_name
+        if new_node == node or not {new_node, node} <= plane.machines.keys():
+            continue
+        has_stopped = each.was.metadata.uid not in plane.machines[node].pods
+        if has_stopped and now is not None and now.metadata.uid in plane.machines[new_node].pods:
+            yield each.server, node
+
+
+@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall)
+def an_api_server_shows_the_pod_before(plane: ControlPlane) -> bool:
+    """A stalled API server shows a stopped pod whose replacement runs on another node."""
+    return any(True for _ in _replaced_pods(plane))
+
+
+@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall)
+def a_kubelet_asks_the_past(plane: ControlPlane) -> bool:
+    """A kubelet is connected to an API server that still shows a replaced pod on its node."""
+    return any(
+        plane.connections[_kubelet_name(node)] == name for name, node in _replaced_pods(plane)
+    )
+
+
+@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall)
+def a_kubelet_starts_from_the_past(plane: ControlPlane) -> bool:
+    """A kubelet is down and will restart from a list that still has a replaced pod on its node."""
+    return any(
+        plane.connections[_kubelet_name(node)] == name
+        and not plane.processes[_kubelet_name(node)].up
+        for name, node in _replaced_pods(plane)
+    )

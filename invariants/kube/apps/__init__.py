@@ -1,0 +1,1 @@
+"""Invariants of the apps API group: Deployments, ReplicaSets, StatefulSets and DaemonSets."""

@@ -1,0 +1,416 @@
+"""DaemonSets: one pod on each eligible node, rolling updates, backoff and status.
+
+Source: Kubernetes documentation (DaemonSet). Node eligibility is derived from labels and taints, so
+most invariants skip DaemonSets whose template has an affinity.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Iterator
+
+from wavetank.invariants.counted import counted
+from wavetank.invariants.invariant import always, eventually, history
+from wavetank.invariants.kube.oracle.admission import is_admissible
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.daemon_sets import (
+    daemon_pod_range,
+    may_have_missed_node_update,
+    target_node,
+)
+from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL, TERMINAL_PHASES
+from wavetank.invariants.kube.oracle.ownership import (
+    created_dependent,
+    has_orphans,
+    is_controlled_by,
+    selected_dependents,
+)
+from wavetank.invariants.kube.oracle.pod_health import stays_healthy
+from wavetank.invariants.kube.oracle.pods import (
+    has_been_ready_for,
+    is_active_for,
+    is_ready,
+    is_terminal,
+)
+from wavetank.invariants.kube.oracle.rollouts import resolve_percentage
+from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
+from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.kube.oracle.status_updates import find_status_mismatches, status_update_of
+from wavetank.model.api.controller_revision import ControllerRevision
+from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.kinds import store_prefix
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, PodTemplate
+from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.client.index import ORPHANS
+from wavetank.model.client.observed import Asked, ReconcileBegan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+
+DAEMON_SET_CONTROLLER = "daemonset-controller"
+
+
+def _has_pod_by_owner_name(plane: ControlPlane, owner: DaemonSet, node: str) -> bool:
+    """Return whether the node has a pod whose controller has the DaemonSet's name.
+
+    A node that becomes eligible again then triggers no sync, even if that pod has failed or belongs
+    to a deleted DaemonSet.
+    """
+    managers = (controller_of(pod) for pod in plane.objects(Pod.kind) if pod.spec.node_name == node)
+    return (owner.kind, owner.metadata.name) in ((by.kind, by.name) for by in managers if by)
+
+
+def _checked_daemon_sets(owners: Iterable[DaemonSet]) -> Iterator[DaemonSet]:
+    for owner in owners:
+        if not is_deleting(owner) and owner.spec.template.spec.affinity is None:
+            yield owner
+
+
+@eventually("kube", source="DaemonSet documentation", within=rounds_to_converge)
+def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
+    """A DaemonSet eventually has one up-to-date pod on each eligible node, and none elsewhere."""
+    for owner in _checked_daemon_sets(plane.objects(DaemonSet.kind)):
+        pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]
+        images = [container.image for container in owner.spec.template.spec.containers]
+        strategy = owner.spec.update_strategy
+        never_ready = not stays_healthy(plane, owner.spec.template.spec, owner.metadata.namespace)
+        # A new pod that does not fit on its node never becomes ready either.
+        never_ready = never_ready or any(
+            not pod.spec.node_name and not feasible_nodes(plane, pod) for pod in pods
+        )
+        rolls = strategy.type == "RollingUpdate" and not never_ready
+        rolls = rolls and not may_have_missed_node_update(plane, owner)
+        surges = strategy.rolling_update is not None and strategy.rolling_update.max_surge
+        for node in plane.objects(Node.kind):
+            name = node.metadata.name
+            node_pods = [
+                pod
+                for pod in pods
+                if target_node(pod) == name and pod.status.phase not in TERMINAL_PHASES
+            ]
+            fewest, most = daemon_pod_range(owner, node)
+            if not most:  # an unbound pod triggers no sync
+                node_pods = [pod for pod in node_pods if pod.spec.node_name]
+            if any(target_node(pod) == name and pod.status.phase == "Failed" for pod in pods):
+                fewest = 0 if plane.processes[ProcessName(DAEMON_SET_CONTROLLER)].later else fewest
+            if not node_pods and _has_pod_by_owner_name(plane, owner, name):
+                fewest = 0 if may_have_missed_node_update(plane, owner) else fewest
+            if not is_admissible(plane, owner.spec.template.spec, owner.metadata.namespace):
+                fewest = 0
+            if never_ready and surges and most:
+                most += 1  # the old pod stays until the new one is ready, which is never
+            if not fewest <= len(node_pods) <= most:
+                count = counted(len(node_pods), "pod")
+                yield f"DaemonSet {key_of(owner)} has {count} for node {name}, not {most}"
+            for pod in node_pods:
+                if rolls and [c.image for c in pod.spec.containers] != images:
+                    yield f"pod {key_of(pod)} is still of an old version"
+
+
+@always(
+    "kube",
+    source="kubernetes/kubernetes issue 54096",
+    reads=stored,
+    anomaly="D1",
+)
+def one_daemon_a_node(store: Store) -> Iterator[str]:
+    """A DaemonSet never has two non-terminating pods for one node.
+
+    The check does not allow for maxSurge.
+    """
+    found: dict[tuple[str, str], str] = {}
+    for kv in store.range(store_prefix(Pod.kind)):
+        pod = kv.value
+        owner = controller_of(pod)
+        if owner is None or owner.kind != DaemonSet.kind or is_deleting(pod):
+            continue
+        place = owner.uid, target_node(pod)
+        if place in found:
+            yield f"pods {found[place]} and {key_of(pod)} are both for node {place[1]}"
+        found[place] = key_of(pod)
+
+
+@history(
+    "kube",
+    source="DaemonSet documentation: how daemon pods are scheduled, taints and tolerations",
+    sees=(Asked,),
+    by=("daemonset-controller",),
+)
+def a_daemon_is_made_for_a_node(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """A new DaemonSet pod targets exactly one node, and tolerates not-ready and unreachable taints.
+
+    That node has no other active pod of the same revision.
+    """
+    found = created_dependent(seen)
+    if found is None or not isinstance(found[0], DaemonSet):
+        return
+    owner, pod = found
+    terms = None if pod.spec.affinity is None else pod.spec.affinity.node
+    targets = {field.values for term in terms or () for field in term.match_fields}
+    if len(targets) != 1 or len(next(iter(targets))) != 1:
+        yield f"{seen.sentence()}: it is not for one node"
+    tolerated = {(each.key, each.effect) for each in pod.spec.tolerations}
+    for key, effect in (("not-ready", "NoExecute"), ("unreachable", "NoExecute")):
+        if (f"node.kubernetes.io/{key}", effect) not in tolerated:
+            yield f"{seen.sentence()}: it does not stand a node that is {key}"
+    revision = pod.metadata.labels.get(REVISION_HASH_LABEL)
+    for other in seen.view.managed_by(Pod, owner.metadata.uid):
+        affinity = other.spec.affinity
+        fields = [f.values for t in (affinity and affinity.node) or () for f in t.match_fields]
+        is_live = not is_deleting(other) and other.status.phase not in TERMINAL_PHASES
+        if (
+            is_live
+            and fields[:1] == [*targets][:1]
+            and other.metadata.labels.get(REVISION_HASH_LABEL) == revision
+        ):
+            yield f"{seen.sentence()}, though {other.metadata.name} is there for the same node"
+
+
+@history(
+    "kube",
+    source="DaemonSet documentation: rolling update, maxUnavailable",
+    start=(),
+    sees=(ReconcileBegan, Asked),
+    by=(DAEMON_SET_CONTROLLER,),
+)
+def daemons_are_replaced_within_bounds(
+    gone: tuple[str, ...], seen: ReconcileBegan | Asked
+) -> Generator[str, None, tuple[str, ...]]:
+    """A rolling update deletes an available pod only while fewer than maxUnavailable nodes lack
+    one.
+
+    Unavailable old pods may be deleted at any time, and do not count towards the limit.
+    """
+    if seen.process != DAEMON_SET_CONTROLLER:
+        return gone
+    if isinstance(seen, ReconcileBegan):
+        return ()
+    request, view = seen.request, seen.view
+    if not isinstance(request, Delete) or request.kind != Pod.kind:
+        return gone
+    owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
+    if owner is None or pod is None or owner.spec.template.spec.affinity is not None:
+        return gone
+    if any(is_active_for(owner, each) for each in view.managed_by(Pod, ORPHANS)):
+        return gone  # it may have just adopted them
+    pods = [each for each in view.managed_by(Pod, owner.metadata.uid) if not is_deleting(each)]
+    if not _is_available(pod, owner, view.now) or _count_on_node(pods, target_node(pod)) > 1:
+        return gone
+    nodes = {
+        str(node.metadata.name) for node in view.list(Node) if daemon_pod_range(owner, node)[0]
+    }
+    images = [container.image for container in owner.spec.template.spec.containers]
+    settled = {
+        target_node(each)
+        for each in pods
+        if _is_available(each, owner, view.now) or [c.image for c in each.spec.containers] != images
+    }
+    waiting = (nodes - settled) | set(gone)
+    most = _max_unavailable(owner, len(nodes))
+    if target_node(pod) in nodes and len(waiting) >= most:
+        names = ", ".join(sorted(waiting))
+        yield f"{seen.sentence()}: {most} may wait for their new one, and {names} do already"
+    return (*gone, target_node(pod)) if target_node(pod) in nodes else gone
+
+
+@history(
+    "kube",
+    source="DaemonSet documentation: maxSurge",
+    start=0,
+    sees=(
+        ReconcileBegan,
+        Asked,
+    ),
+    by=(DAEMON_SET_CONTROLLER,),
+)
+def daemons_surge_within_bounds(
+    made: int, seen: ReconcileBegan | Asked
+) -> Generator[str, None, int]:
+    """Pods are created only for eligible nodes, and beside an available pod on at most maxSurge
+    nodes.
+    """
+    if isinstance(seen, ReconcileBegan):
+        return 0
+    view, pod = seen.view, seen.request.obj if isinstance(seen.request, Create) else None
+    owner = view.get(DaemonSet, str(seen.key))
+    if not isinstance(pod, Pod) or owner is None or owner.spec.template.spec.affinity is not None:
+        return made
+    pods = [p for p in view.managed_by(Pod, owner.metadata.uid) if is_active_for(owner, p)]
+    node_pods = [each for each in pods if target_node(each) == target_node(pod)]
+    nodes = [node.metadata.name for node in view.list(Node) if daemon_pod_range(owner, node)[0]]
+    if not node_pods and target_node(pod) not in nodes and not view.managed_by(Pod, ORPHANS):
+        yield f"{seen.sentence()} for node {target_node(pod)}, which wants none"
+    if not any(_is_available(each, owner, view.now) for each in node_pods):
+        return made
+    update = owner.spec.update_strategy.rolling_update
+    most = 0 if update is None else resolve_percentage(update.max_surge, len(nodes), up=True)
+    surging = made + sum(_count_on_node(pods, node) > 1 for node in nodes)
+    if surging >= most:
+        yield f"{seen.sentence()} beside another: {most} nodes may have two, and {surging} have"
+    return made + 1
+
+
+@history(
+    "kube",
+    source="daemon_controller.go: podsShouldBeOnNode, shouldContinueRunning",
+    sees=(Asked,),
+    by=(DAEMON_SET_CONTROLLER,),
+)
+def a_daemon_that_may_stay_is_left_alone(nothing: None, seen: Asked) -> Iterator[str]:
+    """A node's only daemon pod is not deleted while it is up to date, even under a NoSchedule
+    taint.
+
+    Only the first request of a sync is checked. Until then the sync has adopted no orphan and
+    created no revision that its cache lacks.
+    """
+    request, view = seen.request, seen.view
+    if not seen.first or not isinstance(request, Delete) or request.kind != Pod.kind:
+        return
+    owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
+    if owner is None or pod is None or pod.status.phase in TERMINAL_PHASES:
+        return
+    uid, spec, node = owner.metadata.uid, owner.spec.template.spec, view.get(Node, target_node(pod))
+    if (
+        node is None
+        or spec.affinity is not None
+        or spec.node_name
+        or not daemon_pod_range(owner, node)[1]
+    ):
+        return
+    versions = view.list(ControllerRevision, owner.metadata.namespace)
+    owned = view.managed_by(ControllerRevision, uid)
+    last = max((each.revision for each in owned if not is_deleting(each)), default=0)
+    newest = {
+        each.metadata.labels.get(REVISION_HASH_LABEL)
+        for each in versions
+        if controller_of(each) is None or (each in owned and each.revision >= last)
+    }
+    is_new = newest == {pod.metadata.labels.get(REVISION_HASH_LABEL)} and _revision_fields(
+        pod
+    ) == _revision_fields(owner.spec.template)
+    if is_new and _count_on_node(view.managed_by(Pod, uid), target_node(pod)) == 1:
+        yield f"{seen.sentence()}, which is up to date and may stay on {target_node(pod)}"
+
+
+FailedPodDeletions = FrozenMap[str, tuple[int, int]]
+"""(time of the last deletion, count) of failed pods, by process, DaemonSet and node."""
+
+BACKOFF_RESET = 1800
+"""Seconds after which the backoff of a node that rejects pods is reset."""
+
+
+@history(
+    "kube",
+    source="kubernetes/kubernetes issue 30628; daemon_controller.go: failedPodsBackoff",
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Asked),
+    by=(DAEMON_SET_CONTROLLER,),
+)
+def failed_daemons_are_replaced_ever_more_slowly(
+    gone: FailedPodDeletions, seen: ReconcileBegan | Asked
+) -> Generator[str, None, FailedPodDeletions]:
+    """Failed daemon pods on a node are replaced with exponential backoff."""
+    if isinstance(seen, ReconcileBegan):
+        if gone and not seen.memory:  # it has just started, and has no backoff records
+            return FrozenMap({key: at for key, at in gone.items() if seen.process not in key})
+        return gone
+    request = seen.request
+    if not isinstance(request, Delete) or request.kind != Pod.kind:
+        return gone
+    pod = seen.view.get(Pod, request.key)
+    owner = None if pod is None else controller_of(pod)
+    if pod is None or owner is None or pod.status.phase != "Failed":
+        return gone
+    daemon_set = seen.view.get(DaemonSet, str(seen.key))
+    if daemon_set is None or _revision_fields(daemon_set.spec.template) != _revision_fields(pod):
+        return gone  # a rolling update replaces it immediately
+    node = seen.view.get(Node, target_node(pod))
+    if node is not None and not daemon_pod_range(daemon_set, node)[1]:
+        return gone  # it will not be replaced
+    place, now = f"{seen.process} {owner.uid} {target_node(pod)}", seen.view.now
+    last, times = gone.get(place, (0, 0))
+    if now - last > BACKOFF_RESET:
+        times = 0
+    least = min(2 ** (times - 1), 900) if times else 0
+    if now - last < least:
+        yield f"{seen.sentence()} {now - last} s after the last one that failed, not {least}"
+    return gone.set(place, (now, times + 1))
+
+
+def _revision_fields(source: Pod | PodTemplate) -> tuple[list[str], FrozenMap[str, str]]:
+    """Return the images and node selector: the parts of a revision that admission does not
+    change.
+    """
+    return [each.image for each in source.spec.containers], source.spec.node_selector
+
+
+def _count_on_node(pods: Iterable[Pod], node: str) -> int:
+    return sum(target_node(pod) == node for pod in pods)
+
+
+def _is_available(pod: Pod, owner: DaemonSet, now: int) -> bool:
+    if is_deleting(pod) or not is_ready(pod):
+        return False
+    return has_been_ready_for(pod, owner.spec.min_ready_seconds, now)
+
+
+def _max_unavailable(owner: DaemonSet, nodes: int) -> int:
+    """Return how many nodes may lack an available pod during a rolling update."""
+    update = owner.spec.update_strategy.rolling_update
+    if update is None:
+        return 1
+    counts = [
+        -(-int(amount.removesuffix("%")) * nodes // 100) if isinstance(amount, str) else amount
+        for amount in (update.max_unavailable, update.max_surge)
+    ]
+    return counts[0] or (0 if counts[1] else 1)
+
+
+@history(
+    "kube",
+    source="DaemonSet documentation: status",
+    sees=(Asked,),
+    by=("daemonset-controller",),
+)
+def a_daemon_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """A DaemonSet's status counts the nodes that should run, do run and have an available pod.
+
+    If a node has several pods, a bound pod counts before an unbound one, and then the oldest.
+    """
+    owner = status_update_of(seen, DaemonSet)
+    if owner is None:
+        return
+    template = owner.spec.template.spec
+    if template.affinity is not None or template.node_name:
+        return
+    view, now, seconds = seen.view, seen.view.now, owner.spec.min_ready_seconds
+    if has_orphans(view, owner, Pod):
+        return
+    nodes = {node.metadata.name: daemon_pod_range(owner, node)[0] for node in view.list(Node)}
+    first: dict[str, Pod] = {}
+    for pod in sorted(selected_dependents(view, owner, Pod), key=_status_order):
+        if not (is_terminal(pod) and is_deleting(pod)):
+            first.setdefault(target_node(pod), pod)
+    counted = [pod for name, pod in first.items() if nodes.get(name)]
+    ready = [pod for pod in counted if is_ready(pod)]
+    available = sum(has_been_ready_for(pod, seconds, now) for pod in ready)
+    wanted = sum(nodes.values())
+    yield from find_status_mismatches(
+        seen,
+        owner.status,
+        {
+            "desired_number_scheduled": wanted,
+            "current_number_scheduled": len(counted),
+            "number_misscheduled": sum(nodes.get(name) == 0 for name in first),
+            "number_ready": len(ready),
+            "number_available": available,
+            "number_unavailable": wanted - available,
+            "observed_generation": owner.metadata.generation,
+        },
+    )
+
+
+def _status_order(pod: Pod) -> tuple[bool, int, str]:
+    return not pod.spec.node_name, pod.metadata.creation_timestamp, pod.metadata.name

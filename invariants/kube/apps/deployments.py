@@ -1,0 +1,542 @@
+"""Deployments: rollouts, maxSurge and maxUnavailable, scaling, status and progress.
+
+Sources: Kubernetes documentation (Deployments), and ``sync.go`` and ``rolling.go`` of the
+controller. A request is compared with the controller's cache and its earlier requests in the same
+sync. The invariants of anomalies use the stored state and the running containers instead.
+
+Old revisions are covered by :mod:`invariants.kube.apps.revision_history`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.invariants.counted import counted
+from wavetank.invariants.invariant import eventually, history, sometimes, transition
+from wavetank.invariants.kube.oracle.convergence import completes_within_limit, rounds_to_converge
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
+from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER, TERMINAL_PHASES
+from wavetank.invariants.kube.oracle.ownership import (
+    has_controller_uid,
+    has_orphans,
+    selected_dependents,
+)
+from wavetank.invariants.kube.oracle.pod_health import can_be_ready
+from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.rollouts import (
+    has_current_template,
+    is_fully_rolled_out,
+    is_scaling,
+    owned_replica_sets,
+    rollout_bounds,
+)
+from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.kube.oracle.status_updates import (
+    cached_status,
+    find_status_mismatches,
+    status_update_of,
+)
+from wavetank.invariants.selection import selects
+from wavetank.model.api.kinds import store_prefix
+from wavetank.model.api.meta import Condition, controller_of, is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.times import parse_time
+from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
+from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.client.view import View
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action, Observation
+
+
+@eventually(
+    "kube",
+    source="Deployment documentation: rollouts",
+    within=rounds_to_converge,
+    ghosts=(unwoken,),
+)
+def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
+    """A Deployment whose pods can become ready eventually runs only its current template.
+
+    A rolling update creates the new ReplicaSet even if the pods cannot become ready.
+    """
+    for deployment in plane.objects("Deployment"):
+        if (
+            is_deleting(deployment)
+            or deployment.spec.paused
+            or not completes_within_limit(deployment)
+        ):
+            continue
+        if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep:
+            continue
+        owned = owned_replica_sets(deployment, plane.objects("ReplicaSet"))
+        new = [rs for rs in owned if has_current_template(rs, deployment)]
+        is_begun = new or deployment.spec.strategy.type == "Recreate"
+        if is_begun and not can_be_ready(plane, deployment):
+            continue
+        count = sum(rs.spec.replicas for rs in new)
+        if not new:
+            yield f"Deployment {key_of(deployment)} has no ReplicaSet for its template"
+        elif count != deployment.spec.replicas:
+            yield f"its new ReplicaSet has {count} of {deployment.spec.replicas} replicas"
+        for rs in owned:
+            if rs not in new and rs.spec.replicas:
+                replicas = counted(rs.spec.replicas, "replica")
+                yield f"old ReplicaSet {key_of(rs)} still has {replicas}"
+
+
+@sometimes("kube", source="Deployment documentation: rolling update", reads=stored)
+def a_rollout_is_under_way(store: Store) -> bool:
+    """Two ReplicaSets have replicas at the same time."""
+    sets = (kv.value for kv in store.range(store_prefix("ReplicaSet")))
+    return bool(sum(rs.spec.replicas > 0 for rs in sets) > 1)
+
+
+def _resolve_surge(amount: int | str, replicas: int) -> int:
+    """Return maxSurge as a number of pods, rounded up."""
+    return (
+        -(-int(amount.removesuffix("%")) * replicas // 100) if isinstance(amount, str) else amount
+    )
+
+
+@frozen
+class SurgeTotals:
+    """The sizes of a Deployment's ReplicaSets during one sync.
+
+    - ``before``: their total when the sync began.
+    - ``most``: the allowed total.
+    - ``sizes``: each ReplicaSet's size, as requested so far.
+    - ``largest``: if proportional scaling starts above the allowed total, the ReplicaSets of which
+      one must absorb the leftover.
+    """
+
+    before: int = 0
+    most: int = 0
+    sizes: FrozenMap[str, int] = FrozenMap()
+    largest: tuple[str, ...] = ()
+
+
+@history(
+    "kube",
+    source="Deployment documentation: maxSurge, pausing a rollout",
+    start=SurgeTotals(),
+    sees=(ReconcileBegan, Asked, Answered, ReconcileRan),
+    by=(DEPLOYMENT_CONTROLLER,),
+)
+def a_rollout_stays_within_its_surge(
+    sums: SurgeTotals, seen: ReconcileBegan | Asked | Answered | ReconcileRan
+) -> Generator[str, None, SurgeTotals]:
+    """A Deployment requests at most replicas plus maxSurge pods, and creates no ReplicaSet if
+    paused.
+
+    If the total was already higher, including adopted ReplicaSets, it must not grow. The total is
+    checked at the end of a sync, because one ReplicaSet may grow before another shrinks.
+
+    Proportional scaling is exempt when it scales the largest ReplicaSet to zero. That ReplicaSet
+    cannot absorb the whole leftover (``scale`` in sync.go), so the total may grow.
+    """
+    if seen.process != DEPLOYMENT_CONTROLLER:
+        return sums
+    if isinstance(seen, Answered):
+        return sums if seen.response.ok else SurgeTotals()
+    if isinstance(seen, ReconcileRan):
+        after = sum(sums.sizes.values())
+        if after > max(sums.before, sums.most) and all(sums.sizes[name] for name in sums.largest):
+            yield f"{seen.sentence()}: {after} pods in all, {sums.most} may be"
+        return SurgeTotals()
+    owner = seen.view.get(Deployment, str(seen.key))
+    if owner is None:
+        return sums
+    if isinstance(seen, ReconcileBegan):
+        return _initial_totals(seen.view, owner)
+    request = seen.request
+    if not isinstance(request, Create | Update) or not isinstance(request.obj, ReplicaSet):
+        return sums
+    if isinstance(request, Create) and owner.spec.paused:
+        yield f"{seen.sentence()}, though the Deployment is paused"
+    sizes = sums.sizes.set(request.obj.metadata.name, request.obj.spec.replicas)
+    is_adopted = isinstance(request, Update) and request.obj.metadata.name not in sums.sizes
+    adopted = request.obj.spec.replicas if is_adopted else 0
+    return SurgeTotals(sums.before + adopted, sums.most, sizes, sums.largest)
+
+
+def _initial_totals(view: View, owner: Deployment) -> SurgeTotals:
+    uid, spec = owner.metadata.uid, owner.spec
+    owned = [
+        rs for rs in view.list(ReplicaSet, owner.metadata.namespace) if has_controller_uid(rs, uid)
+    ]
+    sizes = {rs.metadata.name: rs.spec.replicas for rs in owned}
+    rolls = spec.strategy.type == "RollingUpdate"
+    surge = _resolve_surge(spec.strategy.max_surge, spec.replicas) if rolls else 0
+    before, most = sum(sizes.values()), spec.replicas + surge
+    is_proportional = before > most and (spec.paused or any(is_scaling(rs, owner) for rs in owned))
+    largest = tuple(
+        name for name in sizes if is_proportional and sizes[name] == max(sizes.values())
+    )
+    return SurgeTotals(before, most, FrozenMap(sizes), largest)
+
+
+@history(
+    "kube",
+    source="deployment/rolling.go: newRSUnavailablePodCount",
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Asked),
+    by=("deployment-controller",),
+)
+def scale_down_never_counts_on_unavailable_pods(
+    resized: FrozenMap[str, int], seen: Observation
+) -> Generator[str, None, FrozenMap[str, int]]:
+    """A rolling update keeps enough old pods to meet maxUnavailable if no more new pods get ready.
+
+    The exception is a ReplicaSet whose status still counts more available pods than its spec has.
+    The real controller then also scales down too far (anomaly B8).
+    """
+    if isinstance(seen, ReconcileBegan) and seen.process == "deployment-controller":
+        return FrozenMap()
+    if not isinstance(seen, Asked) or seen.process != "deployment-controller":
+        return resized
+    write = seen.request
+    if not isinstance(write, Update) or not isinstance(write.obj, ReplicaSet):
+        return resized
+    resized = resized.set(write.obj.metadata.name, write.obj.spec.replicas)
+    deployment = seen.view.get(Deployment, str(seen.key))
+    if deployment is None or deployment.spec.paused or is_deleting(deployment):
+        return resized
+    if deployment.spec.strategy.type != "RollingUpdate":
+        return resized
+    owned = {
+        rs.metadata.name: rs for rs in owned_replica_sets(deployment, seen.view.list(ReplicaSet))
+    }
+    new = next((rs for rs in owned.values() if has_current_template(rs, deployment)), None)
+    if new is None or any(is_scaling(rs, deployment) for rs in owned.values()):
+        return resized
+    if any(rs.status.available_replicas > rs.spec.replicas for rs in owned.values()):
+        return resized
+    after = {name: resized.get(name, rs.spec.replicas) for name, rs in owned.items()}
+    shrinks = any(after[name] < rs.spec.replicas for name, rs in owned.items() if rs is not new)
+    least = rollout_bounds(deployment).least
+    unavailable = max(0, new.spec.replicas - new.status.available_replicas)
+    left = sum(after.values())
+    if shrinks and left - unavailable < least:
+        yield (
+            f"{seen.sentence()}: {left} {'pod is' if left == 1 else 'pods are'} left, "
+            f"{unavailable} of them new and not available; {least} must be able to be"
+        )
+    return resized
+
+
+@history(
+    "kube", source="Deployment documentation: Recreate", sees=(Asked,), by=(DEPLOYMENT_CONTROLLER,)
+)
+def recreate_waits_for_old_pods(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """With the Recreate strategy, no new pod is requested while a non-terminal old pod exists."""
+    request = seen.request
+    if seen.process != DEPLOYMENT_CONTROLLER or not isinstance(request, Create | Update):
+        return
+    owner = seen.view.get(Deployment, str(seen.key))
+    wanted = request.obj
+    if owner is None or owner.spec.strategy.type != "Recreate" or owner.spec.paused:
+        return
+    if not isinstance(wanted, ReplicaSet) or not wanted.spec.replicas:
+        return
+    now = seen.view.get(ReplicaSet, f"{wanted.metadata.namespace}/{wanted.metadata.name}")
+    if now is not None and now.spec.replicas:
+        return
+    for rs in seen.view.list(ReplicaSet, owner.metadata.namespace):
+        if has_controller_uid(rs, owner.metadata.uid) and rs.metadata.name != wanted.metadata.name:
+            for pod in seen.view.managed_by(Pod, rs.metadata.uid):
+                if pod.status.phase not in TERMINAL_PHASES:
+                    yield f"{seen.sentence()}, though pod {pod.metadata.name} is still there"
+
+
+CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause"
+
+
+@history(
+    "kube",
+    source="deployment/sync.go: scaleReplicaSet, getNewReplicaSet",
+    sees=(Asked,),
+    by=(DEPLOYMENT_CONTROLLER,),
+)
+def a_deployment_notes_what_it_scales_for(nothing: None, seen: Asked) -> Iterator[str]:
+    """Scaling a ReplicaSet sets its desired-replicas and max-replicas annotations.
+
+    Proportional scaling relies on them. A new ReplicaSet also gets the Deployment's minReadySeconds
+    and change cause, and collisionCount increases by at most one per write.
+    """
+    owner, obj = seen.view.get(Deployment, str(seen.key)), getattr(seen.request, "obj", None)
+    if owner is not None and isinstance(obj, Deployment):
+        increase = obj.status.collision_count - owner.status.collision_count
+        if increase not in (0, 1):
+            yield f"{seen.sentence()}: it counts {increase} collisions at once"
+    if owner is None or not isinstance(obj, ReplicaSet):
+        return
+    cached = None if isinstance(seen.request, Create) else seen.view.get(ReplicaSet, key_of(obj))
+    if cached is not None and cached.spec.replicas == obj.spec.replicas:
+        return
+    annotations = obj.metadata.annotations
+    recorded = [
+        annotations.get(f"deployment.kubernetes.io/{each}-replicas") for each in ("desired", "max")
+    ]
+    if owner.spec.replicas and recorded != [
+        str(owner.spec.replicas),
+        str(rollout_bounds(owner).most),
+    ]:
+        yield f"{seen.sentence()} for {owner.spec.replicas} replicas, and notes {recorded}"
+    if cached is None:
+        cause = owner.metadata.annotations.get(CHANGE_CAUSE_ANNOTATION)
+        if obj.spec.min_ready_seconds != owner.spec.min_ready_seconds or cause not in (
+            None,
+            annotations.get(CHANGE_CAUSE_ANNOTATION),
+        ):
+            yield f"{seen.sentence()}, without what it has from the Deployment"
+
+
+@history(
+    "kube",
+    source="deployment/sync.go: getNewReplicaSet, minReadySecondsNeedsUpdate",
+    sees=(Asked,),
+    by=(DEPLOYMENT_CONTROLLER,),
+)
+def min_ready_seconds_are_handed_down(nothing: None, seen: Asked) -> Iterator[str]:
+    """A Deployment's minReadySeconds is copied to its new ReplicaSet before the status is
+    written.
+    """
+    if not seen.first or not isinstance(seen.request, UpdateStatus):
+        return
+    owner = seen.view.get(Deployment, str(seen.key))
+    if owner is None or is_deleting(owner):
+        return
+    sets, wanted = (
+        seen.view.managed_by(ReplicaSet, owner.metadata.uid),
+        owner.spec.min_ready_seconds,
+    )
+    if all(rs.spec.min_ready_seconds == wanted for rs in sets) or any(map(is_deleting, sets)):
+        return
+    current = [rs.spec.min_ready_seconds for rs in sets if has_current_template(rs, owner)]
+    if current and wanted not in current:
+        yield f"{seen.sentence()}: its minReadySeconds are {wanted}, its ReplicaSet's {current[0]}"
+
+
+@history(
+    "kube",
+    source="Deployment documentation: status; minimum availability",
+    sees=(Asked,),
+    by=("deployment-controller",),
+)
+def a_deployment_tells_what_there_is(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """A Deployment's status sums up its ReplicaSets, and its Available condition matches that
+    sum.
+    """
+    owner = status_update_of(seen, Deployment)
+    if (
+        owner is None
+        or owner.status.collision_count != cached_status(seen, Deployment).collision_count
+    ):
+        return
+    if is_deleting(owner) or has_orphans(seen.view, owner, ReplicaSet):
+        return
+    sets = owned_replica_sets(owner, selected_dependents(seen.view, owner, ReplicaSet))
+    new = [rs for rs in sets if has_current_template(rs, owner)]
+    creation_reasons = ("NewReplicaSetCreated", "ReplicaSetCreateError")
+    if not new and any(each.reason in creation_reasons for each in owner.status.conditions):
+        return  # these conditions are written immediately, without updating the counts
+    available = sum(rs.status.available_replicas for rs in sets)
+    recreates = owner.spec.strategy.type == "Recreate"
+    enough = available >= (owner.spec.replicas if recreates else rollout_bounds(owner).least)
+    conditions = {each.type: each.status for each in owner.status.conditions}
+    if conditions.get("Available") != str(enough):
+        yield f"{seen.sentence()}: {available} pods are available, Available {conditions}"
+    yield from find_status_mismatches(
+        seen,
+        owner.status,
+        {
+            "replicas": sum(rs.status.replicas for rs in sets),
+            "updated_replicas": sum(rs.status.replicas for rs in new[:1]),
+            "ready_replicas": sum(rs.status.ready_replicas for rs in sets),
+            "available_replicas": available,
+            "unavailable_replicas": max(0, sum(rs.spec.replicas for rs in sets) - available),
+            "observed_generation": owner.metadata.generation,
+        },
+    )
+
+
+CREATED, CREATE_FAILED = "NewReplicaSetCreated", "ReplicaSetCreateError"
+COMPLETE, DEADLINE_EXCEEDED, PAUSED = (
+    "NewReplicaSetAvailable",
+    "ProgressDeadlineExceeded",
+    "DeploymentPaused",
+)
+
+
+def _progressing_condition(status: DeploymentStatus) -> Condition | None:
+    return next((each for each in status.conditions if each.type == "Progressing"), None)
+
+
+def _has_progressed(was: DeploymentStatus, now: DeploymentStatus) -> bool:
+    """Return whether there are more updated, ready or available pods, or fewer old ones."""
+    old_before = was.replicas - was.updated_replicas
+    old_now = now.replicas - now.updated_replicas
+    return (
+        now.updated_replicas > was.updated_replicas
+        or old_now < old_before
+        or now.ready_replicas > was.ready_replicas
+        or now.available_replicas > was.available_replicas
+    )
+
+
+@history(
+    "kube",
+    source="Deployment documentation: progressing, complete and failed Deployment",
+    sees=(Asked,),
+    by=(DEPLOYMENT_CONTROLLER,),
+)
+def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """The Progressing condition shows whether a rollout is complete, paused or past its deadline.
+
+    The deadline restarts whenever the rollout makes progress, and only then.
+    """
+    request = seen.request
+    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Deployment):
+        return
+    updated, cached = request.obj, seen.view.get(Deployment, str(seen.key))
+    condition = _progressing_condition(updated.status)
+    if condition is None or cached is None or is_deleting(cached):
+        return  # the condition is not maintained without API clients, or during deletion
+    prefix = f"{seen.sentence()}: Progressing is {condition.status}, {condition.reason}"
+    before = _progressing_condition(cached.status)
+    if updated.status.collision_count != cached.status.collision_count:
+        return  # this write updates nothing else
+    if condition.reason in (CREATED, CREATE_FAILED):
+        sets = owned_replica_sets(cached, seen.view.list(ReplicaSet))
+        if not any(has_current_template(rs, cached) and not is_deleting(rs) for rs in sets):
+            return
+        if before is None or before.reason != condition.reason:
+            yield f"{prefix}, and its ReplicaSet was there before"
+    if updated.spec.paused:
+        if condition.reason != (
+            DEADLINE_EXCEEDED if before and before.reason == DEADLINE_EXCEEDED else PAUSED
+        ):
+            yield f"{prefix}, and it is paused"
+        return
+    if condition.reason == PAUSED:
+        yield f"{prefix}, and it is not paused"
+    if is_fully_rolled_out(updated):
+        if (condition.status, condition.reason) != ("True", COMPLETE):
+            yield f"{prefix}, and it is complete"
+        return
+    if before is None or before.reason in (COMPLETE, PAUSED):
+        if condition.reason == DEADLINE_EXCEEDED:
+            yield f"{prefix}, and it has only begun"
+        return
+    since = parse_time(str(before.rest.get("lastUpdateTime", ""))) or 0
+    waited, progressed = seen.view.now - since, _has_progressed(cached.status, updated.status)
+    is_late = waited > updated.spec.progress_deadline_seconds and not progressed
+    if (condition.reason == DEADLINE_EXCEEDED) is not (
+        is_late or (before.reason == DEADLINE_EXCEEDED and not progressed)
+    ):
+        yield f"{prefix}; it {'moves' if progressed else f'has not moved for {waited} s'}"
+    if (condition.status == "False") is not (
+        condition.reason in (DEADLINE_EXCEEDED, CREATE_FAILED)
+    ):
+        yield f"{prefix}, which do not go together"
+    if progressed and parse_time(str(condition.rest.get("lastUpdateTime", ""))) != seen.view.now:
+        yield f"{prefix}: it moves, and does not tell since when"
+    if not progressed and condition.reason == before.reason and condition != before:
+        yield f"{prefix}: it does not move, and its deadline begins anew"
+
+
+MAX_PROGRESS_DEADLINE = 300
+"""The longest progressDeadlineSeconds that is checked."""
+
+
+@eventually(
+    "kube",
+    source="Deployment documentation: progressDeadlineSeconds",
+    within=rounds_to_converge,
+)
+def a_stuck_rollout_is_told(plane: ControlPlane) -> Iterator[str]:
+    """A rollout that is not paused eventually completes or reports ProgressDeadlineExceeded."""
+    for deployment in plane.objects(Deployment.kind):
+        condition = _progressing_condition(deployment.status)
+        deadline = deployment.spec.progress_deadline_seconds
+        if (
+            condition is None
+            or deployment.spec.paused
+            or deadline > MAX_PROGRESS_DEADLINE
+            or is_fully_rolled_out(deployment)
+        ):
+            continue
+        if condition.reason not in (DEADLINE_EXCEEDED, COMPLETE):
+            yield f"Deployment {key_of(deployment)} is not complete, and tells {condition.reason}"
+
+
+def _selected_pods(plane: ControlPlane, owner: Any) -> list[Pod]:
+    pods = (pod for pod in plane.objects(Pod.kind) if not is_terminal(pod))
+    return [pod for pod in pods if selects(owner.spec.selector, pod.metadata.labels)]
+
+
+def _ready_after_scaling(plane: ControlPlane, deployment: Deployment) -> int:
+    """Return how many ready pods the Deployment has once its ReplicaSets reach their desired
+    sizes.
+    """
+    ready = {
+        uid
+        for machine in plane.machines.values()
+        for uid, each in machine.pods.items()
+        if each.ready
+    }
+    return sum(
+        min(rs.spec.replicas, sum(pod.metadata.uid in ready for pod in _selected_pods(plane, rs)))
+        for rs in owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))
+    )
+
+
+@transition("kube", source="rolling.go: reconcileOldReplicaSets", sees=(ApiEvent,), anomaly="B8")
+def a_rollout_keeps_enough_pods_ready(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A rollout removes no ready pod if that leaves fewer ready pods than maxUnavailable allows."""
+    for seen in observed:
+        for each in after.objects(Deployment.kind) if seen.by == "deployment-controller" else ():
+            left, least = _ready_after_scaling(after, each), rollout_bounds(each).least
+            if left < min(least, _ready_after_scaling(before, each)):
+                yield f"{seen.sentence()}: of {least} pods that have to be ready, {left} will be"
+
+
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issue 99513; KEP-3973",
+    sees=(ApiEvent,),
+    anomaly="B9",
+)
+def pods_on_their_way_out_count_as_surge(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A rollout never has more pods than maxSurge allows, including terminating pods."""
+    for seen in observed:
+        for each in after.objects(Deployment.kind) if seen.verb == "created" else ():
+            pods, most = _selected_pods(after, each), rollout_bounds(each).most
+            if len(pods) > most and len(set(map(controller_of, pods))) > 1:
+                yield f"{seen.sentence()}: {key_of(each)} has {len(pods)} pods, and may have {most}"
+
+
+@eventually(
+    "kube",
+    source="kubernetes/kubernetes issue 56539",
+    within=rounds_to_converge,
+    anomaly="B10",
+)
+def what_fits_can_be_rolled_out(plane: ControlPlane) -> Iterator[str]:
+    """A Deployment whose pods fit on the nodes can roll out pods with the same requests."""
+    for each in plane.objects(Deployment.kind):
+        pods = _selected_pods(plane, each)
+        waiting = [pod for pod in pods if not pod.spec.node_name]
+        if waiting and len(pods) > each.spec.replicas:
+            yield f"{key_of(waiting[0])} has no node, and no old pod may go before it is ready"

@@ -1,0 +1,188 @@
+"""Revision numbers and revisionHistoryLimit of Deployments, StatefulSets and DaemonSets.
+
+Sources: Kubernetes documentation (Deployments: revision history limit, rolling back;
+ControllerRevisions). The current revision is identified by its template, not by a name or hash.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER, REVISION_HASH_LABEL
+from wavetank.invariants.kube.oracle.ownership import has_orphans
+from wavetank.invariants.kube.oracle.rollouts import has_current_template, owned_replica_sets
+from wavetank.model.api.controller_revision import ControllerRevision
+from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+
+REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
+CONTROLLER_REVISION_OWNERS: dict[str, type[Any]] = {
+    "statefulset-controller": StatefulSet,
+    "daemonset-controller": DaemonSet,
+}
+
+
+def _revision_number(rs: ReplicaSet) -> int:
+    return int(rs.metadata.annotations.get(REVISION_ANNOTATION, "0"))
+
+
+@eventually(
+    "kube",
+    source="Deployment documentation: revision history limit; rolling back",
+    within=rounds_to_converge,
+)
+def the_newest_version_has_the_highest_number(plane: ControlPlane) -> Iterator[str]:
+    """A workload's current template eventually has the highest revision number.
+
+    For a Deployment, no other ReplicaSet has that number. At most revisionHistoryLimit old
+    revisions remain.
+    """
+    if DEPLOYMENT_CONTROLLER in plane.processes:
+        sets: dict[str, list[ReplicaSet]] = {}
+        for rs in plane.objects(ReplicaSet.kind):
+            owner = controller_of(rs)
+            sets.setdefault("" if owner is None else owner.uid, []).append(rs)
+        for deployment in plane.objects(Deployment.kind):
+            if not is_deleting(deployment):
+                yield from _check_replica_set_history(
+                    deployment, sets.get(deployment.metadata.uid, [])
+                )
+    for process, kind in CONTROLLER_REVISION_OWNERS.items():
+        for each in plane.objects(kind.kind) if process in plane.processes else ():
+            if not is_deleting(each):
+                yield from _check_controller_revisions(plane, each)
+
+
+def _check_replica_set_history(
+    deployment: Deployment, candidates: list[ReplicaSet]
+) -> Iterator[str]:
+    sets = owned_replica_sets(deployment, candidates)
+    new = [rs for rs in sets if has_current_template(rs, deployment)]
+    for rs in new[:1]:
+        for other in sets:
+            if other is not rs and _revision_number(other) >= _revision_number(rs):
+                yield (
+                    f"ReplicaSet {key_of(rs)} is the newest version of {key_of(deployment)}, "
+                    f"revision {_revision_number(rs)}; {key_of(other)} is revision "
+                    f"{_revision_number(other)}"
+                )
+    empty = [rs for rs in sets if rs not in new and not rs.spec.replicas and not is_deleting(rs)]
+    limit = deployment.spec.revision_history_limit
+    if _is_complete(deployment) and len(empty) > limit:
+        yield f"Deployment {key_of(deployment)} keeps {len(empty)} old versions, not {limit}"
+
+
+def _is_complete(deployment: Deployment) -> bool:
+    status = deployment.status
+    counts = {status.updated_replicas, status.replicas, status.available_replicas}
+    is_seen = status.observed_generation >= deployment.metadata.generation
+    return is_seen and counts == {deployment.spec.replicas}
+
+
+def _revision_images(revision: ControllerRevision) -> list[str]:
+    return [each["image"] for each in revision.data["spec"]["template"]["spec"]["containers"]]
+
+
+def _check_controller_revisions(
+    plane: ControlPlane, owner: StatefulSet | DaemonSet
+) -> Iterator[str]:
+    uid = owner.metadata.uid
+    used = {
+        pod.metadata.labels.get(REVISION_HASH_LABEL)
+        for pod in plane.objects(Pod.kind)
+        if any(each.uid == uid for each in pod.metadata.owner_references)
+    }
+    revisions = [
+        each
+        for each in plane.objects(ControllerRevision.kind)
+        if any(reference.uid == uid for reference in each.metadata.owner_references)
+    ]
+    if not revisions:
+        return  # the next sync creates one
+    in_status = (
+        getattr(owner.status, name, "") for name in ("current_revision", "update_revision")
+    )
+    in_use = {*used, *in_status, *(n.rpartition("-")[2] for n in used if n)}
+    newest = max(  # a stale cache can give two revisions the same number
+        revisions,
+        key=lambda revision: (
+            revision.revision,
+            revision.metadata.creation_timestamp,
+            revision.metadata.name,
+        ),
+    )
+    old = [
+        each
+        for each in revisions
+        if each is not newest
+        and each.metadata.name not in in_use
+        and each.metadata.labels.get(REVISION_HASH_LABEL) not in in_use
+    ]
+    if len(old) > owner.spec.revision_history_limit:
+        limit = owner.spec.revision_history_limit
+        yield f"{owner.kind} {key_of(owner)} keeps {len(old)} old versions, not {limit}"
+    labels = owner.spec.template.metadata.labels
+    images = [container.image for container in owner.spec.template.spec.containers]
+    newest_template = newest.data["spec"]["template"]
+    if _revision_images(newest) != images:
+        # A revision left by a deleted owner of the same name is reused as is (``snapshot`` in
+        # update.go).
+        name, every = f"{key_of(owner)}-", plane.objects(ControllerRevision.kind)
+        leftovers = (
+            each for each in every if each not in revisions and key_of(each).startswith(name)
+        )
+        if images in map(_revision_images, leftovers):
+            return
+        yield f"{key_of(newest)} is the newest version of {key_of(owner)}, and is not its template"
+    if newest_template["metadata"].get("labels") != labels:
+        yield f"{key_of(newest)} is the newest version of {key_of(owner)}, with other labels"
+
+
+@history(
+    "kube",
+    source="Deployment documentation: revision history limit, clean up policy",
+    sees=(Asked,),
+    by=(DEPLOYMENT_CONTROLLER, *CONTROLLER_REVISION_OWNERS),
+)
+def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """Only old revisions that have no pods are deleted.
+
+    A Deployment deletes only those beyond revisionHistoryLimit, and none during a rollout.
+    """
+    request, view = seen.request, seen.view
+    if not isinstance(request, Delete):
+        return
+    if request.kind == ReplicaSet.kind:
+        rs = view.get(ReplicaSet, request.key)
+        deployment = view.get(Deployment, str(seen.key))
+        if rs is None or deployment is None or has_orphans(view, deployment, ReplicaSet):
+            return
+        sets = owned_replica_sets(deployment, view.list(ReplicaSet, rs.metadata.namespace))
+        wanted = next((each for each in sets if has_current_template(each, deployment)), None)
+        old = [each for each in sets if each is not wanted and not is_deleting(each)]
+        limit = deployment.spec.revision_history_limit
+        younger = [each for each in old if _revision_number(each) >= _revision_number(rs)]
+        if rs.spec.replicas or rs.status.replicas or rs not in old:
+            yield f"{seen.sentence()}, which has pods, or is the one that is wanted"
+        elif len(younger) > limit and not (deployment.spec.paused or _is_complete(deployment)):
+            yield f"{seen.sentence()} while a rollout is under way, which may have to go back"
+        elif len(younger) <= limit:
+            yield f"{seen.sentence()}: only {len(younger)} are as young"
+    if request.kind == ControllerRevision.kind:
+        revision = view.get(ControllerRevision, request.key)
+        owner = None if revision is None else controller_of(revision)
+        if revision is None or owner is None:
+            return
+        names = (revision.metadata.name, revision.metadata.labels.get(REVISION_HASH_LABEL))
+        for pod in view.managed_by(Pod, owner.uid):
+            if pod.metadata.labels.get(REVISION_HASH_LABEL) in names and not is_deleting(pod):
+                yield f"{seen.sentence()}, and pod {key_of(pod)} is of that version"

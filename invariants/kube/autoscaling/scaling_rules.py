@@ -1,0 +1,245 @@
+"""HorizontalPodAutoscaler: replica bounds, stabilization and convergence.
+
+Source: Kubernetes documentation (Horizontal Pod Autoscaling). A decision is compared with what the
+controller saw. Utilization is computed here from the load that the target's annotations declare.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
+from wavetank.invariants.operations.runs import an_apply_takes_no_pod_away
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Get, Update
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+HPA_DOCS = "Kubernetes documentation: Horizontal Pod Autoscaling"
+LOAD_PREFIX, USAGE_PREFIX = "load.wavetank.dev/", "usage.wavetank.dev/"
+
+
+def _scale_request(seen: Asked) -> tuple[HorizontalPodAutoscaler, Any] | None:
+    """Return (autoscaler, updated target) if the request scales a target, else None."""
+    if seen.process != HPA_CONTROLLER or not isinstance(seen.request, Update):
+        return None
+    scaler = seen.view.get(HorizontalPodAutoscaler, str(seen.key))
+    return None if scaler is None else (scaler, seen.request.obj)
+
+
+@history("kube", source=f"{HPA_DOCS}", sees=(Asked,), by=(HPA_CONTROLLER,))
+def an_autoscaler_keeps_within_its_bounds(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """An autoscaler scales only to a value between minReplicas and maxReplicas.
+
+    Without a metric, it scales only to bring the target back to one of these bounds.
+    """
+    found = _scale_request(seen)
+    if found is None:
+        return
+    scaler, target = found
+    least, most, wanted = scaler.spec.min_replicas, scaler.spec.max_replicas, target.spec.replicas
+    if not least <= wanted <= most:
+        yield f"{seen.sentence()}: {wanted} replicas, it may have {least} to {most}"
+    pods = seen.view.list(Pod, scaler.metadata.namespace)
+    annotations = [*target.metadata.annotations, *scaler.metadata.annotations]
+    annotations += [name for pod in pods for name in pod.metadata.annotations]
+    is_measured = any(name.startswith((LOAD_PREFIX, USAGE_PREFIX)) for name in annotations)
+    if not is_measured and wanted not in (least, most):
+        yield f"{seen.sentence()}: {wanted} replicas, though there is no metric to go by"
+
+
+def cpu_utilization(target: Any, pods: list[Pod]) -> int | None:
+    """Return the ready pods' CPU use as a percentage of their requests; None without a load."""
+    annotation = target.metadata.annotations.get(f"{LOAD_PREFIX}cpu", "")
+    load = annotation.removesuffix("m")
+    if not load.isdecimal():
+        return None
+    ready = [pod for pod in pods if pod.status.ready and not is_deleting(pod)]
+    requested = sum(c.requests.get("cpu", 0) for pod in ready for c in pod.spec.containers)
+    used = int(load) * (1 if annotation.endswith("m") else 1000)
+    return used * 100 // requested if requested else None
+
+
+def _target_utilization(scaler: HorizontalPodAutoscaler) -> int | None:
+    """Return the target CPU utilization, or None unless that is the autoscaler's only metric."""
+    metrics = scaler.spec.metrics
+    resource = metrics[0].get("resource") if len(metrics) == 1 else None
+    if not resource or resource.get("name") != "cpu":
+        return None
+    percent: int | None = resource["target"].get("averageUtilization")
+    return percent
+
+
+def _selected_pods(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
+    wanted = target.spec.selector.match_labels.items()
+    return [pod for pod in pods if all(pod.metadata.labels.get(k) == v for k, v in wanted)]
+
+
+@history(
+    "kube",
+    source="kubernetes/kubernetes issues 72775 and 84142: pods of a rollout count",
+    anomaly="L1",
+    sees=(Asked,),
+    by=(HPA_CONTROLLER,),
+)
+def little_use_never_adds_pods(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """An autoscaler does not scale up while CPU utilization is below its target."""
+    found = _scale_request(seen)
+    if found is None:
+        return
+    scaler, target = found
+    current, wanted = scaler.status.current_replicas, target.spec.replicas
+    pods = _selected_pods(target, seen.view.list(Pod, scaler.metadata.namespace))
+    used, goal = cpu_utilization(target, pods), _target_utilization(scaler)
+    if (
+        used is None
+        or goal is None
+        or not current
+        or wanted <= max(current, scaler.spec.min_replicas)
+    ):
+        return
+    if used < goal:
+        yield (
+            f"{seen.sentence()}: {wanted} replicas instead of {current}, though its pods use "
+            f"{used} % "
+            f"of their cpu and may use {goal} %"
+        )
+
+
+@eventually("kube", source=f"{HPA_DOCS}", within=rounds_to_converge)
+def autoscaled_pods_bear_their_load(plane: ControlPlane) -> Iterator[str]:
+    """CPU utilization eventually is within tolerance of the target, or the replicas are at a bound.
+
+    The target has no more replicas than it needs. Targets with an unready pod, as during a rollout,
+    are exempt: that pod is assumed to use nothing, which can prevent scaling.
+    """
+    if HPA_CONTROLLER not in plane.processes:
+        return
+    pods = plane.objects(Pod.kind)
+    for scaler in plane.objects(HorizontalPodAutoscaler.kind):
+        reference = scaler.spec.scale_target_ref
+        if reference.kind not in ("Deployment", "ReplicaSet"):
+            continue
+        key = f"{scaler.metadata.namespace}/{reference.name}"
+        target, goal = plane.object(reference.kind, key), _target_utilization(scaler)
+        if target is None or goal is None or not target.spec.replicas:
+            continue
+        selected = _selected_pods(target, pods)
+        used = cpu_utilization(target, selected)
+        all_ready = (
+            all(pod.status.ready for pod in selected) and len(selected) == target.spec.replicas
+        )
+        if used is None or not all_ready:
+            continue
+        replicas, spec = target.spec.replicas, scaler.spec
+        too_few = used * 10 > goal * 11 + 10 and replicas < spec.max_replicas
+        fewer_would_do = (used + 2) * replicas < goal * min(replicas - 1, 0.9 * replicas)
+        if too_few or (fewer_would_do and replicas > spec.min_replicas and spec.behavior is None):
+            what = f"{reference.kind} {key} uses {used} % of its cpu"
+            yield f"{what}, {key_of(scaler)} wants {goal} %"
+
+
+DOWNSCALE_STABILIZATION = 300
+"""Seconds for which a recommendation prevents scaling below it."""
+
+
+@frozen
+class ScaleUpHistory:
+    """The monitor's record of the autoscaler controller.
+
+    - ``current``: the replica count that it has just read.
+    - ``raised``: (replicas, time) of the last scale-up, by autoscaler UID.
+    - ``memory``: its memory at the start of the current sync.
+    """
+
+    current: int = 0
+    raised: FrozenMap[str, tuple[int, int]] = FrozenMap()
+    memory: FrozenMap[str, Any] = FrozenMap()
+
+
+def _usage_ratios(scaler: HorizontalPodAutoscaler, pods: list[Pod]) -> list[float | None]:
+    """Return each pod's declared usage divided by the target, or None if it declares none.
+
+    The list is empty unless the autoscaler has exactly one metric, of type Pods.
+    """
+    source = scaler.spec.metrics[0].get("pods") if len(scaler.spec.metrics) == 1 else None
+    goal = str(source["target"].get("averageValue")) if source else ""
+    if not source or not goal.isdecimal():
+        return []
+    usages = (
+        pod.metadata.annotations.get(USAGE_PREFIX + source["metric"]["name"], "") for pod in pods
+    )
+    return [int(each) / int(goal) if each.isdecimal() else None for each in usages]
+
+
+@history(
+    "kube",
+    source=f"{HPA_DOCS}, algorithm details",
+    start=ScaleUpHistory(),
+    sees=(ReconcileBegan, Asked, Answered),
+    by=(HPA_CONTROLLER,),
+)
+def an_autoscaler_is_cautious(
+    looks: ScaleUpHistory, seen: ReconcileBegan | Asked | Answered
+) -> Generator[str, None, ScaleUpHistory]:
+    """An autoscaler without a ``behavior`` follows the default stabilization and scale-up limits.
+
+    It does not undo a scale-up within five minutes. It does not scale up for missing metrics, for
+    usage within 10 % of the target, or from zero replicas. One step at most doubles the replicas,
+    or raises them to 4.
+    """
+    if isinstance(seen, ReconcileBegan):
+        return evolve(looks, memory=seen.memory) if seen.memory else ScaleUpHistory()
+    if isinstance(seen, Answered):
+        if isinstance(seen.request, Get) and seen.response.ok:
+            return evolve(looks, current=getattr(seen.response.obj.spec, "replicas", 0))
+        return (
+            ScaleUpHistory() if isinstance(seen.request, Update) and not seen.response.ok else looks
+        )
+    found = _scale_request(seen)
+    if found is None or found[0].spec.behavior is not None:
+        return looks
+    (scaler, target), current, now = found, looks.current, seen.view.now
+    uid, wanted, spec = scaler.metadata.uid, target.spec.replicas, scaler.spec
+    prefix = f"{seen.sentence()}: {wanted} replicas instead of {current}"
+    if not current and spec.min_replicas:
+        yield f"{prefix}, though somebody has switched it off"
+    if not spec.min_replicas <= current <= spec.max_replicas:
+        return looks
+    if wanted <= current:
+        raised, at = looks.raised.get(uid, (0, now))
+        if wanted < raised and now - at < DOWNSCALE_STABILIZATION:
+            yield f"{prefix}, {now - at} s after it has found that it takes {raised}"
+        return looks
+    if wanted > max(2 * current, 4):
+        yield f"{prefix}, at once"
+    pods = _selected_pods(target, seen.view.list(Pod, scaler.metadata.namespace))
+    shares = _usage_ratios(
+        scaler, [p for p in pods if p.status.phase == "Running" and not is_deleting(p)]
+    )
+    known = [each for each in shares if each is not None]
+    earlier = looks.memory[uid].recommended if uid in looks.memory else ()
+    is_new = all(count < wanted for count, _ in earlier)
+    if known and is_new and max(known) < 1.1 and (None in shares or min(known) > 0.9):
+        yield f"{prefix}, though no pod is known to use more than {max(known):.0%} of its target"
+    return evolve(looks, raised=looks.raised.set(uid, (wanted, now))) if is_new else looks
+
+
+@transition("kube", source="kubernetes/kubernetes issue 25238", sees=(ApiEvent,), anomaly="B12")
+def an_autoscaler_alone_decides_the_size(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """Reapplying an unchanged manifest does not reduce the replicas that an autoscaler has set."""
+    for seen in observed:
+        yield from an_apply_takes_no_pod_away(before, action, after, (seen,))

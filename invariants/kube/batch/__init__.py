@@ -1,0 +1,1 @@
+"""Invariants of Jobs and CronJobs."""

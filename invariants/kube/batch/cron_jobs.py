@@ -1,0 +1,392 @@
+"""CronJobs: one Job per scheduled time, concurrency policy, status and history limits.
+
+Source: Kubernetes documentation (CronJob). Schedules are evaluated by
+:mod:`invariants.kube.oracle.cron`, not by the controller's parser.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.admission import has_quota_on
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.cron import (
+    LOOKBACK_MINUTES,
+    fixed_interval,
+    is_scheduled_at,
+    latest_scheduled_time,
+)
+from wavetank.invariants.kube.oracle.jobs import true_condition
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.model.api.batch import CronJob, Job
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.times import format_time, parse_time
+from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
+from wavetank.model.client.observed import Asked, ReconcileBegan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
+
+CRON_JOB_CONTROLLER = ProcessName("cronjob-controller")
+SCHEDULED_TIME_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-timestamp"
+DOCS = "Kubernetes documentation: CronJob"
+
+MAX_START_DELAY = 30
+"""Seconds within which a Job starts if nothing blocks it."""
+
+
+@history(
+    "kube",
+    source=f"{DOCS}, schedule syntax, time zones, deadline for delayed start",
+    sees=(Asked,),
+    by=(CRON_JOB_CONTROLLER,),
+)
+def a_job_starts_when_its_schedule_says(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """A CronJob creates a Job only for its most recent scheduled time, within the starting
+    deadline.
+
+    It creates none while it is suspended or being deleted.
+    """
+    request = seen.request
+    if not isinstance(request, Create) or not isinstance(request.obj, Job):
+        return
+    cron, now, prefix = seen.view.get(CronJob, str(seen.key)), seen.view.now, seen.sentence()
+    at = parse_time(request.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
+    if cron is None or at is None:
+        yield f"{prefix}: nothing says for which time"
+        return
+    spec, deadline = cron.spec, cron.spec.starting_deadline_seconds
+    when, created = format_time(at), cron.metadata.creation_timestamp
+    # clients can set lastScheduleTime
+    if at > now or at <= min(created, cron.status.last_schedule_time or created):
+        yield f"{prefix} for {when}: it is {format_time(now)}, and the CronJob younger or not due"
+    if deadline is not None and at + deadline <= now:
+        yield f"{prefix} for {when}: it is {format_time(now)}, {deadline} s are the most"
+    if spec.suspend or is_deleting(cron):
+        yield f"{prefix}, though the CronJob is suspended or being deleted"
+    is_due = is_scheduled_at(spec.schedule, spec.time_zone, at)
+    later = (
+        latest_scheduled_time(spec.schedule, spec.time_zone, at, now)
+        if is_due is not None
+        else None
+    )
+    if is_due is False or later is not None:
+        instead = "no such time" if later is None else format_time(later)
+        yield f"{prefix} for {when}: {spec.schedule} names {instead}"
+
+
+JobCounts = FrozenMap[str, int]
+
+
+def _run_identifier(seen: ApiEvent) -> str | None:
+    """Return the CronJob's UID and the scheduled time if the event creates a Job, else None."""
+    if seen.kind != Job.kind or seen.verb != "created":
+        return None
+    owner, at = (
+        controller_of(seen.obj),
+        seen.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION),
+    )
+    return None if owner is None or at is None else f"{owner.uid} {at}"
+
+
+def _no_jobs(plane: ControlPlane) -> JobCounts:
+    return FrozenMap()
+
+
+@ghost("kube", start=_no_jobs, sees=(ApiEvent,))
+def started_jobs(
+    started: JobCounts, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> JobCounts:
+    """The number of Jobs created so far, by CronJob and scheduled time."""
+    time = _run_identifier(seen)
+    return started if time is None else started.set(time, started.get(time, 0) + 1)
+
+
+@transition(
+    "kube",
+    source=f"{DOCS}, limitations",
+    sees=(ApiEvent,),
+    ghosts=(started_jobs,),
+    of=("Job",),
+)
+def a_time_has_one_job(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    started: JobCounts,
+) -> Iterator[str]:
+    """A CronJob never creates a second Job for a scheduled time, even if the first was deleted.
+
+    A deleted CronJob that is still in the controller's cache is exempt. So is one with a history
+    limit of zero, because the cache may show the Job's end before the status update for its start.
+    """
+    for seen in observed:
+        time = _run_identifier(seen)
+        if time is not None and started[time] > 1 and _keeps_history(after, seen):
+            at = seen.obj.metadata.annotations[SCHEDULED_TIME_ANNOTATION]
+            yield f"{seen.sentence()}: it is Job number {started[time]} for {at}"
+
+
+def _keeps_history(plane: ControlPlane, seen: ApiEvent) -> bool:
+    """Return whether the new Job's CronJob is live and has non-zero history limits."""
+    owner = controller_of(seen.obj)
+    return owner is not None and any(
+        each.spec.successful_jobs_history_limit and each.spec.failed_jobs_history_limit
+        for each in plane.objects(CronJob.kind)
+        if each.metadata.uid == owner.uid and not is_deleting(each)
+    )
+
+
+@history("kube", source=f"{DOCS}, concurrency policy", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
+def jobs_that_may_not_overlap_do_not(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """With concurrencyPolicy Forbid, no Job is created while one in status.active is unfinished.
+
+    The controller does not know of a Job that the cached status does not list yet.
+    """
+    if seen.process != CRON_JOB_CONTROLLER or not isinstance(seen.request, Create):
+        return
+    cron = seen.view.get(CronJob, str(seen.key))
+    if cron is None or cron.spec.concurrency_policy != "Forbid":
+        return
+    active = {each.uid for each in cron.status.active}
+    for job in seen.view.managed_by(Job, cron.metadata.uid):
+        if job.metadata.uid not in active:
+            continue
+        if not true_condition(job.status, "Complete") and not true_condition(job.status, "Failed"):
+            yield f"{seen.sentence()}, while Job {key_of(job)} still runs"
+
+
+@history(
+    "kube",
+    source=f"{DOCS}, concurrency policy",
+    start=(),
+    sees=(ReconcileBegan, Asked),
+    by=(CRON_JOB_CONTROLLER,),
+)
+def who_is_replaced_goes_first(
+    gone: tuple[str, ...], seen: ReconcileBegan | Asked
+) -> Generator[str, None, tuple[str, ...]]:
+    """With concurrencyPolicy Replace, running Jobs are deleted before the next one is created."""
+    if isinstance(seen, ReconcileBegan):
+        return ()
+    request = seen.request
+    if isinstance(request, Delete):
+        return (*gone, request.key)
+    cron = seen.view.get(CronJob, str(seen.key))
+    if not isinstance(request, Create) or cron is None:
+        return gone
+    if cron.spec.concurrency_policy == "Replace":
+        for each in cron.status.active:
+            job = seen.view.get(Job, f"{each.namespace}/{each.name}")
+            if (
+                job is None
+                or not is_controlled_by(job, cron)
+                or is_deleting(job)
+                or key_of(job) in gone
+            ):
+                continue
+            if not true_condition(job.status, "Complete") and not true_condition(
+                job.status, "Failed"
+            ):
+                yield f"{seen.sentence()}: Job {each.name} still runs"
+    return gone
+
+
+@history("kube", source=f"{DOCS}, status", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
+def a_cron_job_tells_of_its_jobs(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """A CronJob's status.active keeps its running Jobs and drops finished ones.
+
+    lastScheduleTime and lastSuccessfulTime never decrease, and the latter covers the latest
+    success.
+    """
+    request = seen.request
+    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, CronJob):
+        return
+    cron, cached = request.obj, seen.view.get(CronJob, str(seen.key))
+    if cached is None:
+        return
+    jobs = {job.metadata.uid: job for job in seen.view.managed_by(Job, cron.metadata.uid)}
+    for each in cron.status.active:
+        job = jobs.get(each.uid)
+        if job is not None and (
+            true_condition(job.status, "Complete") or true_condition(job.status, "Failed")
+        ):
+            yield f"{seen.sentence()}: it tells that {each.name} runs, which has ended"
+    listed = {each.uid for each in cron.status.active}
+    for each in cached.status.active:
+        job = jobs.get(each.uid)
+        is_over = (
+            job is None
+            or true_condition(job.status, "Complete")
+            or true_condition(job.status, "Failed")
+        )
+        if not is_over and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
+            yield f"{seen.sentence()}: it does not tell of {each.name}, which runs"
+    for field in ("last_schedule_time", "last_successful_time"):
+        old, new = getattr(cached.status, field) or 0, getattr(cron.status, field) or 0
+        if new < old:
+            yield f"{seen.sentence()}: {field} goes from {format_time(old)} to {format_time(new)}"
+    ends = [job.status.completion_time or 0 for job in jobs.values()]
+    if max(ends, default=0) > (cron.status.last_successful_time or 0):
+        yield f"{seen.sentence()}: it does not tell when a Job has succeeded last"
+
+
+@history("kube", source=f"{DOCS}, jobs history limits", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
+def jobs_that_run_are_kept(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """A CronJob deletes only finished Jobs beyond its history limits, oldest first.
+
+    It deletes a running Job only under concurrencyPolicy Replace.
+    """
+    request = seen.request
+    if not isinstance(request, Delete) or request.kind != Job.kind:
+        return
+    cron, job = seen.view.get(CronJob, str(seen.key)), seen.view.get(Job, request.key)
+    if cron is None or job is None:
+        return
+    owner = controller_of(job)
+    is_listed = any(each.name == job.metadata.name for each in cron.status.active)
+    if is_listed and cron.spec.concurrency_policy == "Replace" and not is_controlled_by(job, cron):
+        return  # it deletes by the names in its status, whichever CronJob owns those Jobs now
+    if owner is None or owner.uid != cron.metadata.uid:
+        yield f"{seen.sentence()}, which is not its own"
+    for type in ("Complete", "Failed"):
+        if true_condition(job.status, type):
+            jobs = seen.view.managed_by(Job, cron.metadata.uid)
+            same_outcome = [each for each in jobs if true_condition(each.status, type)]
+            younger = [each for each in same_outcome if _start_time(each) >= _start_time(job)]
+            if len(younger) <= _history_limit(cron, type):
+                yield (
+                    f"{seen.sentence()}: {len(younger)} are {type}, {_history_limit(cron, type)} "
+                    "are kept"
+                )
+            return
+    if cron.spec.concurrency_policy != "Replace":
+        yield f"{seen.sentence()}, which runs"
+
+
+def _start_time(job: Job) -> int:
+    return job.status.start_time or 0
+
+
+def _history_limit(cron: CronJob, type: str) -> int:
+    spec = cron.spec
+    is_success = type == "Complete"
+    return spec.successful_jobs_history_limit if is_success else spec.failed_jobs_history_limit
+
+
+@eventually(
+    "kube",
+    source=f"{DOCS}; kubernetes/kubernetes issue 42649",
+    within=rounds_to_converge,
+)
+def cron_jobs_keep_up(plane: ControlPlane) -> Iterator[str]:
+    """A CronJob with a fixed interval resumes creating Jobs, however many times it has missed."""
+    if CRON_JOB_CONTROLLER not in plane.processes:
+        return
+    for cron in plane.objects(CronJob.kind):
+        spec, interval = cron.spec, fixed_interval(cron.spec.schedule)
+        is_blocked = spec.concurrency_policy == "Forbid" and cron.status.active
+        is_blocked = is_blocked or has_quota_on(plane, cron.metadata.namespace, "count/jobs.batch")
+        if interval is None or spec.suspend or is_blocked or is_deleting(cron):
+            continue
+        last = cron.status.last_schedule_time or cron.metadata.creation_timestamp
+        late = plane.clock - last
+        if late > 2 * interval + 20:
+            yield (
+                f"CronJob {key_of(cron)} runs every {interval} s, and has started none for {late} s"
+            )
+
+
+@eventually("kube", source=f"{DOCS}", within=rounds_to_converge)
+def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
+    """Each scheduled time soon gets a Job, and Jobs beyond the history limits are deleted."""
+    if CRON_JOB_CONTROLLER not in plane.processes:
+        return
+    now = plane.now(plane.processes[CRON_JOB_CONTROLLER])
+    for cron in plane.objects(CronJob.kind):
+        spec, status = cron.spec, cron.status
+        if is_deleting(cron):
+            continue
+        jobs = [job for job in plane.objects(Job.kind) if is_controlled_by(job, cron)]
+        syncs_soon = not spec.suspend and 0 < (fixed_interval(spec.schedule) or 0) <= 300
+        for type in ("Complete", "Failed") if syncs_soon else ():
+            ended = sum(true_condition(job.status, type) is not None for job in jobs)
+            if ended > _history_limit(cron, type) + 1:  # the next sync may still be pending
+                yield f"CronJob {key_of(cron)} has {ended} Jobs that are {type}"
+        is_blocked = spec.concurrency_policy == "Forbid" and status.active
+        is_blocked = is_blocked or has_quota_on(plane, cron.metadata.namespace, "count/jobs.batch")
+        deadline = spec.starting_deadline_seconds
+        if spec.suspend or is_blocked or (deadline is not None and deadline < MAX_START_DELAY):
+            continue
+        since = status.last_schedule_time or cron.metadata.creation_timestamp
+        due = latest_scheduled_time(spec.schedule, spec.time_zone, since, now - MAX_START_DELAY)
+        if due is None:
+            continue
+        existing = plane.object(Job.kind, f"{key_of(cron)}-{due // 60}")
+        is_taken = existing is not None and not is_controlled_by(existing, cron)
+        if not is_taken and not _may_be_overlooked(cron, since, due):
+            yield f"CronJob {key_of(cron)} has started nothing for {format_time(due)}"
+
+
+def _may_be_overlooked(cron: CronJob, since: int, due: int) -> bool:
+    """Return whether an uneven schedule missed several times, of which the controller may find
+    none.
+    """
+    spec = cron.spec
+    if fixed_interval(spec.schedule) is not None:
+        return False
+    is_long_ago = due - since > 60 * LOOKBACK_MINUTES
+    return (
+        is_long_ago
+        or latest_scheduled_time(spec.schedule, spec.time_zone, since, due - 1) is not None
+    )
+
+
+def _scheduled_time(seen: ApiEvent) -> int | None:
+    """Return the scheduled time of the Job that this write creates, or None for other writes."""
+    is_new = seen.kind == Job.kind and seen.verb == "created"
+    return (
+        parse_time(seen.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
+        if is_new
+        else None
+    )
+
+
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issues 57853 and 63371",
+    sees=(ApiEvent,),
+    anomaly="T8",
+)
+def a_forbidden_run_is_left_out(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """With concurrencyPolicy Forbid, a time at which the previous Job was still running is
+    skipped.
+    """
+    for seen in observed:
+        due = _scheduled_time(seen)
+        for job in before.objects(Job.kind):
+            if due is not None and (job.status.completion_time or 0) > due:
+                yield f"{seen.sentence()}, {seen.at - due} s late: then {key_of(job)} still ran"
+
+
+@transition(
+    "kube",
+    source="cronjob/utils.go: mostRecentScheduleTime",
+    sees=(ApiEvent,),
+    anomaly="T9",
+)
+def no_job_starts_before_its_time(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A CronJob creates no Job before its scheduled time on the API servers' clocks."""
+    for seen in observed:
+        due = _scheduled_time(seen)
+        if due is not None and due > seen.at:
+            yield f"{seen.sentence()}, {due - seen.at} s early; until then no other one is made"

@@ -1,0 +1,1 @@
+"""Invariants that all controllers share: informers, work queues, adoption and leader election."""

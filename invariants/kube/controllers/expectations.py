@@ -1,0 +1,92 @@
+"""Expectations and staleness guards of the controllers that create pods.
+
+Sources: ``controller_utils.go`` and KEP-5647. The ReplicaSet controller's use of expectations is
+checked in detail in :mod:`invariants.kube.apps.replica_set_expectations`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually, transition
+from wavetank.model.api.meta import controller_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
+
+CONTROLLERS_WITH_EXPECTATIONS = ("replicaset-controller", "daemonset-controller", "job-controller")
+"""The controllers that create pods and then wait until their cache shows them."""
+
+CATCH_UP_ROUNDS = 20
+"""Rounds for a cache to catch up. Expectations expire after 30 rounds, so this must be less."""
+
+
+@transition(
+    "kube",
+    source="KEP-5647: stale controller handling",
+    sees=(Answered,),
+    by=(*CONTROLLERS_WITH_EXPECTATIONS, "statefulset-controller"),
+)
+def who_makes_a_pod_waits_for_its_version(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """A controller records the resourceVersion of each pod that it creates, to wait for its cache.
+
+    This applies from Kubernetes 1.36.
+    """
+    for seen in observed if after.config.stale_controller_consistency else ():
+        response = seen.response
+        if isinstance(seen.request, Create) and response.ok and isinstance(response.obj, Pod):
+            recorded = after.processes[seen.process].written.values()
+            if all(each.get(Pod.kind, 0) < response.resource_version for each in recorded):
+                yield (
+                    f"{seen.sentence()} at {response.resource_version}, for which it will not wait"
+                )
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+def may_miss_a_pod(
+    owners: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of owners that may never observe one of their pods.
+
+    Either the pod was deleted before the controller saw it as theirs, or its controller reference
+    changed. A relist after a broken watch reports nothing about such a pod.
+    """
+    owner = controller_of(seen.before) if seen.kind == Pod.kind and seen.before else None
+    if owner is None or (seen.verb != "deleted" and controller_of(seen.obj) == owner):
+        return owners
+    informer = before.informers.get(Pod.kind, FrozenMap()).get(
+        ProcessName(f"{owner.kind.lower()}-controller")
+    )
+    shown = None if informer is None else informer.objects.get(seen.key)
+    is_known = seen.verb == "deleted" and shown is not None and controller_of(shown.obj) == owner
+    return owners if is_known else owners | {owner.uid}
+
+
+@eventually(
+    "kube",
+    source="controller_utils.go: ControllerExpectations",
+    within=CATCH_UP_ROUNDS,
+    ghosts=(may_miss_a_pod,),
+)
+def nobody_waits_for_what_has_happened(
+    plane: ControlPlane, excused: frozenset[str]
+) -> Iterator[str]:
+    """Once its cache is current, a controller expects no creation or deletion that has happened."""
+    uids = {pod.metadata.uid for pod in plane.objects(Pod.kind)}
+    for name in CONTROLLERS_WITH_EXPECTATIONS:
+        process = plane.processes.get(ProcessName(name))
+        memory: Any = None if process is None else process.memory
+        for uid, expected in (memory or {}).items():
+            gone = [pod for pod in getattr(expected, "deletions", ()) if pod not in uids]
+            if uid not in excused and (getattr(expected, "creations", 0) > 0 or gone):
+                waits = f"{expected.creations} pods of {uid} to appear and {len(gone)} to go"
+                yield f"{name} waits for {waits}"

@@ -1,0 +1,200 @@
+"""Work queues: retries after errors, periodic syncs, and the keys that a pod event enqueues.
+
+Sources: client-go's workqueue, and the event handlers and flags of kube-controller-manager.
+
+Only server errors (500 and above) require a retry. After a conflict, a watch event enqueues the key
+again. A missed enqueue is reported at once, although another event would usually mask it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.names import SERVER_ERROR
+from wavetank.invariants.selection import selects
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import Service
+from wavetank.model.apiserver.requests import Delete, Finalize, Request, UpdateStatus
+from wavetank.model.client.observed import Answered, Notified, ReconcileBegan, ReconcileRan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
+
+CHECKED_CONTROLLERS = (
+    "address-repair",
+    "attachdetach-controller",
+    "batch-garbage-collector",
+    "cronjob-controller",
+    "daemonset-controller",
+    "database-operator",
+    "deployment-controller",
+    "disruption-controller",
+    "endpointslice-controller",
+    "garbage-collector",
+    "horizontal-pod-autoscaler",
+    "job-controller",
+    "namespace-controller",
+    "node-lifecycle-controller",
+    "persistentvolume-binder",
+    "replicaset-controller",
+    "sets-garbage-collector",
+    "statefulset-controller",
+    "ttl-after-finished-controller",
+)
+"""The controllers whose syncs are checked. The scheduler and users retry in their own ways."""
+
+IGNORE_NOT_FOUND = (
+    "cronjob-controller",
+    "daemonset-controller",
+    "job-controller",
+    "namespace-controller",
+    "replicaset-controller",
+    "ttl-after-finished-controller",
+)
+"""The controllers that treat a 404 response to a DELETE as success."""
+
+MAX_RETRY_DELAY, SLOW_TO_RETRY = 15, ("cronjob-controller", "namespace-controller")
+"""Seconds within which a failed sync is retried, and the controllers that may wait longer."""
+
+
+@frozen
+class SyncErrors:
+    """The errors in a controller's current sync.
+
+    - ``vain``: a request that got a server error and has not succeeded since.
+    - ``said``: the description of that response.
+    - ``refused``: whether any request failed.
+    """
+
+    vain: Request | None = None
+    said: str = ""
+    refused: bool = False
+
+
+NO_ERRORS = SyncErrors()
+
+
+@history(
+    "kube",
+    source="client-go: workqueue, AddRateLimited after a failed sync alone",
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=CHECKED_CONTROLLERS,
+)
+def who_was_refused_tries_again(
+    syncs: FrozenMap[ProcessName, SyncErrors], seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, FrozenMap[ProcessName, SyncErrors]]:
+    """A controller requeues a key after a server error, and does not retry a sync that
+    succeeded.
+    """
+    process = seen.process
+    if isinstance(seen, Answered):
+        sync, response = syncs.get(process, NO_ERRORS), seen.response
+        if process.startswith("cronjob-") and isinstance(seen.request, Delete) and seen.request.uid:
+            return syncs  # a failure to delete an old Job is left to the next sync
+        if response.code >= SERVER_ERROR:
+            return syncs.set(process, SyncErrors(seen.request, seen.sentence(), refused=True))
+        if isinstance(seen.request, Finalize) and isinstance(sync.vain, UpdateStatus):
+            sync = SyncErrors(refused=True)  # the conditions of a finalized namespace do not matter
+            syncs = syncs.set(process, sync)
+        if (
+            response.code == 404
+            and process in IGNORE_NOT_FOUND
+            and isinstance(seen.request, Delete)
+        ):
+            return syncs
+        if not response.ok:
+            return syncs.set(process, SyncErrors(sync.vain, sync.said, refused=True))
+        return syncs.set(process, SyncErrors(refused=True)) if sync.vain == seen.request else syncs
+    if isinstance(seen, ReconcileRan):
+        sync = syncs.get(process, NO_ERRORS)
+        if sync.vain is not None and seen.requeue_after is None:
+            yield f"{sync.said}; {seen.sentence()}, and never looks again"
+        elif (
+            sync.vain is not None
+            and (seen.requeue_after or 0) > MAX_RETRY_DELAY
+            and process not in SLOW_TO_RETRY
+        ):
+            yield f"{sync.said}; {seen.sentence()}, and sleeps for {seen.requeue_after} s"
+        is_behind = seen.note.startswith("Conflict")  # a read showed that its cache is stale
+        if not sync.refused and not is_behind and seen.requeue_after == 0:
+            yield f"{seen.sentence()}: it looks again at once, and nothing was refused"
+    return syncs.discard(process) if process in syncs else syncs
+
+
+SYNC_PERIODS = {
+    "address-repair": 180,
+    "node-lifecycle-controller": 5,
+    "pod-garbage-collector": 20,
+    "resourcequota-controller": 300,
+}
+"""The default seconds between two syncs of each periodic controller."""
+
+
+@history(
+    "kube",
+    source="--node-monitor-period; podgc: gcCheckPeriod; RepairServicesInterval",
+    sees=(ReconcileRan,),
+    by=tuple(SYNC_PERIODS),
+)
+def who_looks_regularly_keeps_the_period(nothing: None, seen: ReconcileRan) -> Iterator[str]:
+    """A periodic controller syncs again after its period, or immediately after a failure."""
+    period = SYNC_PERIODS.get(seen.process)
+    if period is not None and seen.requeue_after not in (None, 0, period):
+        yield f"{seen.sentence()}, and looks again after {seen.requeue_after} s, not {period}"
+
+
+POD_SELECTING_KINDS = {
+    "endpointslice-controller": "Service",
+    "disruption-controller": "PodDisruptionBudget",
+}
+"""The kind of each controller whose objects select pods without owning them."""
+
+
+def _selects_pod(obj: Any, pod: Pod) -> bool:
+    selector, labels = obj.spec.selector, pod.metadata.labels
+    if obj.metadata.namespace != pod.metadata.namespace:
+        return False
+    if isinstance(obj, Service):
+        return bool(selector) and all(labels.get(key) == value for key, value in selector.items())
+    return selects(selector, labels)
+
+
+@transition(
+    "kube",
+    source="endpointslice_controller.go, disruption.go: addPod, updatePod, deletePod",
+    sees=(Notified,),
+    by=tuple(POD_SELECTING_KINDS),
+)
+def a_pod_wakes_those_that_select_it(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """A pod event enqueues the Services and PodDisruptionBudgets that select the pod, and no
+    others.
+
+    Those that selected the pod before the event may also be enqueued.
+    """
+    for notification in observed if after.config.rare_wishes else ():
+        name = notification.process
+        if notification.stream != Pod.kind or name not in POD_SELECTING_KINDS:
+            continue
+        old_queue, new_queue = before.processes[name].queue, after.processes[name].queue
+        for key, each in after.informers[POD_SELECTING_KINDS[name]][name].objects.items():
+            selects_now = any(_selects_pod(each.obj, event.obj) for event in notification.events)
+            selected_before = any(
+                event.old and _selects_pod(each.obj, event.old) for event in notification.events
+            )
+            if selects_now and key not in new_queue:
+                yield f"{notification.sentence()}, and does not look at {key}"
+            elif (
+                not selects_now
+                and not selected_before
+                and key in new_queue
+                and key not in old_queue
+            ):
+                yield f"{notification.sentence()}, and looks at {key}, which selects others"

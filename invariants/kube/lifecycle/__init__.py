@@ -1,0 +1,1 @@
+"""Invariants of garbage collection, namespace deletion and the node lifecycle controller."""

@@ -1,0 +1,161 @@
+"""Namespaces: deletion of their contents, and the default ServiceAccount.
+
+Sources: Kubernetes documentation (Namespaces; Service Accounts), the namespace controller and the
+NamespaceLifecycle admission plugin. A namespace's contents are found among all stored objects.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+
+from wavetank.invariants.counted import counted
+from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
+from wavetank.invariants.kube.oracle.names import SERVICE_ACCOUNT_CONTROLLER
+from wavetank.invariants.kube.oracle.state import all_objects
+from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.apiserver.requests import List
+from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
+
+NAMESPACE_CONTROLLER = ProcessName("namespace-controller")
+
+
+@eventually("kube", source="Kubernetes documentation: Namespaces", within=rounds_to_converge)
+def a_deleted_namespace_goes(plane: ControlPlane) -> Iterator[str]:
+    """A deleted namespace is eventually removed, unless it or an object in it has a finalizer.
+
+    This applies if the namespace controller runs.
+    """
+    if NAMESPACE_CONTROLLER not in plane.processes:
+        return
+    for namespace in plane.objects(Namespace.kind):
+        if not is_deleting(namespace) or namespace.metadata.finalizers:
+            continue
+        name = namespace.metadata.name
+        inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
+        others = [each for each in namespace.spec.finalizers if each != "kubernetes"]
+        if not others and not any(obj.metadata.finalizers for obj in inside):
+            yield f"the namespace {name} is still there, with {counted(len(inside), 'object')}"
+
+
+@transition(
+    "kube",
+    source="namespace/deletion: all content is deleted first",
+    sees=(ApiEvent,),
+    of=("Namespace",),
+)
+def a_namespace_goes_last(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A namespace is removed only when it is empty."""
+    for seen in observed:
+        if seen.kind != Namespace.kind or seen.verb != "deleted":
+            continue
+        inside = [obj for obj in all_objects(after) if obj.metadata.namespace == seen.key]
+        if inside:
+            first = f"{inside[0].kind} {key_of(inside[0])}"
+            yield f"the namespace {seen.key} is gone, and {first} is in it"
+
+
+@transition("kube", source="admission plugin NamespaceLifecycle", sees=(ApiEvent,))
+def nothing_new_in_a_terminating_namespace(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """No object is created in a namespace that the API server knows to be terminating.
+
+    This is checked only with the atomic store, where admission and the write happen in one step.
+    """
+    if after.etcd is not None:
+        return
+    for seen in observed:
+        namespace = seen.obj.metadata.namespace
+        if seen.verb != "created" or not namespace:
+            continue
+        server = before.connections.get(ProcessName(seen.by), before.connections.get(CLIENTS))
+        cache = None if server is None else before.servers[server].cache
+        known = None if cache is None else cache.objects.get(Namespace.kind, {}).get(namespace)
+        if known is not None and is_deleting(known.obj):
+            yield f"{seen.sentence()}, though the namespace {namespace} is on its way out"
+
+
+@transition(
+    "kube",
+    source="namespaced_resources_deleter.go: OrderedNamespaceDeletion",
+    sees=(ApiEvent,),
+)
+def what_guards_pods_outlives_them(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """The namespace controller deletes other resources only after all pods are gone."""
+    for seen in observed:
+        if seen.by != NAMESPACE_CONTROLLER or seen.kind in ("Pod", Namespace.kind):
+            continue
+        namespace = seen.obj.metadata.namespace
+        for pod in before.objects("Pod"):
+            if pod.metadata.namespace == namespace and is_deleting(pod):
+                yield f"{seen.sentence()}, while the pod {key_of(pod)} has not ended"
+                break
+
+
+FINALIZER_ESTIMATE = 15
+"""The estimated seconds until an object without a grace period is removed."""
+
+
+@history(
+    "kube",
+    source="namespace_controller.go: worker, ResourcesRemainingError",
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=(NAMESPACE_CONTROLLER,),
+)
+def a_namespace_is_looked_at_again_half_way(
+    left: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, FrozenMap[str, int]]:
+    """The namespace controller requeues a namespace after half the longest remaining grace period.
+
+    The delay is one second more than that half. Within a sync, it lists only namespaced kinds, and
+    each only until it is empty.
+    """
+    if seen.process != NAMESPACE_CONTROLLER:
+        return left
+    if isinstance(seen, Answered):
+        if not isinstance(seen.request, List) or not seen.response.ok:
+            return left
+        kind = seen.request.kind
+        if left.get(kind) == 0 or not kind_named(kind).namespaced:
+            yield f"{seen.sentence()}, though none of them can be there"
+        graces = (kv.value.metadata.deletion_grace_period_seconds for kv in seen.response.obj)
+        return left.set(kind, max((each or FINALIZER_ESTIMATE for each in graces), default=0))
+    longest = max(left.values(), default=0)
+    if (
+        isinstance(seen, ReconcileRan)
+        and longest
+        and seen.requeue_after not in (0, longest // 2 + 1)
+    ):
+        yield f"{seen.sentence()}: that may take {longest} s, it waits for {seen.requeue_after}"
+    return FrozenMap()
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Service Accounts",
+    within=rounds_to_converge,
+    ghosts=(unwoken,),
+)
+def every_namespace_has_its_account(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+    """Every namespace eventually has a ``default`` ServiceAccount, even after that is deleted."""
+    if SERVICE_ACCOUNT_CONTROLLER in plane.processes:
+        for each in plane.objects(Namespace.kind):
+            name = each.metadata.name
+            if is_deleting(each) or (SERVICE_ACCOUNT_CONTROLLER, name) in asleep:
+                continue
+            if plane.object("ServiceAccount", f"{name}/default") is None:
+                yield f"namespace {name} has no account"

@@ -1,0 +1,363 @@
+"""The node lifecycle controller: unreachable nodes, their taints and taint-based eviction.
+
+Sources: Kubernetes documentation (Nodes; Taints and Tolerations). Each sync is compared with the
+controller's cache at its start and in earlier syncs. The monitor keeps its own :class:`NodeHealth`,
+and takes only the warm-up state from the controller.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Iterator
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.invariants.invariant import history, sometimes, transition
+from wavetank.invariants.kube.oracle.names import ZONE_LABEL
+from wavetank.invariants.kube.oracle.pods import is_ready
+from wavetank.invariants.kube.oracle.state import stored_keys
+from wavetank.invariants.selection import stands
+from wavetank.model.api.coordination import NODE_LEASES, Lease
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import Taint
+from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
+from wavetank.model.client.observed import Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.client.view import View
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+NODE_LIFECYCLE_CONTROLLER = "node-lifecycle-controller"
+
+CONDITION_TAINTS = {
+    "False": "node.kubernetes.io/not-ready",
+    "Unknown": "node.kubernetes.io/unreachable",
+}
+"""The taint of a node that is not ready, by the status of its Ready condition."""
+
+DEFAULT_TOLERATION_SECONDS = 300
+"""Seconds for which a pod without a matching toleration tolerates these taints."""
+
+EVICTION_INTERVAL = 10
+LARGE_CLUSTER_SIZE = 50
+
+
+@frozen
+class PendingEviction:
+    """The pod with this ``uid`` tolerates its node's taints for ``seconds``, starting at
+    ``since``.
+    """
+
+    uid: str
+    since: int
+    seconds: int
+
+
+@frozen
+class NodeHealth:
+    """The observations of one controller process. Times are seconds on its clock.
+
+    - ``news``: by node, its Lease's renewTime and when that was first seen.
+    - ``emptied``: by zone, when a node last got a NoExecute taint.
+    - ``leaving``: the pending evictions, by pod key.
+    - ``silent``: the nodes whose grace period had expired when the sync began.
+    - ``is_cut_off``: whether every node is silent or not ready.
+    - ``due``: the writes that this sync must still make, with their reasons.
+    """
+
+    news: FrozenMap[str, tuple[int, int]] = FrozenMap()
+    emptied: FrozenMap[str, int] = FrozenMap()
+    leaving: FrozenMap[str, PendingEviction] = FrozenMap()
+    silent: frozenset[str] = frozenset()
+    is_cut_off: bool = False
+    due: FrozenMap[str, str] = FrozenMap()
+
+
+HealthByProcess = FrozenMap[str, NodeHealth]
+"""The observations of each controller process, by name."""
+
+
+def _ready_status(node: Node) -> str:
+    found = (each.status for each in node.status.conditions if each.type == "Ready")
+    return next(found, "")
+
+
+def _zone_of(node: Node) -> str:
+    labels = node.metadata.labels
+    names = ("topology.kubernetes.io/region", "topology.kubernetes.io/zone")
+    return "/".join(labels.get(name, "") for name in names)
+
+
+def _no_execute_taints(node: Node) -> list[Taint]:
+    return [each for each in node.spec.taints if each.effect == "NoExecute"]
+
+
+def _has_eviction_taint(node: Node) -> bool:
+    return any(each.key in CONDITION_TAINTS.values() for each in _no_execute_taints(node))
+
+
+def _toleration_seconds(pod: Pod, taints: Iterable[Taint]) -> int | None:
+    """Return the seconds for which the pod tolerates all these taints, or None for forever."""
+    found = []
+    for taint in taints:
+        first = next((each for each in pod.spec.tolerations if stands(each, taint)), None)
+        if first is None:
+            found.append(
+                DEFAULT_TOLERATION_SECONDS if taint.key in CONDITION_TAINTS.values() else 0
+            )
+        elif first.toleration_seconds is not None:
+            found.append(max(0, first.toleration_seconds))
+    return min(found, default=None)
+
+
+def _health_from_memory(memory: Any) -> NodeHealth:
+    """Return the observations of a controller that ran during the warm-up."""
+    return NodeHealth(
+        FrozenMap({name: (each.renew_time, each.at) for name, each in memory.heard.items()}),
+        memory.emptied,
+        FrozenMap(
+            {key: PendingEviction(e.uid, e.since, e.after) for key, e in memory.evictions.items()}
+        ),
+        is_cut_off=memory.cut_off,
+    )
+
+
+def _start_sync(health: NodeHealth, view: View) -> NodeHealth:
+    """Return the observations at the start of a sync, including the writes that are due."""
+    nodes, now = view.list(Node), view.now
+    leases = {each.metadata.name: each.spec.renew_time for each in view.list(Lease)}
+    heartbeats = {}
+    for node in nodes:
+        name = node.metadata.name
+        renewed, before = leases.get(name, -1), health.news.get(name)
+        heartbeats[name] = (renewed, now) if before is None or renewed > before[0] else before
+    leaving = {}
+    for node in nodes:
+        for pod in view.on_node(Pod, node.metadata.name) if _no_execute_taints(node) else ():
+            seconds = (
+                None if is_deleting(pod) else _toleration_seconds(pod, _no_execute_taints(node))
+            )
+            known = health.leaving.get(key_of(pod))
+            if seconds is not None:
+                is_pending = known is not None and known.uid == pod.metadata.uid and seconds
+                fresh = PendingEviction(pod.metadata.uid, now, seconds)
+                leaving[key_of(pod)] = known if known is not None and is_pending else fresh
+    grace = view.flags.get("node-monitor-grace-period", 50)
+    silent = frozenset(name for name, (_, at) in heartbeats.items() if now - at > grace)
+    lost = {
+        n.metadata.name for n in nodes if n.metadata.name in silent or _ready_status(n) != "True"
+    }
+    cut_off = bool(nodes) and len(lost) == len(nodes)
+    if health.is_cut_off and not cut_off:  # nodes that are still silent get a new grace period
+        heartbeats = {name: (renewed, now) for name, (renewed, _) in heartbeats.items()}
+    emptied = health.emptied
+    for zone in dict.fromkeys(map(_zone_of, nodes)) if lost else ():
+        if (
+            cut_off
+            or _eviction_interval(view, [each for each in nodes if _zone_of(each) == zone], lost)
+            is None
+        ):
+            emptied = emptied.set(zone, now)  # the interval starts when evictions may resume
+    health = NodeHealth(FrozenMap(heartbeats), emptied, FrozenMap(leaving), silent, cut_off)
+    return evolve(health, due=FrozenMap(_required_writes(health, view, nodes, lost)))
+
+
+def _required_writes(
+    health: NodeHealth, view: View, nodes: Iterable[Node], lost: set[str]
+) -> Iterator[tuple[str, str]]:
+    """Yield (write, reason) for each write that this sync must make."""
+    zones: dict[str, list[Node]] = {}
+    for node in nodes:
+        name, ready = node.metadata.name, _ready_status(node)
+        zones.setdefault(_zone_of(node), []).append(node)
+        if name in health.silent and ready != "Unknown":
+            yield f"status of Node {name}", "it was not heard of for longer than the grace"
+        keys = {taint.key for taint in node.spec.taints}
+        if keys & set(CONDITION_TAINTS.values()) != (
+            {CONDITION_TAINTS[ready]} if ready in CONDITION_TAINTS else set()
+        ):
+            yield f"Node {name}", f"its taints are not those of a node whose Ready is {ready}"
+        for pod in view.on_node(Pod, name) if ready == "Unknown" else ():
+            if is_ready(pod):
+                yield f"status of Pod {key_of(pod)}", f"it is ready, on {name}, which is not"
+    for key, each in health.leaving.items():
+        if view.now - each.since >= each.seconds:
+            yield f"deletion of Pod {key}", f"it stands its node's taints for {each.seconds} s only"
+    for zone, zone_nodes in zones.items():
+        waiting = [
+            each
+            for each in zone_nodes
+            if _ready_status(each) in CONDITION_TAINTS and not _has_eviction_taint(each)
+        ]
+        last = health.emptied.get(zone)
+        pause = (
+            _eviction_interval(view, zone_nodes, lost)
+            if waiting and not health.is_cut_off
+            else None
+        )
+        if pause is not None and (last is None or view.now - last >= pause):
+            yield f"eviction from zone {zone}", "a node of it is lost, and its pods may stay"
+
+
+def _eviction_interval(view: View, nodes: list[Node], lost: set[str]) -> int | None:
+    """Return the seconds between tainting two nodes of this zone, or None if evictions stop."""
+    if not _is_partially_disrupted(nodes, lost):
+        return EVICTION_INTERVAL
+    is_large = len(nodes) > view.flags.get("large-cluster-size-threshold", LARGE_CLUSTER_SIZE)
+    return 10 * EVICTION_INTERVAL if is_large else None
+
+
+def _is_partially_disrupted(nodes: list[Node], lost: set[str]) -> bool:
+    """Return whether over two nodes and at least 55 % of the zone are lost, but not all of it."""
+    count = sum(each.metadata.name in lost for each in nodes)
+    return 2 < count < len(nodes) and count >= 0.55 * len(nodes)
+
+
+def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, NodeHealth]:
+    """Check a request against the observations, and remove it from the writes that are due."""
+    request, view, now = seen.request, seen.view, seen.view.now
+    if isinstance(request, Delete):
+        eviction = health.leaving.get(request.key)
+        if eviction is None:
+            yield f"{seen.sentence()}: it may stay on its node"
+        elif now - eviction.since < eviction.seconds:
+            yield (
+                f"{seen.sentence()} after {now - eviction.since} s, it may stay for "
+                f"{eviction.seconds} s"
+            )
+        return _mark_done(health, f"deletion of Pod {request.key}")
+    if isinstance(request, UpdateStatus):
+        obj = request.obj
+        if isinstance(obj, Node) and obj.metadata.name not in health.silent:
+            yield f"{seen.sentence()}: node {obj.metadata.name} was heard of within its grace"
+        return _mark_done(health, f"status of {obj.kind} {key_of(obj)}")
+    if not isinstance(request, Update) or not isinstance(request.obj, Node):
+        return health
+    name = request.obj.metadata.name
+    health, cached = _mark_done(health, f"Node {name}"), view.get(Node, name)
+    if cached is None or _has_eviction_taint(cached) or not _has_eviction_taint(request.obj):
+        return health
+    zone = _zone_of(cached)
+    last = health.emptied.get(zone)
+    if health.is_cut_off:
+        yield f"{seen.sentence()}: its pods have to leave, though no node at all is heard of"
+    zone_nodes = [eviction for eviction in view.list(Node) if _zone_of(eviction) == zone]
+    lost = {n.metadata.name for n in zone_nodes if _ready_status(n) != "True"} | health.silent
+    pause = _eviction_interval(view, zone_nodes, lost)
+    if pause is None:
+        yield f"{seen.sentence()}: its pods have to leave, though most of its zone is lost at once"
+    elif last is not None and now - last < pause:
+        yield f"{seen.sentence()}: its pods have to leave {now - last} s after those of another"
+    return _mark_done(
+        evolve(health, emptied=health.emptied.set(zone, now)), f"eviction from zone {zone}"
+    )
+
+
+def _mark_done(health: NodeHealth, write: str) -> NodeHealth:
+    return evolve(health, due=health.due.discard(write)) if write in health.due else health
+
+
+@history(
+    "kube",
+    source="Kubernetes documentation: Nodes; Taints",
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Asked, ReconcileRan),
+    by=(NODE_LIFECYCLE_CONTROLLER,),
+)
+def silent_nodes_are_emptied_in_time(
+    books: HealthByProcess, seen: ReconcileBegan | Asked | ReconcileRan
+) -> Generator[str, None, HealthByProcess]:
+    """A silent node is tainted after its grace period, and its pods are evicted after their
+    toleration.
+
+    Neither happens earlier. Evictions are rate-limited per zone, and stop while every node is
+    unhealthy. A node that reports Ready again loses its taints.
+    """
+    name = seen.process
+    if not name.startswith(NODE_LIFECYCLE_CONTROLLER):
+        return books
+    if isinstance(seen, ReconcileBegan):
+        known = (
+            books.get(name) or _health_from_memory(seen.memory)
+            if seen.memory.heard
+            else NodeHealth()
+        )
+        return books.set(name, _start_sync(known, seen.view))
+    health = books.get(name)
+    if health is None:
+        return books
+    if isinstance(seen, Asked):
+        return books.set(name, (yield from _check_request(health, seen)))
+    for what, why in health.due.items():
+        yield f"{name} is done with its look, without the {what}: {why}"
+    return books.set(name, evolve(health, due=FrozenMap())) if health.due else books
+
+
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issues 119862 and 139992",
+    sees=(ApiEvent,),
+    anomaly="H8",
+)
+def pods_leave_for_taints_that_are_there(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A pod is evicted for a taint only if its node has a NoExecute taint at that time."""
+    for seen in observed:
+        pod = seen.before
+        if (
+            not seen.by.startswith(NODE_LIFECYCLE_CONTROLLER)
+            or seen.kind != Pod.kind
+            or is_deleting(pod)
+        ):
+            continue
+        if seen.verb != "deleted" and not is_deleting(seen.obj):
+            continue
+        node = before.object(Node.kind, pod.spec.node_name)
+        if node is not None and not _no_execute_taints(node):
+            yield f"{seen.sentence()}, which was to leave node {node.metadata.name}, free of taints"
+
+
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issues 70501 and 110114",
+    sees=(ApiEvent,),
+    anomaly="H6",
+)
+def a_silent_zone_is_left_alone(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """No node gets a NoExecute taint while its whole zone is unreachable, as in a network
+    partition.
+    """
+    for seen in observed:
+        if seen.kind == Node.kind and any(t.effect == "NoExecute" for t in seen.obj.spec.taints):
+            zone = seen.obj.metadata.labels.get(ZONE_LABEL)
+            nodes = (
+                n for n in after.objects(Node.kind) if n.metadata.labels.get(ZONE_LABEL) == zone
+            )
+            if all(node.status.ready == "Unknown" for node in nodes):
+                yield f"all of {zone} is silent, and the pods of {seen.key} have to leave"
+
+
+@transition("kube", source="KEP-5647, circuit breaking", sees=(ApiEvent,), anomaly="H11")
+def a_node_that_renews_its_lease_stays_ready(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A node whose Lease has just been renewed is not marked Unknown."""
+    for seen in observed:
+        if seen.kind == Node.kind and seen.obj.status.ready == "Unknown":
+            lease = after.object(Lease.kind, f"{NODE_LEASES}/{seen.key}")
+            if lease is not None and lease.spec.renew_time == seen.at:
+                yield f"{seen.key} is taken for lost in the second in which it has told otherwise"
+
+
+@sometimes("kube", source="node lifecycle controller: taints", each=stored_keys)
+def a_node_is_unreachable(key: str, kv: KeyValue) -> bool:
+    """A node's Ready condition is Unknown because its heartbeats have stopped."""
+    return bool(kv.value.kind == "Node" and kv.value.status.ready == "Unknown")

@@ -1,0 +1,144 @@
+"""The pod garbage collector (PodGC): terminated pods and pods on deleted nodes.
+
+Sources: Kubernetes documentation (Pod Lifecycle, garbage collection of Pods) and
+``gc_controller.go`` of podgc. The required work follows from what this pass and earlier ones saw.
+The controller's memory is read only to detect what it has forgotten, as after a crash.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+
+from attrs import evolve, frozen
+
+from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Delete, Get, UpdateStatus
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
+
+POD_GC = "pod-garbage-collector"
+THRESHOLD_FLAG = "terminated-pod-gc-threshold"
+OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service"
+
+
+def _is_stuck(pod: Pod, node: Node | None) -> bool:
+    """Return whether the pod is terminating and no kubelet will ever confirm that it has
+    stopped.
+    """
+    taints = () if node is None or node.status.ready == "True" else node.spec.taints
+    is_out_of_service = any(each.key == OUT_OF_SERVICE_TAINT for each in taints)
+    return is_deleting(pod) and (is_out_of_service or not pod.spec.node_name)
+
+
+@history(
+    "kube",
+    source="podgc/gc_controller.go",
+    start=(),
+    sees=(
+        ReconcileBegan,
+        Asked,
+        Answered,
+    ),
+    by=(POD_GC,),
+)
+def only_pods_left_over_are_collected(
+    gone: tuple[str, ...], seen: ReconcileBegan | Asked | Answered
+) -> Generator[str, None, tuple[str, ...]]:
+    """PodGC deletes only surplus terminated pods, pods on deleted nodes and stuck terminating pods.
+
+    A node counts as deleted only after a live read, not because the cache lacks it.
+    """
+    if isinstance(seen, ReconcileBegan):
+        return ()
+    request = seen.request
+    if isinstance(seen, Answered):
+        is_gone = seen.response.code == 404
+        return (*gone, request.key) if isinstance(request, Get) and is_gone else gone
+    pod = seen.view.get(Pod, request.key) if isinstance(request, Delete) else None
+    if pod is None or pod.spec.node_name in gone:
+        return gone
+    too_many = sum(map(is_terminal, seen.view.list(Pod))) > seen.view.flag(THRESHOLD_FLAG)
+    if not (too_many and is_terminal(pod)) and not _is_stuck(
+        pod, seen.view.get(Node, pod.spec.node_name)
+    ):
+        yield f"{seen.sentence()}, which is not left over"
+    return gone
+
+
+@eventually("kube", source="podgc/gc_controller.go", within=rounds_to_converge)
+def no_pod_is_left_over(plane: ControlPlane) -> Iterator[str]:
+    """Eventually no pod is bound to a deleted node, and terminated pods are within the
+    threshold.
+    """
+    if POD_GC not in plane.processes:
+        return
+    pods = [pod for pod in plane.objects(Pod.kind) if not pod.metadata.finalizers]
+    for pod in pods:
+        if pod.spec.node_name and plane.object(Node.kind, pod.spec.node_name) is None:
+            yield f"pod {key_of(pod)} is still on {pod.spec.node_name}, which is gone"
+    ended = sum(map(is_terminal, pods))
+    if ended > plane.config.flags.get(THRESHOLD_FLAG, ended):
+        yield f"{ended} pods that have ended are kept"
+
+
+QUARANTINE_SECONDS = 40
+"""Seconds for which a node must be missing from the cache before it is read live."""
+
+
+@frozen
+class PodGcPass:
+    """The state of the pod garbage collector.
+
+    - ``missed``: since when each node has been missing.
+    - ``due``: the nodes that this pass must still read.
+    - ``untold``: the key of the pod that could not be marked as failed.
+    """
+
+    missed: FrozenMap[str, int] = FrozenMap()
+    due: frozenset[str] = frozenset()
+    untold: str = ""
+
+
+@history(
+    "kube",
+    source="podgc/gc_controller.go: quarantineTime, markFailedAndDeletePod",
+    start=PodGcPass(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=(POD_GC,),
+)
+def pods_are_collected_with_care(
+    sweep: PodGcPass, seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, PodGcPass]:
+    """PodGC reads a node after it has been missing for 40 seconds, and not earlier.
+
+    It does not delete a pod that it failed to mark as Failed.
+    """
+    if seen.process != POD_GC:
+        return sweep
+    if isinstance(seen, ReconcileBegan):
+        view, missed = seen.view, {}
+        for name in sorted({pod.spec.node_name for pod in view.list(Pod)} - {""}):
+            if view.get(Node, name) is None:
+                known = seen.memory.get(name)
+                missed[name] = view.now if known is None else sweep.missed.get(name, known.at)
+        due = frozenset(name for name, at in missed.items() if view.now - at >= QUARANTINE_SECONDS)
+        return PodGcPass(FrozenMap(missed), due)
+    if isinstance(seen, ReconcileRan):
+        yield from (f"{seen.sentence()}, and has not asked for {n}" for n in sorted(sweep.due))
+        return sweep
+    match seen.request:
+        case Get(key=name):
+            if name not in sweep.due:
+                yield f"{seen.sentence()}: it was not missed for {QUARANTINE_SECONDS} s"
+            return evolve(sweep, due=sweep.due - {name})
+        case UpdateStatus(obj=pod) if not seen.response.ok:
+            return evolve(sweep, untold=key_of(pod))
+        case Delete(key=key) if key == sweep.untold:
+            yield f"{seen.sentence()}, and nobody was told that it has failed"
+    return sweep

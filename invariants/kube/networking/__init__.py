@@ -1,0 +1,1 @@
+"""Invariants of Service address allocation and EndpointSlices."""

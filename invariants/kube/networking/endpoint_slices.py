@@ -1,0 +1,191 @@
+"""EndpointSlices: a Service's endpoints match the pods that it selects.
+
+Sources: Kubernetes documentation (Service; EndpointSlices).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Generator, Iterable, Iterator
+
+from wavetank.invariants.invariant import always, eventually, history
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.endpoints import (
+    EndpointConditions,
+    backend_pods,
+    endpoint_conditions,
+)
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.sorts import Uid
+
+ENDPOINT_SLICE_CONTROLLER = "endpointslice-controller"
+
+EndpointCounts = Counter[tuple[str, str, EndpointConditions]]
+"""A multiset of endpoints: (pod UID, address, conditions)."""
+
+
+def _count_endpoints(endpoints: Iterable[Endpoint]) -> EndpointCounts:
+    return Counter(
+        (
+            "" if each.target_ref is None else each.target_ref.uid,
+            ", ".join(each.addresses),
+            (each.conditions.ready, each.conditions.serving, each.conditions.terminating),
+        )
+        for each in endpoints
+    )
+
+
+@eventually("kube", source="EndpointSlice documentation", within=rounds_to_converge)
+def endpoints_converge(plane: ControlPlane) -> Iterator[str]:
+    """A Service's endpoints eventually are exactly its pods, once each, with matching conditions.
+
+    They may be distributed over the slices in any way. Slices of a deleted Service of the same name
+    do not count.
+    """
+    pods, slices = plane.objects(Pod.kind), plane.objects(EndpointSlice.kind)
+    for service in plane.objects(Service.kind):
+        if is_deleting(service) or not service.spec.selector:
+            continue
+        if service.spec.type == "ExternalName":
+            continue
+        owned = [each for each in slices if is_controlled_by(each, service)]
+        expected = Counter(
+            (pod.metadata.uid, pod.status.pod_ip, endpoint_conditions(service, pod))
+            for pod in backend_pods(service, pods)
+        )
+        actual = _count_endpoints(endpoint for each in owned for endpoint in each.endpoints)
+        if actual != expected:
+            yield (
+                f"Service {key_of(service)} has the endpoints {_describe_endpoints(owned)}, "
+                f"its pods are {_describe_pods(service, pods)}"
+            )
+        elif not owned:
+            yield f"Service {key_of(service)} has no EndpointSlice, not even an empty one"
+        elif len(owned) > 1 and not all(each.endpoints for each in owned):
+            yield f"Service {key_of(service)} keeps an empty EndpointSlice beside others"
+
+
+def _describe_endpoints(slices: Iterable[EndpointSlice]) -> str:
+    found = (f"{e.pod}{'' if e.ready else ' (not ready)'}" for s in slices for e in s.endpoints)
+    return ", ".join(sorted(found)) or "none"
+
+
+def _describe_pods(service: Service, pods: Iterable[Pod]) -> str:
+    found = (
+        f"{pod.metadata.name}{'' if endpoint_conditions(service, pod)[0] else ' (not ready)'}"
+        for pod in backend_pods(service, pods)
+    )
+    return ", ".join(sorted(found)) or "none"
+
+
+@history(
+    "kube",
+    source="staging/src/k8s.io/endpointslice: podToEndpoint; --max-endpoints-per-slice",
+    sees=(Asked,),
+    by=(ENDPOINT_SLICE_CONTROLLER,),
+)
+def an_endpoint_is_what_its_pod_is(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """The controller writes only endpoints that match the pods in its cache.
+
+    No slice has more endpoints than ``--max-endpoints-per-slice``.
+    """
+    each = getattr(seen.request, "obj", None)
+    if not isinstance(each, EndpointSlice) or not seen.process.startswith(
+        ENDPOINT_SLICE_CONTROLLER
+    ):
+        return
+    most = seen.view.flags.get("max-endpoints-per-slice", 100)
+    if len(each.endpoints) > most:
+        yield f"{seen.sentence()} with {len(each.endpoints)} endpoints, {most} are allowed"
+    service = seen.view.get(Service, str(seen.key))
+    if service is None:
+        yield f"{seen.sentence()}, for a Service that it does not know"
+        return
+    if not is_controlled_by(each, service):
+        yield f"{seen.sentence()}, which is of an earlier Service of that name"
+    pods = backend_pods(service, seen.view.list(Pod, service.metadata.namespace))
+    yield from (f"{seen.sentence()}: {why}" for why in _find_target_mismatches(service, each, pods))
+    shown: dict[tuple[str, str], EndpointConditions] = {
+        (pod.metadata.uid, pod.status.pod_ip): endpoint_conditions(service, pod) for pod in pods
+    }
+    for uid, address, conditions in _count_endpoints(each.endpoints):
+        if shown.get((uid, address)) != conditions:
+            yield f"{seen.sentence()} with {address}, which its cache does not show like that"
+
+
+def _find_target_mismatches(
+    service: Service, each: EndpointSlice, pods: Iterable[Pod]
+) -> Iterator[str]:
+    """Yield evidence where a slice has other ports, another node or another hostname than a pod."""
+    by_pod = {endpoint.pod: endpoint for endpoint in each.endpoints}
+    for pod in (pod for pod in pods if pod.metadata.name in by_pod):
+        sidecars = [container for container in pod.spec.init_containers if container.restart_policy]
+        listed = [
+            port
+            for container in reversed((*pod.spec.containers, *sidecars))
+            for port in container.ports
+        ]
+        numbers = {(port.name, port.protocol): port.container_port for port in listed}
+        ports = {
+            port.name: to if isinstance(to, int) else numbers[to, port.protocol]
+            for port in service.spec.ports
+            if isinstance(to := port.target_port or port.port, int)
+            or (to, port.protocol) in numbers
+        }
+        if ports != {port.name: port.port for port in each.ports}:
+            yield f"{pod.metadata.name} has other ports, {ports}"
+        extra, endpoint = pod.spec.rest, by_pod[pod.metadata.name]
+        name = extra.get("hostname") if extra.get("subdomain") == service.metadata.name else None
+        if (endpoint.node_name, endpoint.rest.get("hostname")) != (pod.spec.node_name, name):
+            yield f"{pod.metadata.name} has another node or hostname"
+
+
+@always(
+    "kube",
+    source="Kubernetes documentation: EndpointSlices, Duplicate endpoints",
+    anomaly="J7",
+)
+def an_endpoint_is_in_one_slice(plane: ControlPlane) -> Iterator[str]:
+    """No address is in two EndpointSlices of one Service at the same time."""
+    found: dict[tuple[str, str], str] = {}
+    for each in plane.objects(EndpointSlice.kind):
+        meta = each.metadata
+        service = f"{meta.namespace}/{meta.labels.get(SERVICE_NAME_LABEL, '')}"
+        for endpoint in each.endpoints:
+            for address in endpoint.addresses:
+                first = found.setdefault((service, address), meta.name)
+                if first != meta.name:
+                    yield (
+                        f"{endpoint.pod or address} is in EndpointSlices {first} and {meta.name} "
+                        f"of Service {service}"
+                    )
+
+
+@always(
+    "kube",
+    source="kubernetes/kubernetes issue 47597; KEP-1669",
+    anomaly="J6",
+)
+def no_request_goes_to_a_pod_that_has_stopped(plane: ControlPlane) -> Iterator[str]:
+    """A terminating pod is no longer a ready endpoint by the time its containers have stopped."""
+    stopped = {
+        sandbox.uid: node
+        for node, machine in plane.machines.items()
+        for sandbox in machine.pods.values()
+        if sandbox.state == "stopped"
+    }
+    if not stopped:
+        return
+    for each in plane.objects(EndpointSlice.kind):
+        for endpoint in each.endpoints:
+            uid = Uid("") if endpoint.target_ref is None else endpoint.target_ref.uid
+            if endpoint.ready and uid in stopped:
+                yield (
+                    f"Service {each.metadata.name} still sends requests to {endpoint.pod}, which "
+                    f"has stopped on {stopped[uid]}"
+                )

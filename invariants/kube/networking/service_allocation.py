@@ -1,0 +1,186 @@
+"""Allocation of Service cluster IPs and node ports, and the repair loops that free leaks.
+
+Sources: Kubernetes documentation (Service), and ``repair.go`` of the allocators. The Services
+themselves determine which addresses are in use. The repair loop's memory is read only to detect
+that it has restarted.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Generator, Iterator
+from ipaddress import ip_network
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.model.api.service import Service
+from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS, PORTS
+from wavetank.model.apiserver.requests import Get, List, Update
+from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
+
+MAX_CREATE_SECONDS = 180
+"""The longest creation of a Service that is safe. (A request times out after 60 seconds.)
+
+The repair loops run every three minutes, and may free the address of a slower creation.
+"""
+
+AllocationOwners = FrozenMap[str, str]
+"""The Service that holds each cluster IP and node port."""
+
+
+def allocations_of(service: Service) -> Iterator[str]:
+    """Yield the Service's cluster IP and node ports, which no other Service may have."""
+    spec = service.spec
+    if spec.cluster_ip not in ("", "None"):
+        yield spec.cluster_ip
+    if spec.type in ("NodePort", "LoadBalancer"):
+        ports = (port.rest.get("nodePort") for port in spec.ports)
+        yield from (f"port {port}" for port in ports if port)
+    if spec.type == "LoadBalancer" and spec.rest.get("healthCheckNodePort"):
+        yield f"port {spec.rest['healthCheckNodePort']}"
+
+
+@history(
+    "kube",
+    source="kubernetes/kubernetes issues 37488, 54885; Service documentation",
+    start=FrozenMap(),
+    sees=(ApiEvent,),
+)
+def each_service_has_an_address_of_its_own(
+    holders: AllocationOwners, seen: ApiEvent
+) -> Generator[str, None, AllocationOwners]:
+    """No two Services have the same cluster IP or node port.
+
+    A Service whose creation took more than three minutes is exempt.
+    """
+    if seen.kind != Service.kind:
+        return holders
+    old = set() if seen.before is None else set(allocations_of(seen.before))
+    new = set() if seen.verb == "deleted" else set(allocations_of(seen.obj))
+    for each in sorted(old - new):
+        if holders.get(each) == seen.key:
+            holders = holders.discard(each)
+    if (
+        seen.verb == "created"
+        and seen.at - seen.obj.metadata.creation_timestamp > MAX_CREATE_SECONDS
+    ):
+        return holders
+    for each in sorted(new - old):
+        holder = holders.get(each, seen.key)
+        if holder != seen.key:
+            yield f"{seen.sentence()} with {each}, which Service {holder} has"
+        holders = holders.set(each, seen.key)
+    return holders
+
+
+@transition("kube", source="Service documentation: clusterIP", sees=(ApiEvent,), of=(Service.kind,))
+def a_service_keeps_its_address(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """An update never changes a Service's cluster IP to another address.
+
+    A Service that becomes an ExternalName loses its address.
+    """
+    for seen in observed:
+        if seen.kind == Service.kind and seen.verb == "updated":
+            old, new = seen.before.spec.cluster_ip, seen.obj.spec.cluster_ip
+            if old and new and old != new:
+                yield f"{seen.sentence()}: it had {old}, and has {new}"
+
+
+REPAIR_CONTROLLER = ProcessName("address-repair")
+
+
+@eventually(
+    "kube",
+    source="ipallocator/controller/repair.go, numRepairsBeforeLeakCleanup",
+    within=90,
+)
+def no_address_is_lost(plane: ControlPlane) -> Iterator[str]:
+    """If the repair loops run, the number of allocated cluster IPs eventually equals the number
+    used.
+    """
+    if REPAIR_CONTROLLER not in plane.processes:
+        return
+    addresses = [service.spec.cluster_ip for service in plane.objects(Service.kind)]
+    wanted = {address for address in addresses if "." in address}
+    for each in plane.objects("RangeAllocation"):
+        if each.metadata.name == ADDRESSES["IPv4"] and len(each.given) != len(wanted):
+            yield f"{len(each.given)} addresses are given away, and Services have {len(wanted)}"
+
+
+PASSES_BEFORE_RELEASE = 3
+"""Consecutive passes that must find an address unused before it is released."""
+
+
+@frozen
+class RepairPass:
+    """The state of the repair loops.
+
+    - ``misses``: by range, each address or port, once per consecutive pass that found it unused.
+    - ``range``: the range of the current pass; "" if its allocation does not exist yet.
+    - ``given``: the allocated values in that range.
+    - ``used``: the values that Services use.
+    """
+
+    misses: FrozenMap[str, tuple[str, ...]] = FrozenMap()
+    range: str = ""
+    given: frozenset[str] = frozenset()
+    used: frozenset[str] | None = None
+
+    @property
+    def left(self) -> frozenset[str]:
+        """The values that must be allocated after the pass."""
+        before = Counter(self.misses.get(self.range, ()))
+        kept = (each for each in self.given if before[each] + 1 < PASSES_BEFORE_RELEASE)
+        return frozenset((*kept, *(self.used or ())))
+
+
+def _allocated_values(allocation: Any) -> frozenset[str]:
+    are_ports, network = allocation.metadata.name == PORTS, ip_network(NETWORKS["IPv4"])
+    return frozenset(f"port {n}" if are_ports else str(network[n]) for n in allocation.given)
+
+
+@history(
+    "kube",
+    source="ipallocator/controller/repair.go: numRepairsBeforeLeakCleanup",
+    start=RepairPass(range=PORTS),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=(REPAIR_CONTROLLER,),
+)
+def what_is_missed_three_times_is_given_back(
+    repair: RepairPass, seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, RepairPass]:
+    """A repair pass releases exactly the allocations that three consecutive passes found unused."""
+    if seen.process != REPAIR_CONTROLLER:
+        return repair
+    if isinstance(seen, ReconcileBegan):
+        return RepairPass(repair.misses if seen.memory else FrozenMap(), str(seen.key))
+    if isinstance(seen, ReconcileRan):
+        if not repair.range and not seen.requeue_after:
+            yield f"{seen.sentence()}: it takes it for a failure that nothing was given yet"
+        if repair.used is None or not seen.requeue_after:
+            return repair
+        if repair.given != repair.left:
+            yield f"{seen.sentence()}: {sorted(repair.left)} are to be left"
+        missed = repair.given - repair.used
+        earlier = (each for each in repair.misses.get(repair.range, ()) if each in missed)
+        return RepairPass(repair.misses.set(repair.range, tuple(sorted((*earlier, *missed)))))
+    if not seen.response.ok:
+        is_none = isinstance(seen.request, Get) and seen.response.code == 404
+        return RepairPass(repair.misses) if is_none else repair
+    if isinstance(seen.request, List):
+        taken = (each for kv in seen.response.obj for each in allocations_of(kv.value))
+        mark = "port" if repair.range == PORTS else "."
+        return evolve(repair, used=frozenset(each for each in taken if mark in each))
+    given = _allocated_values(seen.response.obj)
+    if isinstance(seen.request, Update) and (given != repair.left or given == repair.given):
+        yield f"{seen.sentence()}: of {sorted(repair.given)} it leaves {sorted(given)}"
+    return evolve(repair, given=given)

@@ -1,0 +1,98 @@
+"""An operator that acts on stale data because events queue up behind an open watch.
+
+Kubernetes puts no bound on this lag. Ages are measured on the API server's clock.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import sometimes, transition
+from wavetank.invariants.kube.operators.database import (
+    DATABASE_KIND,
+    DATABASE_OPERATOR,
+    has_operator,
+)
+from wavetank.model.api.meta import controller_of, is_deleting
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.apiserver.watch_cache import NO_OBJECTS
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Moment, Uid
+from wavetank.model.world import Action
+
+WATCH_LAG_ISSUE = "kubernetes/kubernetes issue 130767"
+
+LONG_LAG = 60
+"""The lag, in seconds, that counts as long."""
+
+DesiredMembers = FrozenMap[Uid, tuple[int, Moment]]
+"""The desired member count of each Database and the time when it was set, by UID."""
+
+NOTHING_SENT: DesiredMembers = FrozenMap()
+
+
+@ghost("kube", start=lambda plane: NOTHING_SENT, when=attrgetter("servers"))
+def sent_to_the_operator(
+    wanted: DesiredMembers, before: ControlPlane, seen: None, after: ControlPlane
+) -> DesiredMembers:
+    """The member counts that the API server has sent on the operator's watch, processed or not."""
+    cache = after.cache_for(DATABASE_OPERATOR) if has_operator(after) else None
+    if cache is None or not after.is_watching(DATABASE_OPERATOR, DATABASE_KIND):
+        return FrozenMap()
+    sent = {}
+    for each in cache.objects.get(DATABASE_KIND, NO_OBJECTS).values():
+        uid, members = each.obj.metadata.uid, each.obj.spec["members"]
+        if not is_deleting(each.obj):
+            is_known = uid in wanted and wanted[uid][0] == members
+            sent[uid] = wanted[uid] if is_known else (members, after.clock)
+    return FrozenMap(sent)
+
+
+@transition(
+    "kube", source=WATCH_LAG_ISSUE, anomaly="A16", sees=(Asked,), ghosts=(sent_to_the_operator,)
+)
+def an_operator_deletes_nothing_long_wanted(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Asked, ...],
+    wanted: DesiredMembers,
+) -> Iterator[str]:
+    """The operator deletes no pod or claim of a member that was sent as desired a minute ago or
+    more.
+    """
+    for seen in observed:
+        request = seen.request
+        if seen.process != DATABASE_OPERATOR or not isinstance(request, Delete) or not seen.first:
+            continue
+        obj = before.object(request.kind, request.key)
+        owner = None if obj is None else controller_of(obj)
+        if owner is not None and owner.uid in wanted:
+            members, since = wanted[owner.uid]
+            age = after.clock - since
+            if int(request.key.rpartition("-")[2]) < members and age >= LONG_LAG:
+                yield f"{seen.sentence()}; that it is wanted has waited in its queue for {age} s"
+
+
+@sometimes("kube", source=WATCH_LAG_ISSUE, needs=has_operator)
+def an_operator_is_a_minute_behind_its_watch(plane: ControlPlane) -> bool:
+    """The operator's next watch event is for a pod that was created at least a minute ago."""
+    change = plane.next_change(DATABASE_OPERATOR, "Pod")
+    if change is None or change.previous is not None:
+        return False
+    return bool(plane.clock - change.obj.metadata.creation_timestamp >= LONG_LAG)
+
+
+@sometimes("kube", source=WATCH_LAG_ISSUE, needs=has_operator)
+def an_operator_believes_in_a_wish_taken_back(plane: ControlPlane) -> bool:
+    """The operator's cache shows a scale-down of a Database that has since been reverted."""
+    claims = len(plane.objects("PersistentVolumeClaim"))
+    return any(
+        known.obj.spec["members"] < min(claims, now.spec["members"])
+        for key, known in plane.informers[DATABASE_KIND][DATABASE_OPERATOR].objects.items()
+        if (now := plane.object(DATABASE_KIND, key)) is not None
+    )

@@ -1,0 +1,78 @@
+"""Prediction of whether admission control accepts one more pod of a template.
+
+The prediction reads PriorityClasses, ServiceAccounts and ResourceQuotas directly. It does not call
+the model's admission chain.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.pod import PodSpec
+from wavetank.model.api.quantity import parse_quantity
+from wavetank.model.api.quota import ResourceQuota
+from wavetank.model.cluster.cluster import ControlPlane
+
+OBJECT_COUNT_QUOTAS = (
+    "pods",
+    "count/pods",
+    "count/replicasets.apps",
+)
+"""Object count quotas of which a workload controller may need one more unit."""
+
+
+def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
+    """Return whether the pod's PriorityClass and ServiceAccount exist and it fits all quotas."""
+    quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
+    return (
+        _has_priority_class(plane, spec)
+        and _has_service_account(plane, spec, namespace)
+        and all(_fits_quota(quota, spec) for quota in quotas)
+    )
+
+
+def has_quota_on(plane: ControlPlane, namespace: str, *names: str) -> bool:
+    """Return whether a quota in the namespace limits a resource whose name ends in one of these."""
+    quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
+    return any(name.endswith(names) for q in quotas for name in q.spec.rest.get("hard") or ())
+
+
+def _has_priority_class(plane: ControlPlane, spec: PodSpec) -> bool:
+    """Return whether the PriorityClass that the pod names exists. Admission requires it."""
+    name = spec.rest.get("priorityClassName") if spec.rest else None
+    if not name or name.startswith("system-"):
+        return True
+    return plane.object("PriorityClass", name) is not None
+
+
+def _has_service_account(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
+    """Return whether the pod's ServiceAccount exists.
+
+    Admission does not require it in a namespace that has no ``default`` account.
+    """
+    name = spec.rest.get("serviceAccountName")
+    if not name or plane.object("ServiceAccount", f"{namespace}/default") is None:
+        return True
+    return plane.object("ServiceAccount", f"{namespace}/{name}") is not None
+
+
+def _fits_quota(quota: ResourceQuota, spec: PodSpec) -> bool:
+    """Return whether the pod fits the quota's status. Other invariants check that status."""
+    used, containers = (
+        quota.status.rest.get("used") or {},
+        (*spec.init_containers, *spec.containers),
+    )
+    for name, hard in (quota.status.rest.get("hard") or {}).items():
+        resource = name.removeprefix("requests.").removeprefix("limits.")
+        amounts = [
+            c.limits if name.startswith("limits.") else c.limits.update(c.requests)
+            for c in containers
+        ]
+        if resource in ("cpu", "memory") and not all(resource in each for each in amounts):
+            return False
+        needed = (
+            1 if name in OBJECT_COUNT_QUOTAS else sum(each.get(resource, 0) for each in amounts)
+        )
+        scale = 1000 if resource == "cpu" else 1
+        left = parse_quantity(str(hard), scale) - parse_quantity(str(used.get(name, 0)), scale)
+        if needed > max(left, 0):
+            return False
+    return True

@@ -1,0 +1,69 @@
+"""The ConfigMaps and Secrets that a pod requires in order to start.
+
+A reference is a tuple (kind, name, key). An empty key refers to the whole object. Optional
+references are skipped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.model.api.pod import Container, PodSpec
+from wavetank.model.cluster.cluster import ControlPlane
+
+ROOT_CA_CONFIG_MAP = "kube-root-ca.crt"
+"""The ConfigMap that every namespace of a real cluster has."""
+
+
+def volumes_of(spec: PodSpec) -> tuple[Any, ...]:
+    """Return the volumes of a pod spec."""
+    return (spec.rest.get("volumes") or ()) if spec.rest else ()
+
+
+def required_references(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
+    """Yield the references of a pod's volumes and environment variables."""
+    yield from volume_references(spec)
+    yield from env_references(*spec.init_containers, *spec.containers)
+
+
+def volume_references(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
+    """Yield the references of the volumes that at least one container mounts."""
+    containers = (*spec.init_containers, *spec.containers)
+    mounted = {
+        mount.get("name") for each in containers for mount in each.rest.get("volumeMounts") or ()
+    }
+    for volume in (each for each in volumes_of(spec) if each.get("name") in mounted):
+        for source in (volume, *((volume.get("projected") or {}).get("sources") or ())):
+            for kind, field in (("ConfigMap", "configMap"), ("Secret", "secret")):
+                reference = source.get(field) or {}
+                name = reference.get("secretName") or reference.get("name")
+                if name and not reference.get("optional") and name != ROOT_CA_CONFIG_MAP:
+                    yield kind, name, ""
+                    yield from ((kind, name, each["key"]) for each in reference.get("items") or ())
+
+
+def env_references(*containers: Container) -> Iterator[tuple[str, str, str]]:
+    """Yield the references in the ``env`` and ``envFrom`` of these containers."""
+    for container in containers:
+        if not container.rest:
+            continue
+        for source in container.rest.get("envFrom") or ():
+            for kind, field in (("ConfigMap", "configMapRef"), ("Secret", "secretRef")):
+                reference = source.get(field) or {}
+                if reference and not reference.get("optional"):
+                    yield kind, reference["name"], ""
+        for variable in container.rest.get("env") or ():
+            source = variable.get("valueFrom") or {}
+            for kind, field in (("ConfigMap", "configMapKeyRef"), ("Secret", "secretKeyRef")):
+                reference = source.get(field) or {}
+                if reference and not reference.get("optional"):
+                    yield kind, reference["name"], reference["key"]
+
+
+def has_key(plane: ControlPlane, kind: str, namespace: str, name: str, key: str) -> bool:
+    """Return whether the object exists and has this key. An empty key requires only the object."""
+    found = plane.object(kind, f"{namespace}/{name}")
+    if found is None:
+        return False
+    return not key or key in found.data or key in (found.rest.get("binaryData") or ())

@@ -1,0 +1,141 @@
+"""Container lifecycle: starts, restart policy, pod phase and termination deadlines.
+
+Sources: Kubernetes documentation (Pod Lifecycle; Init Containers; Sidecar Containers; Container
+Lifecycle Hooks).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pods import container_of
+from wavetank.invariants.kube.oracle.probes import hook_duration
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.machine import Machine, Sandbox
+from wavetank.model.sorts import NodeName, ProcessName
+
+
+def cached_pod_of(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> Pod | None:
+    """Return the sandbox's pod from the kubelet's cache, or None if the cache lacks that UID."""
+    cached = plane.informers[f"Pod@{node}"][ProcessName(KUBELET_PREFIX + node)].objects.get(
+        sandbox.key
+    )
+    return None if cached is None or cached.obj.metadata.uid != sandbox.uid else cached.obj
+
+
+def is_static(machine: Machine, key: str) -> bool:
+    """Return whether a manifest file on the node defines this pod."""
+    return any(key_of(each) == key for each in machine.static)
+
+
+def started_containers(
+    before: ControlPlane, after: ControlPlane
+) -> Iterator[tuple[str, Sandbox, ContainerRun, ContainerRun | None]]:
+    """Yield (node, sandbox, run, previous run) for each container that started in the step."""
+    for node, machine in after.machines.items():
+        old_machine = before.machines.get(node)
+        if machine is old_machine or old_machine is None or machine.pods is old_machine.pods:
+            continue
+        for uid, sandbox in machine.pods.items():
+            old = old_machine.pods.get(uid)
+            if sandbox is old:
+                continue
+            runs = {} if old is None else {each.name: each for each in old.containers}
+            for run in sandbox.containers:
+                earlier = runs.get(run.name)
+                if run.state == "running" and (
+                    earlier is None
+                    or earlier.state != "running"
+                    or earlier.restarts != run.restarts
+                ):
+                    yield node, sandbox, run, earlier
+
+
+def has_started(run: ContainerRun) -> bool:
+    """Return whether the container runs and has passed its postStart hook and startup probe."""
+    return run.state == "running" and not run.starting
+
+
+def should_start(pod: Pod, run: ContainerRun) -> bool:
+    """Return whether the restart policy requires starting a container that is not running."""
+    if run.exit_code is None:
+        return True
+    inits = {each.name: each for each in pod.spec.init_containers}
+    if run.name in inits and inits[run.name].restart_policy == "Always":
+        return True
+    policy = pod.spec.restart_policy
+    if run.name in inits or policy == "OnFailure":
+        return policy != "Never" and (run.exit_code != 0 or bool(run.stopped_for))
+    return policy == "Always"
+
+
+def expected_phase(pod: Pod, sandbox: Sandbox) -> str:
+    """Return the pod's phase, derived from the containers on its node."""
+    inits = {each.name for each in pod.spec.init_containers}
+    sidecars = {each.name for each in pod.spec.init_containers if each.restart_policy == "Always"}
+    app_runs = [run for run in sandbox.containers if run.name not in inits]
+    init_runs = [run for run in sandbox.containers if run.name in inits - sidecars]
+    if pod.spec.restart_policy == "Never" and any(
+        r.exit_code and r.state == "ended" for r in init_runs
+    ):
+        return "Failed"
+    if any(r.state == "running" or r.exit_code is None for r in init_runs):
+        return "Pending"
+    if any(run.state != "running" and run.exit_code is None for run in app_runs):
+        return "Pending"
+    if any(run.state == "running" or should_start(pod, run) for run in app_runs):
+        return "Running"
+    return "Failed" if any(run.exit_code for run in app_runs) else "Succeeded"
+
+
+MIN_GRACE_AFTER_HOOK = 2
+"""Seconds that a container gets to handle SIGTERM, however long its preStop hook took."""
+
+
+def grace_period(pod: Pod) -> int:
+    """Return the seconds from the pod's deletion until it is killed."""
+    requested = pod.metadata.deletion_grace_period_seconds
+    return pod.spec.termination_grace_period_seconds if requested is None else requested
+
+
+def longest_pre_stop(pod: Pod, sandbox: Sandbox) -> int:
+    """Return the duration of the pod's longest preStop hook, in seconds."""
+    pairs = ((container_of(pod, run.name), run) for run in sandbox.containers)
+    return max((hook_duration(c, "preStop", run) for c, run in pairs if c is not None), default=0)
+
+
+def must_stop(pod: Pod, sandbox: Sandbox, now: int) -> bool:
+    """Return whether the pod has finished its work or exceeded activeDeadlineSeconds."""
+    deadline = pod.spec.rest.get("activeDeadlineSeconds")
+    if (
+        deadline is not None
+        and max(now, sandbox.stops_since or now) >= sandbox.start_time + deadline
+    ):
+        return True
+    return pod.spec.restart_policy != "Always" and expected_phase(pod, sandbox) in (
+        "Succeeded",
+        "Failed",
+    )
+
+
+def termination_start(pod: Pod, sandbox: Sandbox) -> int | None:
+    """Return when the pod's grace period began, or None if it has no reason to stop."""
+    if pod.metadata.deletion_timestamp is not None:
+        return pod.metadata.deletion_timestamp - grace_period(pod)
+    since = sandbox.stops_since
+    return since if since is not None and must_stop(pod, sandbox, since) else None
+
+
+def kill_deadline(pod: Pod, sandbox: Sandbox) -> int | None:
+    """Return when the pod's remaining containers are killed, or None if it has no reason to
+    stop.
+    """
+    since = termination_start(pod, sandbox)
+    if since is None:
+        return None
+    hook = min(longest_pre_stop(pod, sandbox), grace_period(pod))
+    return since + max(grace_period(pod), hook and hook + MIN_GRACE_AFTER_HOOK)

@@ -1,0 +1,101 @@
+"""Time limits for liveness invariants: how long a control plane may take to converge.
+
+A limit depends only on the objects at the start of the calm phase, never on their progress. A
+controller that makes no progress therefore always reaches it.
+"""
+
+from __future__ import annotations
+
+from wavetank.invariants.kube.oracle.rollouts import rollout_bounds
+from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.workloads import Deployment
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.same import once
+
+SECONDS_PER_ROUND = 10
+"""Seconds that pass in one round of the fair schedule. See :mod:`model.cluster.calm`."""
+
+BASE_ROUNDS = 60
+"""Rounds for work that does not depend on a rollout's size: twice the default toleration."""
+
+ROUNDS_PER_BATCH = 3
+"""Rounds to create, observe and count one batch of pods, and to delete as many old ones."""
+
+LONG_GRACE = 60
+"""The longest grace period, in seconds, that ``BASE_ROUNDS`` covers."""
+
+MAX_ROLLOUT_ROUNDS = 360
+"""One hour, in rounds. Rollouts that legitimately take longer need not complete."""
+
+
+def rounds_to_converge(plane: ControlPlane) -> int:
+    """Return the rounds of the fair schedule within which every checked rollout can complete."""
+    rollouts = [
+        rollout_rounds(each)
+        for each in plane.objects(Deployment.kind)
+        if not is_deleting(each) and completes_within_limit(each)
+    ]
+    rollouts += [
+        _rounds_for_batches(
+            owner.spec.replicas, _with_clock_skew(plane, owner.spec.min_ready_seconds)
+        )
+        for owner in plane.objects(StatefulSet.kind)
+    ]
+    rollouts += [
+        _rounds_for_batches(len(plane.nodes), _with_clock_skew(plane, owner.spec.min_ready_seconds))
+        for owner in plane.objects(DaemonSet.kind)
+    ]
+    rollouts += [  # the CPU use of newly added pods counts only once they appear ready
+        scaler.spec.max_replicas * _max_clock_skew(plane) // SECONDS_PER_ROUND
+        for scaler in plane.objects("HorizontalPodAutoscaler")
+    ]
+    return BASE_ROUNDS + min(max(rollouts, default=0), MAX_ROLLOUT_ROUNDS) + _rounds_to_stop(plane)
+
+
+def _with_clock_skew(plane: ControlPlane, min_ready_seconds: int) -> int:
+    """Add the clock skew to minReadySeconds: a kubelet whose clock is ahead reports a later
+    time.
+    """
+    return min_ready_seconds and min_ready_seconds + _max_clock_skew(plane)
+
+
+def _max_clock_skew(plane: ControlPlane) -> int:
+    return max(each.skew for each in plane.processes.values())
+
+
+@once
+def _rounds_to_stop(plane: ControlPlane) -> int:
+    """Return the rounds for pods with a preStop hook to use up long grace periods in sequence."""
+    kinds = (Deployment.kind, StatefulSet.kind, DaemonSet.kind)
+    specs = [owner.spec.template.spec for kind in kinds for owner in plane.objects(kind)]
+    return sum(
+        grace // SECONDS_PER_ROUND
+        for spec in (*specs, *(pod.spec for pod in plane.objects("Pod")))
+        if (grace := spec.termination_grace_period_seconds or 0) > LONG_GRACE
+        and any("preStop" in (each.rest.get("lifecycle") or ()) for each in spec.containers)
+    )
+
+
+def completes_within_limit(deployment: Deployment) -> bool:
+    """Return whether the Deployment's rollout, if unobstructed, fits into the calm phase."""
+    return rollout_rounds(deployment) <= MAX_ROLLOUT_ROUNDS
+
+
+def rollout_rounds(deployment: Deployment) -> int:
+    """Return the rounds that a rollout may take, with each batch ready for ``minReadySeconds``.
+
+    The batch size is maxSurge plus maxUnavailable.
+    """
+    bounds = rollout_bounds(deployment)
+    batch_size = max(1, bounds.most - bounds.least)
+    return _rounds_for_batches(
+        -(-deployment.spec.replicas // batch_size), deployment.spec.min_ready_seconds
+    )
+
+
+def _rounds_for_batches(batches: int, min_ready_seconds: int) -> int:
+    """Return the rounds for this many batches, plus one batch for start-up."""
+    ready = -(-min_ready_seconds // SECONDS_PER_ROUND)
+    return (1 + batches) * (ROUNDS_PER_BATCH + ready)

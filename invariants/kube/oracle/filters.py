@@ -1,0 +1,207 @@
+"""Scheduling filters: whether a pod fits on a node.
+
+Sources: Kubernetes documentation (Assigning Pods to Nodes; Resource Management). Volumes are
+covered by :mod:`invariants.kube.oracle.volumes`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+from wavetank.invariants.feasibility.problem import (
+    PodGroup,
+    domain,
+    host_ports_of,
+    spread_counts,
+    spreads_of,
+    spreads_over,
+)
+from wavetank.invariants.kube.oracle.pods import is_active, pod_requests, total_requests
+from wavetank.invariants.selection import first_against, node_is_wanted, selects
+from wavetank.model.api.affinity import PodAffinityTerm
+from wavetank.model.api.codec import decode
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import LabelSelector, Taint
+from wavetank.model.api.wire import thaw
+
+UNSCHEDULABLE_TAINT = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
+"""The taint that a cordon is equivalent to."""
+
+PlacedPods = Sequence[tuple[Pod, str]]
+"""Pods, each with the name of its node."""
+
+
+def find_unfit_reason(
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+) -> str | None:
+    """Return why the pod does not fit on the node, or None if it fits.
+
+    ``nodes`` holds all nodes by name. ``placed`` holds the other pods that occupy capacity.
+    """
+    for reason, fails in _FILTERS:
+        if fails(pod, node, nodes, placed):
+            return reason
+    return None
+
+
+def _has_untolerated_taint(
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+) -> bool:
+    taints = (*node.spec.taints, *((UNSCHEDULABLE_TAINT,) if node.spec.unschedulable else ()))
+    return first_against(taints, pod.spec.tolerations) is not None
+
+
+def _violates_node_affinity(
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+) -> bool:
+    required = None if pod.spec.affinity is None else pod.spec.affinity.node
+    labels, name = node.metadata.labels, node.metadata.name
+    return not node_is_wanted(pod.spec.node_selector, required, labels, name)
+
+
+def _lacks_resources(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods) -> bool:
+    requested = total_requests(each for each, name in placed if name == node.metadata.name)
+    allocatable = node.status.allocatable
+    return any(
+        amount and requested.get(resource, 0) + amount > allocatable.get(resource, 0)
+        for resource, amount in pod_requests(pod).items()
+    )
+
+
+def _term_matches(term: PodAffinityTerm, owner: Pod, other: Pod) -> bool:
+    """Return whether a pod affinity term of ``owner`` selects ``other``.
+
+    A namespaceSelector is matched against the ``kubernetes.io/metadata.name`` label only.
+    """
+    namespace, raw_selector = other.metadata.namespace, term.rest.get("namespaceSelector")
+    namespace_selector = None if raw_selector is None else decode(LabelSelector, thaw(raw_selector))
+    namespaces = term.namespaces or (
+        (owner.metadata.namespace,) if namespace_selector is None else ()
+    )
+    if namespace not in namespaces and not selects(
+        namespace_selector, {"kubernetes.io/metadata.name": namespace}
+    ):
+        return False
+    owner_labels, labels = owner.metadata.labels, other.metadata.labels
+    return selects(term.label_selector, labels) and all(
+        (labels.get(key) == owner_labels[key]) == is_same
+        for field, is_same in (("matchLabelKeys", True), ("mismatchLabelKeys", False))
+        for key in term.rest.get(field) or ()
+        if key in owner_labels
+    )
+
+
+def _is_same_domain(term: PodAffinityTerm, node: Node, other: Node | None) -> bool:
+    value = node.metadata.labels.get(term.topology_key)
+    return (
+        value is not None
+        and other is not None
+        and other.metadata.labels.get(term.topology_key) == value
+    )
+
+
+def _violates_anti_affinity(
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+) -> bool:
+    """Return whether required anti-affinity of this pod or of a placed pod rules out the node."""
+    own_terms = () if pod.spec.affinity is None else pod.spec.affinity.pod_anti
+    for other, name in placed:
+        other_terms = () if other.spec.affinity is None else other.spec.affinity.pod_anti
+        terms = [term for term in own_terms if _term_matches(term, pod, other)]
+        terms += [term for term in other_terms if _term_matches(term, other, pod)]
+        if any(_is_same_domain(term, node, nodes.get(name)) for term in terms):
+            return True
+    return False
+
+
+def _violates_pod_affinity(
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+) -> bool:
+    """Return whether required pod affinity rules out the node.
+
+    The first pod of a group that has affinity to itself needs no matching pod.
+    """
+    terms = () if pod.spec.affinity is None else pod.spec.affinity.pod
+    if not terms:
+        return False
+    if any(term.topology_key not in node.metadata.labels for term in terms):
+        return True
+    matching_nodes = [
+        nodes[on]
+        for other, on in placed
+        if on in nodes and all(_term_matches(t, pod, other) for t in terms)
+    ]
+    if all(
+        any(_is_same_domain(term, node, matching) for matching in matching_nodes) for term in terms
+    ):
+        return False
+    is_first = not any(
+        t.topology_key in matching.metadata.labels for t in terms for matching in matching_nodes
+    )
+    return not (is_first and all(_term_matches(term, pod, pod) for term in terms))
+
+
+def _has_host_port_conflict(
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+) -> bool:
+    wanted = host_ports_of(pod.spec)
+    return bool(wanted) and any(
+        port.clashes(taken)
+        for other, name in placed
+        if name == node.metadata.name
+        for taken in host_ports_of(other.spec)
+        for port in wanted
+    )
+
+
+def _violates_topology_spread(
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+) -> bool:
+    """Return whether placing the pod on the node would exceed a constraint's maxSkew."""
+    spreads = spreads_of(pod.spec)
+    if not spreads:
+        return False
+    meta = pod.metadata
+    group = PodGroup(meta.name, 1, meta.namespace, meta.labels, pod.spec)
+    eligible = [
+        each for each in nodes.values() if all(domain(each, s.topology_key) for s in spreads)
+    ]
+    for spread in spreads:
+        here = domain(node, spread.topology_key)
+        if here is None:
+            return True
+        domains = {
+            each.metadata.name: domain(each, spread.topology_key)
+            for each in eligible
+            if spreads_over(spread, group, each)
+        }
+        matches = dict.fromkeys(domains.values(), 0)
+        for other, name in placed:
+            labels, namespace = other.metadata.labels, other.metadata.namespace
+            if (
+                name in domains
+                and is_active(other)
+                and spread_counts(spread, namespace, labels, group)
+            ):
+                matches[domains[name]] += 1
+        lacks_domains = spread.min_domains is not None and len(matches) < spread.min_domains
+        least = 0 if lacks_domains else min(matches.values(), default=0)
+        itself = spread_counts(spread, meta.namespace, meta.labels, group)
+        if matches.get(here, 0) + itself - least > spread.max_skew:
+            return True
+    return False
+
+
+INSUFFICIENT_RESOURCES = "it has no room left"
+MAX_SKEW_EXCEEDED = "there are too many of its like already"
+ANTI_AFFINITY_CONFLICT = "a pod there and this one must not be together"
+_FILTERS: tuple[tuple[str, Callable[[Pod, Node, Mapping[str, Node], PlacedPods], bool]], ...] = (
+    ("it does not tolerate its taints", _has_untolerated_taint),
+    ("its labels are not those that it asks for", _violates_node_affinity),
+    (INSUFFICIENT_RESOURCES, _lacks_resources),
+    ("a port of the node that it wants is taken", _has_host_port_conflict),
+    (MAX_SKEW_EXCEEDED, _violates_topology_spread),
+    (ANTI_AFFINITY_CONFLICT, _violates_anti_affinity),
+    ("a pod that it must be near to is not there", _violates_pod_affinity),
+)

@@ -1,0 +1,48 @@
+"""Detection of an idle controller: one that has seen every event and has no work left."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.client.controller import Controller
+from wavetank.model.client.process import Process
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.scheduler.scheduler import SCHEDULER
+
+
+def _has_pending_requeue(plane: ControlPlane, process: Process) -> bool:
+    """Return whether the process has scheduled a sync.
+
+    The timeout of expectations that have since been fulfilled does not count.
+    """
+    if process.name == SCHEDULER.name:  # the periodic flush does not count
+        return any(each.is_error for each in process.memory.failed.values())
+    if process.name not in ("replicaset-controller", "daemonset-controller"):
+        return bool(process.later)
+    memory: Any = process.memory
+    waits = not all(getattr(each, "fulfilled", False) for each in memory.values())
+    # it is waiting to observe its own write
+    waits = waits or any(key in process.written for _, key in process.later)
+    owners = (*plane.objects("ReplicaSet"), *plane.objects("DaemonSet"))
+    return bool(process.later) and (waits or any(each.spec.min_ready_seconds for each in owners))
+
+
+def is_idle(plane: ControlPlane, controller: Controller) -> bool:
+    """Return whether the controller's caches are current and it has no running or planned sync."""
+    name, process = controller.name, plane.processes[controller.name]
+    if (
+        not process.up
+        or process.queue
+        or process.running
+        or _has_pending_requeue(plane, process)
+        or process.candidacy
+    ):
+        return False
+    return (
+        not plane.is_behind(plane.connections[name])
+        and all(
+            name in plane.informers.get(stream, ()) and plane.is_watching(name, stream)
+            for stream in plane.watched_by(controller)
+        )
+        and not plane.has_news(controller)
+    )

@@ -1,0 +1,131 @@
+"""Ghost variables for changes that real Kubernetes components can also miss.
+
+A controller that misses one waits for a resync, which comes hours later. Invariants exempt the
+affected objects.
+
+Sources: client-go's reflector (a relist reports only differences), and deployment_controller.go (it
+handles no pod event except deletion).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.kube.oracle.names import (
+    DEPLOYMENT_CONTROLLER,
+    REPLICA_SET_CONTROLLER,
+    SERVICE_ACCOUNT_CONTROLLER,
+    STATEFUL_SET_CONTROLLER,
+)
+from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.state import was_fault_injected
+from wavetank.invariants.selection import selects
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.client.observed import Notified, ReconcileBegan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+
+MissedKeys = frozenset[tuple[str, str]]
+"""Pairs of (controller, work queue key)."""
+
+
+@ghost("kube", start=lambda plane: MissedKeys(), sees=(ApiEvent, Notified, ReconcileBegan))
+def unwoken(
+    keys: MissedKeys,
+    before: ControlPlane,
+    seen: ApiEvent | Notified | ReconcileBegan,
+    after: ControlPlane,
+) -> MissedKeys:
+    """The keys that a controller has not synced since a change that may never enqueue them."""
+    if isinstance(seen, ReconcileBegan):
+        return keys - {(seen.process, str(seen.key))} if keys else keys
+    if isinstance(seen, ApiEvent):
+        return keys.union(_deleted_before_observed(after, seen)) if seen.verb == "deleted" else keys
+    if seen.process == DEPLOYMENT_CONTROLLER and seen.stream == "Pod":
+        return keys.union(_unblocked_recreates(after, seen))
+    if seen.process == REPLICA_SET_CONTROLLER and seen.stream == "Pod":
+        return keys.union(_sets_missing_an_orphan(after, seen))
+    return keys
+
+
+def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+    """Yield the key of an owner whose dependent was deleted before its controller observed it.
+
+    These controllers have no expectations whose expiry would trigger another sync.
+    """
+    owner, namespace = controller_of(seen.obj), seen.obj.metadata.namespace
+    if seen.kind == "ServiceAccount":
+        controller, key = SERVICE_ACCOUNT_CONTROLLER, namespace
+    elif seen.kind == "Pod" and owner is not None and owner.kind == "StatefulSet":
+        controller, key = STATEFUL_SET_CONTROLLER, f"{namespace}/{owner.name}"
+    elif seen.kind == "ReplicaSet" and owner is not None and owner.kind == "Deployment":
+        controller, key = DEPLOYMENT_CONTROLLER, f"{namespace}/{owner.name}"
+    else:
+        return
+    informer = plane.informers[seen.kind].get(controller) if seen.kind in plane.informers else None
+    if informer is None:
+        return
+    shown = informer.objects.get(seen.key)
+    if shown is None or shown.obj.metadata.uid != seen.uid:
+        yield controller, key
+
+
+def _unblocked_recreates(plane: ControlPlane, seen: Notified) -> Iterator[tuple[str, str]]:
+    """Yield each Recreate Deployment whose old pod terminated or was released but still exists."""
+    for event in seen.events:
+        if event.type != "MODIFIED" or is_terminal(event.old):
+            continue
+        if is_terminal(event.obj) or controller_of(event.obj) is None:
+            rs = _controlling_workload(plane, event.old)
+            owner = None if rs is None or rs.spec.replicas else _controlling_workload(plane, rs)
+            if owner and owner.kind == "Deployment" and owner.spec.strategy.type == "Recreate":
+                yield DEPLOYMENT_CONTROLLER, key_of(owner)
+
+
+def _sets_missing_an_orphan(plane: ControlPlane, seen: Notified) -> Iterator[tuple[str, str]]:
+    """Yield each ReplicaSet that selects an orphan which replaced an orphan of the same name.
+
+    After a relist, ``updatePod`` treats such a pod as unchanged.
+    """
+    for event in seen.events:
+        pod, old = event.obj, event.old
+        if old is None or old.metadata.uid == pod.metadata.uid:
+            continue
+        if controller_of(pod) is None and controller_of(old) is None:
+            for rs in plane.objects("ReplicaSet"):
+                if selects(rs.spec.selector, pod.metadata.labels):
+                    yield REPLICA_SET_CONTROLLER, key_of(rs)
+
+
+def _controlling_workload(plane: ControlPlane, obj: Any) -> Any:
+    owner = controller_of(obj)
+    if owner is None or owner.kind not in ("Deployment", "ReplicaSet"):
+        return None
+    return plane.object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
+def ends_that_were_forgotten(
+    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of terminal pods that a kubelet still sees as active.
+
+    This happens after a node loses power. It also happens after a kubelet crash, for pods that the
+    kubelet had rejected and that therefore left nothing on the node.
+    """
+    if seen.process[:8] != "kubelet-":
+        return uids
+    if not seen.memory.has_begun:
+        sandboxes = before.machines[seen.process[8:]].pods
+        ended = {pod.metadata.uid for pod in after.objects(Pod.kind) if is_terminal(pod)}
+        listed = {pod.metadata.uid for pod in seen.view.list(Pod) if not is_terminal(pod)}
+        uids |= (ended & listed).difference(sandboxes)
+    if not was_fault_injected(after, "crash node"):
+        return uids
+    key = str(seen.key)
+    pod, shown = after.object(Pod.kind, key), seen.view.get(Pod, key)
+    is_stale = pod is not None and shown is not None and is_terminal(pod) and not is_terminal(shown)
+    return uids | {pod.metadata.uid} if is_stale else uids

@@ -1,0 +1,32 @@
+"""Well-known process names, labels, annotations and finalizers.
+
+They are restated here instead of imported from the controllers, so that a wrong name in the model
+is detected.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.sorts import ProcessName
+
+SCHEDULER_PROCESS = ProcessName("scheduler")
+KUBELET_PREFIX = "kubelet-"
+"""Prefix of a kubelet's process name. The node name follows."""
+DEPLOYMENT_CONTROLLER = ProcessName("deployment-controller")
+REPLICA_SET_CONTROLLER = ProcessName("replicaset-controller")
+STATEFUL_SET_CONTROLLER = ProcessName("statefulset-controller")
+SERVICE_ACCOUNT_CONTROLLER = ProcessName("serviceaccount-controller")
+JOB_CONTROLLER = ProcessName("job-controller")
+TTL_CONTROLLER = "ttl-after-finished-controller"
+HPA_CONTROLLER = ProcessName("horizontal-pod-autoscaler")
+GARBAGE_COLLECTOR = ProcessName("garbage-collector")
+GARBAGE_COLLECTORS = (
+    GARBAGE_COLLECTOR,
+    *map(ProcessName, ("batch-garbage-collector", "sets-garbage-collector")),
+)
+ZONE_LABEL = "topology.kubernetes.io/zone"
+REVISION_HASH_LABEL = "controller-revision-hash"
+COMPLETION_INDEX_ANNOTATION = "batch.kubernetes.io/job-completion-index"
+JOB_TRACKING_FINALIZER = "batch.kubernetes.io/job-tracking"
+TERMINAL_PHASES = ("Succeeded", "Failed")
+SERVER_ERROR = 500
+"""The lowest HTTP status code that indicates a server error."""

@@ -1,0 +1,69 @@
+"""Controller references: which objects a workload owns, may adopt or is creating.
+
+Source: Kubernetes documentation (Owners and Dependents).
+"""
+
+from __future__ import annotations
+
+from typing import Any, TypeVar
+
+from wavetank.invariants.selection import selects
+from wavetank.model.api.batch import CronJob, Job
+from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.meta import controller_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.index import ORPHANS
+from wavetank.model.client.observed import Asked
+from wavetank.model.client.view import View
+
+
+def is_controlled_by(obj: Any, owner: Any) -> bool:
+    """Return whether the object's controller reference has the owner's UID."""
+    return has_controller_uid(obj, owner.metadata.uid)
+
+
+def has_controller_uid(obj: Any, uid: str) -> bool:
+    """Return whether the object's controller reference has this UID."""
+    owner = controller_of(obj)
+    return owner is not None and owner.uid == uid
+
+
+Obj = TypeVar("Obj")
+
+
+def selected_dependents(view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
+    """Return the cached objects of this kind that the owner controls and still selects."""
+    found: list[Any] = [*view.managed_by(kind, owner.metadata.uid)]
+    return [obj for obj in found if selects(owner.spec.selector, obj.metadata.labels)]
+
+
+def has_orphans(view: View, owner: Any, kind: type[Any]) -> bool:
+    """Return whether the owner selects a cached orphan, which it may have just adopted."""
+    return any(
+        selects(owner.spec.selector, obj.metadata.labels) for obj in view.managed_by(kind, ORPHANS)
+    )
+
+
+WORKLOAD_KINDS: dict[str, tuple[Any, Any]] = {
+    "deployment-controller": (Deployment, ReplicaSet),
+    "replicaset-controller": (ReplicaSet, Pod),
+    "statefulset-controller": (StatefulSet, Pod),
+    "daemonset-controller": (DaemonSet, Pod),
+    "job-controller": (Job, Pod),
+    "cronjob-controller": (CronJob, Job),
+}
+"""The owner kind and the dependent kind of each workload controller, by process name."""
+
+
+def created_dependent(seen: Asked) -> tuple[Any, Any] | None:
+    """Return (owner, new object) if a workload controller is creating a dependent, else None."""
+    kinds = WORKLOAD_KINDS.get(str(seen.process).partition("#")[0])
+    if kinds is None or not isinstance(seen.request, Create):
+        return None
+    owner_kind, dependent_kind = kinds
+    obj: Any = seen.request.obj
+    owner = seen.view.get(owner_kind, str(seen.key)) if isinstance(obj, dependent_kind) else None
+    return None if owner is None else (owner, obj)

@@ -1,0 +1,145 @@
+"""Prediction of whether a workload's pods can become ready and stay ready.
+
+Liveness invariants use it to exempt workloads that cannot converge. It follows the Kubernetes
+documentation on probes and the container behaviours in the configuration. When in doubt, it
+predicts that the pods are unhealthy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from wavetank.invariants.kube.oracle.admission import is_admissible
+from wavetank.invariants.kube.oracle.config_references import (
+    has_key,
+    required_references,
+    volumes_of,
+)
+from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Container, PodSpec
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+
+
+def can_be_ready(plane: ControlPlane, workload: Any) -> bool:
+    """Return whether the workload's pods stay healthy and all can get a node.
+
+    This is false while any pod in its namespace is unschedulable or bound to a deleted node.
+    """
+    if _shares_single_node_claim(plane, workload):
+        return False
+    if not stays_healthy(plane, workload.spec.template.spec, workload.metadata.namespace):
+        return False
+    for pod in plane.objects("Pod"):
+        if pod.metadata.namespace != workload.metadata.namespace or is_terminal(pod):
+            continue
+        if not pod.spec.node_name and not feasible_nodes(plane, pod):
+            return False
+        if pod.spec.node_name and plane.object("Node", pod.spec.node_name) is None:
+            return False
+    return True
+
+
+def _shares_single_node_claim(plane: ControlPlane, workload: Any) -> bool:
+    """Return whether all of the workload's pods use one claim that is single-node or missing."""
+    if not any(machine.attaches for machine in plane.machines.values()):
+        return False
+    for volume in workload.spec.template.spec.rest.get("volumes") or ():
+        name = (volume.get("persistentVolumeClaim") or {}).get("claimName")
+        claim = plane.object("PersistentVolumeClaim", f"{workload.metadata.namespace}/{name}")
+        modes = () if claim is None else claim.spec.rest.get("accessModes") or ()
+        if name and not any(mode.endswith("Many") for mode in modes):
+            return True
+    return False
+
+
+def stays_healthy(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
+    """Return whether pods with this spec become ready and stay ready in the absence of faults.
+
+    This is true of any pod that has no dependencies and whose images have no configured behaviour.
+    """
+    config = plane.config
+    if not is_admissible(plane, spec, namespace) or required_readiness_gates(spec, config.granted):
+        return False
+    if any(each.image in config.bad_images for each in spec.containers):
+        return False
+    containers = (*spec.init_containers, *spec.containers)
+    if any(each.image in config.missing_images for each in containers):
+        return False
+    if config.behaviours and not all(_container_stays_healthy(config, each) for each in containers):
+        return False
+    if not all(_can_get_volume(plane, namespace, volume) for volume in volumes_of(spec)):
+        return False
+    return all(
+        f"{kind} {namespace}/{name}" in config.granted or has_key(plane, kind, namespace, name, key)
+        for kind, name, key in required_references(spec)
+    )
+
+
+def required_readiness_gates(spec: PodSpec, granted: tuple[str, ...]) -> set[str]:
+    """Return the readiness gates that must become True before such a pod is ready."""
+    gates = (each["conditionType"] for each in spec.rest.get("readinessGates") or ())
+    return {each for each in gates if f"ReadinessGate {each}" not in granted}
+
+
+def _container_stays_healthy(config: KubeConfig, container: Container) -> bool:
+    behaviour = config.behaviours.get(container.image)
+    if behaviour is None:
+        return True
+    if (
+        behaviour.hangs_after is not None
+        or behaviour.ends_after is not None
+        or behaviour.leaks
+        or behaviour.memory
+    ):
+        return False
+    startup = container.rest.get("startupProbe")
+    for probe in (container.readiness_probe, container.liveness_probe):
+        handler: Any = {} if probe is None else probe.rest
+        if not _probe_succeeds(container, handler, behaviour.ports, behaviour.answers_in):
+            return False
+    if startup is not None:
+        if not _probe_succeeds(container, startup, behaviour.ports, behaviour.answers_in):
+            return False
+        tolerated = startup.get("periodSeconds", 10) * (startup.get("failureThreshold", 3) - 1)
+        return bool(behaviour.opens_after < startup.get("initialDelaySeconds", 0) + tolerated)
+    liveness = container.liveness_probe
+    if liveness is None:
+        return True
+    tolerated = liveness.period_seconds * (liveness.failure_threshold - 1)
+    return behaviour.opens_after < liveness.initial_delay_seconds + tolerated
+
+
+def _probe_succeeds(
+    container: Container,
+    probe: Mapping[str, Any],
+    open_ports: tuple[int, ...],
+    response_seconds: int,
+) -> bool:
+    handler = probe.get("tcpSocket") or probe.get("httpGet") or probe.get("grpc") or {}
+    port = handler.get("port")
+    if isinstance(port, str) and not port.isdecimal():
+        numbers = [each.container_port for each in container.ports if each.name == port]
+        if not numbers:
+            return False
+        port = numbers[0]
+    in_time = bool(probe.get("tcpSocket")) or response_seconds < probe.get("timeoutSeconds", 1)
+    return in_time and (port is None or not open_ports or int(port) in open_ports)
+
+
+def _can_get_volume(plane: ControlPlane, namespace: str, volume: Mapping[str, Any]) -> bool:
+    """Return False for an unbound claim once a user has deleted any StorageClass."""
+    source = volume.get("persistentVolumeClaim")
+    claim = source and plane.object("PersistentVolumeClaim", f"{namespace}/{source['claimName']}")
+    return (
+        not claim
+        or claim.status.phase == "Bound"
+        or all(
+            plane.object(each.kind, key_of(each)) is not None
+            for each in plane.config.objects
+            if each.kind == "StorageClass"
+        )
+    )

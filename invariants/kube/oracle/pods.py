@@ -1,0 +1,76 @@
+"""Pod lifecycle predicates and resource requests.
+
+Sources: Kubernetes documentation (Pod Lifecycle; Resource Management).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import Any
+
+from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.selection import selects
+from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import Same
+
+
+def is_terminal(pod: Pod) -> bool:
+    """Return whether the pod is in a terminal phase: Succeeded or Failed."""
+    return pod.status.phase in ("Succeeded", "Failed")
+
+
+def is_active(pod: Pod) -> bool:
+    """Return whether the pod is neither terminal nor being deleted."""
+    return not is_terminal(pod) and not is_deleting(pod)
+
+
+def is_active_for(owner: Any, pod: Pod) -> bool:
+    """Return whether the pod is active and matches its owner's selector.
+
+    An owner releases a pod that no longer matches, and does not count it.
+    """
+    return is_active(pod) and selects(owner.spec.selector, pod.metadata.labels)
+
+
+def is_ready(pod: Pod) -> bool:
+    """Return whether the pod's Ready condition is True."""
+    return any(each.type == "Ready" and each.status == "True" for each in pod.status.conditions)
+
+
+def has_been_ready_for(pod: Pod, seconds: int, now: int) -> bool:
+    """Return whether the pod has been ready for ``seconds``, which makes it available."""
+    return not seconds or any(
+        each.type == "Ready"
+        and each.status == "True"
+        and each.last_transition_time is not None
+        and now >= each.last_transition_time + seconds
+        for each in pod.status.conditions
+    )
+
+
+def pod_requests(pod: Pod) -> FrozenMap[str, int]:
+    """Return the pod's effective requests by resource, including one unit of ``pods``."""
+    return _cached_requests(Same(pod.spec))
+
+
+@lru_cache(maxsize=1024)
+def _cached_requests(spec: Same[PodSpec]) -> FrozenMap[str, int]:
+    return requests_of(spec.it)
+
+
+def total_requests(pods: Iterable[Pod]) -> dict[str, int]:
+    """Return the sum of the pods' requests, by resource."""
+    total: dict[str, int] = {}
+    for pod in pods:
+        for resource, amount in pod_requests(pod).items():
+            total[resource] = total.get(resource, 0) + amount
+    return total
+
+
+def container_of(pod: Pod, name: str) -> Container | None:
+    """Return the pod's container or init container with this name, or None."""
+    both = (*pod.spec.init_containers, *pod.spec.containers)
+    return next((each for each in both if each.name == name), None)

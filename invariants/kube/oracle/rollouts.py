@@ -1,0 +1,92 @@
+"""Deployment rollouts: the ReplicaSets of a Deployment and the bounds on their pods.
+
+Source: Kubernetes documentation (Deployments: maxSurge, maxUnavailable, pod-template-hash).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from attrs import frozen
+
+from wavetank.model.api.meta import controller_of
+from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.evolve import evolve
+
+TEMPLATE_HASH_LABEL = "pod-template-hash"
+"""The label that distinguishes the pods of different revisions."""
+
+DESIRED_REPLICAS_ANNOTATION = "deployment.kubernetes.io/desired-replicas"
+"""The annotation that records the Deployment's replicas when a ReplicaSet was last scaled."""
+
+
+@frozen
+class RolloutBounds:
+    """The bounds on the number of pods during a rollout.
+
+    ``least`` pods must be available. At most ``most`` may exist, not counting terminating pods.
+    """
+
+    least: int
+    most: int
+
+
+def resolve_percentage(amount: int | str, whole: int, *, up: bool) -> int:
+    """Return ``amount`` as a number of pods. A percentage of ``whole`` is rounded ``up`` or
+    down.
+    """
+    if isinstance(amount, int):
+        return amount
+    hundredths = int(amount.removesuffix("%")) * whole
+    return -(-hundredths // 100) if up else hundredths // 100
+
+
+def rollout_bounds(deployment: Deployment) -> RolloutBounds:
+    """Return the bounds that the Deployment's strategy sets."""
+    spec = deployment.spec
+    if spec.strategy.type == "Recreate":
+        return RolloutBounds(0, spec.replicas)
+    surge = resolve_percentage(spec.strategy.max_surge, spec.replicas, up=True)
+    missing = resolve_percentage(spec.strategy.max_unavailable, spec.replicas, up=False)
+    if not surge and not missing:
+        missing = 1
+    return RolloutBounds(max(0, spec.replicas - missing), spec.replicas + surge)
+
+
+def is_owned(obj: ReplicaSet, deployment: Deployment) -> bool:
+    """Return whether the Deployment controls the ReplicaSet, comparing by UID."""
+    owner = controller_of(obj)
+    return owner is not None and owner.uid == deployment.metadata.uid
+
+
+def owned_replica_sets(deployment: Deployment, sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
+    """Return the Deployment's ReplicaSets, oldest first, including those being deleted."""
+    found = [rs for rs in sets if is_owned(rs, deployment)]
+    return sorted(found, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
+
+
+def is_scaling(rs: ReplicaSet, deployment: Deployment) -> bool:
+    """Return whether the ReplicaSet has replicas and was last scaled for another Deployment
+    size.
+    """
+    desired = rs.metadata.annotations.get(DESIRED_REPLICAS_ANNOTATION)
+    return rs.spec.replicas > 0 and desired != str(deployment.spec.replicas)
+
+
+def has_current_template(rs: ReplicaSet, deployment: Deployment) -> bool:
+    """Return whether the ReplicaSet has the Deployment's current pod template."""
+    template = rs.spec.template
+    labels = {name: value for name, value in template.labels.items() if name != TEMPLATE_HASH_LABEL}
+    wanted = deployment.spec.template
+    same = evolve(template, metadata=wanted.metadata) == wanted
+    return (
+        same
+        and labels == dict(wanted.labels.items())
+        and template.annotations == wanted.annotations
+    )
+
+
+def is_fully_rolled_out(deployment: Deployment) -> bool:
+    """Return whether the status shows exactly the desired replicas, all updated and available."""
+    status, wanted = deployment.status, deployment.spec.replicas
+    return status.updated_replicas == status.replicas == status.available_replicas == wanted

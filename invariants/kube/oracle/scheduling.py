@@ -1,0 +1,119 @@
+"""Which pods a scheduler must bind, where they fit, and what a scheduler has decided.
+
+Sources: Kubernetes documentation (Kubernetes Scheduler; Assigning Pods to Nodes).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from wavetank.invariants.kube.oracle.filters import PlacedPods, find_unfit_reason
+from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
+from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.volumes import filter_nodes_by_volumes
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Bind
+from wavetank.model.client.observed import Asked, Reserves
+from wavetank.model.client.view import View
+from wavetank.model.cluster.cluster import ControlPlane
+
+
+def is_scheduler(process: str) -> bool:
+    """Return whether the process is a scheduler or a standby replica of one."""
+    return process.partition("#")[0] in (
+        SCHEDULER_PROCESS,
+        f"{SCHEDULER_PROCESS}-2",
+        f"{SCHEDULER_PROCESS}-3",
+    )
+
+
+def scheduler_names(configs: Iterable[Any]) -> list[str]:
+    """Return the ``schedulerName`` values that schedulers with these configurations serve."""
+    names = [each.scheduler_name for config in configs if config for each in config.profiles]
+    return names or ["default-scheduler"]
+
+
+def needs_scheduling(pod: Pod) -> bool:
+    """Return whether the pod is active, unbound and has no scheduling gates."""
+    is_over = is_deleting(pod) or is_terminal(pod)
+    return not (pod.spec.node_name or is_over or pod.spec.rest.get("schedulingGates"))
+
+
+def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
+    """Return whether a scheduler must bind the pod if it passes the standard filters.
+
+    Pods that a custom plugin or a profile's own constraints may hold back are excluded.
+    """
+    configs, name, key = plane.config.schedulers, pod.spec.scheduler_name, key_of(pod)
+    if not needs_scheduling(pod) or name not in scheduler_names(configs):
+        return False
+    if not any(map(is_scheduler, plane.processes)):
+        return False
+    if any(
+        p.added_affinity.required or p.default_constraints
+        for c in configs
+        for p in c.profiles
+        if p.scheduler_name == name
+    ):
+        return False
+    for memory in (
+        each.memory for process_name, each in plane.processes.items() if is_scheduler(process_name)
+    ):
+        rejected_by = memory.failed[key].plugins if key in memory.failed else ()
+        for plugin in memory.plugins:
+            waits = any(each.waits_for == plugin.name for each in memory.assumed.values())
+            if (
+                waits
+                or plugin.name in rejected_by
+                or (plugin.pre_enqueue and plugin.pre_enqueue(pod))
+            ):
+                return False
+    return True
+
+
+def feasible_nodes(plane: ControlPlane, pod: Pod) -> list[str]:
+    """Return the names of the nodes on which the pod passes every filter in the stored state."""
+    if not pod.spec.node_name and not is_deleting(pod) and not must_be_scheduled(plane, pod):
+        return []
+    nodes = {each.metadata.name: each for each in plane.objects("Node")}
+    placed: PlacedPods = [
+        (each, each.spec.node_name)
+        for each in plane.objects("Pod")
+        if each.spec.node_name and not is_terminal(each)
+    ]
+    allowed = {each.metadata.name for each in filter_nodes_by_volumes(plane, pod, nodes.values())}
+    return [
+        name
+        for name, node in nodes.items()
+        if name in allowed and find_unfit_reason(pod, node, nodes, placed) is None
+    ]
+
+
+def scheduling_decision(seen: Asked | Reserves) -> tuple[str, str] | None:
+    """Return (pod key, node) if the observation is a scheduler's choice of a node, else None."""
+    if isinstance(seen, Reserves):
+        return seen.pod, seen.node
+    if not isinstance(seen.request, Bind) or not is_scheduler(seen.process):
+        return None
+    assumed = seen.memory.assumed.get(seen.request.key)
+    was_decided_earlier = bool(seen.memory.plugins) or (assumed is not None and assumed.is_slow)
+    return None if was_decided_earlier else (seen.request.key, seen.request.node_name)
+
+
+def placed_in_snapshot(
+    view: View, assumed: Mapping[str, Any], but: str
+) -> Iterator[tuple[Pod, str]]:
+    """Yield (pod, node) for each bound or assumed pod in a scheduler's snapshot.
+
+    Terminal pods and the pod with the key ``but`` are skipped.
+    """
+    for pod in view.list(Pod):
+        key = key_of(pod)
+        if is_terminal(pod) or key == but:
+            continue
+        if pod.spec.node_name:
+            yield pod, pod.spec.node_name
+        elif key in assumed and assumed[key].uid == pod.metadata.uid:
+            yield pod, assumed[key].node_name

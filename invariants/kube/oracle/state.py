@@ -1,0 +1,61 @@
+"""Accessors for the parts of the control plane state that invariants read.
+
+The checker evaluates each ``reads``, ``each`` or ``when`` accessor once per step. Invariants that
+share one of these objects therefore share the work of finding what the step changed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+from typing import Any
+
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.same import once
+
+stored = attrgetter("store")
+"""The state that etcd has applied."""
+
+stored_keys = attrgetter("store.keys")
+"""The stored objects, by etcd key."""
+
+processes = attrgetter("processes")
+"""The processes, by name."""
+
+machines = attrgetter("machines")
+"""The containers that actually run, by node."""
+
+informers = attrgetter("informers")
+"""The informers, by stream and process."""
+
+
+def no_state(plane: ControlPlane) -> None:
+    """Read no state, so that an invariant is checked only when its ghost variables change."""
+
+
+def all_objects(plane: ControlPlane) -> Iterator[Any]:
+    """Return every stored API object."""
+    return (kv.value for kv in plane.store.keys.values())
+
+
+def written_objects(observed: tuple[ApiEvent, ...], kind: str) -> Iterator[tuple[Any, Any]]:
+    """Yield (before, after) for each write of this kind in a step. None means absent."""
+    for event in observed:
+        if event.kind == kind:
+            yield event.before, None if event.verb == "deleted" else event.obj
+
+
+ApiEvents = tuple[ApiEvent, ...]
+
+
+@once
+def updated_objects(observed: ApiEvents) -> tuple[tuple[ApiEvent, Any, Any], ...]:
+    """Return (event, before, after) for each update in a step. The result is cached."""
+    return tuple([(each, each.before, each.obj) for each in observed if each.verb == "updated"])
+
+
+def was_fault_injected(plane: ControlPlane, *faults: str) -> bool:
+    """Return whether any of these faults has been injected in the run so far."""
+    had, left = plane.config.faults, plane.faults.left
+    return any(left.get(each, 0) != had.get(each, 0) for each in faults)

@@ -1,0 +1,1 @@
+"""Invariants of ResourceQuotas, PodDisruptionBudgets and evictions."""

@@ -1,0 +1,383 @@
+"""PodDisruptionBudgets, the disruption controller and the Eviction API.
+
+Sources: Kubernetes documentation (Disruptions; API-initiated Eviction) and ``disruption.go``. A
+status is compared with an independent count over its writer's cache. The count takes expectedPods
+from the status, and a separate invariant checks that field.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Iterator, Mapping
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually, history, sometimes, transition
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.disruption_budgets import (
+    DELETION_TIMEOUT,
+    count_healthy,
+    desired_healthy,
+    pods_covered_by,
+)
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
+from wavetank.invariants.kube.oracle.state import stored_keys
+from wavetank.invariants.selection import selects
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.workloads import ReplicaSet
+from wavetank.model.apiserver.requests import Evict, Get, UpdateStatus
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.work import ReceiveAnswer
+from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
+
+DISRUPTION_CONTROLLER = ProcessName("disruption-controller")
+
+
+def _find_status_error(
+    budget: PodDisruptionBudget, pods: list[Pod], now: int, evicted: Mapping[str, int]
+) -> str:
+    """Return what is wrong with the counts in the budget's status, or "" if nothing is."""
+    status = budget.status
+    count = count_healthy(pods, evicted, now)
+    if status.current_healthy != count:
+        return f"it tells {status.current_healthy} healthy pods, there are {count}"
+    least = desired_healthy(budget, status.expected_pods)
+    if status.desired_healthy != least:
+        return f"it wants {status.desired_healthy} healthy pods, its spec says {least}"
+    spare = max(0, count - least) if status.expected_pods else 0
+    if status.disruptions_allowed != spare:
+        return f"it lets {status.disruptions_allowed} pods go, {spare} can be spared"
+    return ""
+
+
+@history(
+    "kube",
+    source="disruption.go: trySync, updatePdbStatus",
+    sees=(Asked,),
+    by=(DISRUPTION_CONTROLLER,),
+)
+def a_budget_tells_what_can_be_spared(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """The disruption controller writes a budget status that matches the pods in its cache.
+
+    The write carries the cached resourceVersion. Without it, the write could undo a concurrent
+    eviction.
+    """
+    request = seen.request
+    if not isinstance(request, UpdateStatus) or not seen.process.startswith(DISRUPTION_CONTROLLER):
+        return
+    budget, view = request.obj, seen.view
+    if not isinstance(budget, PodDisruptionBudget):
+        return
+    if request.resource_version is None:
+        yield f"{seen.sentence()}, whatever it is by now"
+        return
+    cached = view.get(PodDisruptionBudget, key_of(budget))
+    if cached is not None and request.resource_version != view.resource_version(budget):
+        yield f"{seen.sentence()} as it is since, by what was counted before"
+        return
+    if cached is None or not budget.status.observed_generation:
+        return
+    pods = pods_covered_by(budget, view.list(Pod, budget.metadata.namespace))
+    for pod in pods:
+        name = pod.metadata.name
+        at = cached.status.disrupted_pods.get(name)
+        is_awaited = at is not None and view.now - at < DELETION_TIMEOUT and not is_deleting(pod)
+        if is_awaited and name not in budget.status.disrupted_pods:
+            yield f"{seen.sentence()}, and forgets {name}, which is still to go"
+    if budget.status == evolve(cached.status, disruptions_allowed=0):
+        return  # fail-safe: if the expected number of pods is unknown, no disruption is allowed
+    wrong = _find_status_error(budget, pods, view.now, cached.status.disrupted_pods)
+    if wrong:
+        yield f"{seen.sentence()}: {wrong}"
+
+
+ScaleReads = tuple[tuple[str, int, str, int | None], ...]
+"""The scale reads of the current sync: (kind and key, status code, UID, replicas)."""
+
+
+@history(
+    "kube",
+    source="disruption.go: getExpectedScale",
+    start=(),
+    sees=(
+        ReconcileBegan,
+        Asked,
+        Answered,
+    ),
+    by=(DISRUPTION_CONTROLLER,),
+)
+def a_budget_expects_what_workloads_ask_for(
+    read: ScaleReads, seen: ReconcileBegan | Asked | Answered
+) -> Generator[str, None, ScaleReads]:
+    """A budget's expectedPods is the sum of its workloads' desired replicas, not of existing pods.
+
+    If that sum is unknown, the budget allows no disruption.
+    """
+    if isinstance(seen, ReconcileBegan):
+        return ()
+    if isinstance(seen, Answered):
+        request, response = seen.request, seen.response
+        if not isinstance(request, Get):
+            return read
+        found = response.obj if response.ok else None
+        size = getattr(getattr(found, "spec", None), "replicas", None)
+        uid = "" if found is None else found.metadata.uid
+        return (*read, (f"{request.kind} {request.key}", response.code, uid, size))
+    budget, view = getattr(seen.request, "obj", None), seen.view
+    if not isinstance(budget, PodDisruptionBudget) or isinstance(budget.spec.min_available, int):
+        return read
+    sets = {rs.metadata.uid: rs for rs in view.list(ReplicaSet, budget.metadata.namespace)}
+    sizes: dict[str, int | None] = {}
+    for owner in filter(None, map(controller_of, pods_covered_by(budget, view.list(Pod)))):
+        rs = sets.get(owner.uid)
+        top_owner = owner if rs is None else controller_of(rs)
+        if rs is not None and (top_owner is None or top_owner.kind != "Deployment"):
+            sizes[owner.uid] = rs.spec.replicas
+        elif top_owner is not None:
+            name = f"{top_owner.kind} {budget.metadata.namespace}/{top_owner.name}"
+            answers = {each[1:] for each in read if each[0] == name}
+            if len(answers) > 1:
+                return read  # two reads of the same workload disagreed
+            code, uid, size = answers.pop() if answers else (0, "", None)
+            if rs is not None and code in (200, 404) and uid != top_owner.uid:
+                sizes[owner.uid] = rs.spec.replicas
+            else:
+                sizes[top_owner.uid] = size if uid == top_owner.uid else None
+    wanted, status = sum(size or 0 for size in sizes.values()), budget.status
+    if None in sizes.values():
+        if status.disruptions_allowed:
+            yield f"{seen.sentence()}: it lets pods go, and cannot know how many there should be"
+    elif status.expected_pods != wanted and (
+        budget.spec.min_available,
+        budget.spec.max_unavailable,
+    ) != (None, None):
+        yield f"{seen.sentence()}: it expects {status.expected_pods} pods, {wanted} are wanted"
+    return read
+
+
+def _have_replica_sets(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
+    owners = [controller_of(pod) for pod in pods]
+    sets = {rs.metadata.uid for rs in plane.objects("ReplicaSet")}
+    return all(owner is not None and owner.uid in sets for owner in owners)
+
+
+@eventually("kube", source="Kubernetes documentation: Disruptions", within=rounds_to_converge)
+def budgets_are_counted(plane: ControlPlane) -> Iterator[str]:
+    """Every PodDisruptionBudget's status eventually matches its pods and its latest spec."""
+    if DISRUPTION_CONTROLLER not in plane.processes:
+        return
+    for budget in plane.objects(PodDisruptionBudget.kind):
+        if is_deleting(budget):
+            continue
+        pods = pods_covered_by(budget, plane.objects(Pod.kind))
+        if not isinstance(budget.spec.min_available, int) and not _have_replica_sets(plane, pods):
+            continue  # the expected number of pods is unknown
+        name, status = f"the budget {key_of(budget)}", budget.status
+        if status.observed_generation != budget.metadata.generation:
+            yield f"{name} was not counted since its spec has changed"
+            continue
+        wrong = _find_status_error(budget, pods, plane.clock, status.disrupted_pods)
+        if wrong:
+            yield f"{name}: {wrong}"
+
+
+def _no_pods(plane: ControlPlane) -> frozenset[str]:
+    return frozenset()
+
+
+@ghost("kube", start=_no_pods, sees=(ApiEvent,))
+def paid_for(
+    pods: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The keys of the pods whose eviction was charged to a budget, until they are removed."""
+    if seen.kind == PodDisruptionBudget.kind and isinstance(seen.request, Evict):
+        return pods | {seen.request.key}
+    is_gone = seen.kind == Pod.kind and seen.verb == "deleted" and seen.key in pods
+    return pods - {seen.key} if is_gone else pods
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: API-initiated Eviction",
+    sees=(ApiEvent, Answered),
+    ghosts=(paid_for,),
+)
+def an_eviction_is_paid_for(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent | Answered, ...],
+    paid: frozenset[str],
+) -> Iterator[str]:
+    """Evicting a ready pod decrements its budget's disruptionsAllowed, which must be positive.
+
+    Evicting an unready pod is free if enough others are healthy or the policy is AlwaysAllow. This
+    is checked only with the atomic store, where nothing happens between the read and the response.
+    """
+    if after.etcd is not None or isinstance(action, ReceiveAnswer):
+        return
+    for seen in observed:
+        if not isinstance(seen.request, Evict):
+            continue
+        if isinstance(seen, ApiEvent) and seen.kind == PodDisruptionBudget.kind:
+            allowed_before, allowed_now = (
+                each.status.disruptions_allowed for each in (seen.before, seen.obj)
+            )
+            if allowed_before < 1 or allowed_now != allowed_before - 1:
+                yield (
+                    f"{seen.sentence()}: it let {allowed_before} pods go before, and lets "
+                    f"{allowed_now} go now"
+                )
+            continue
+        pod = before.object(Pod.kind, seen.request.key)
+        if pod is None or is_deleting(pod) or pod.status.phase != "Running":
+            continue
+        covering = [
+            b for b in before.objects(PodDisruptionBudget.kind) if pods_covered_by(b, (pod,))
+        ]
+        if len(covering) != 1 or not covering[0].status.observed_generation:
+            continue
+        status = covering[0].status
+        always_allows = covering[0].spec.rest.get("unhealthyPodEvictionPolicy") == "AlwaysAllow"
+        has_enough = status.current_healthy >= status.desired_healthy > 0
+        is_free = not is_ready(pod) and (always_allows or has_enough)
+        if isinstance(seen, Answered):
+            if is_free and seen.response.code == 429:
+                yield f"{seen.sentence()}, though it is not ready, and enough others are"
+        elif not is_free and seen.request.key not in paid and seen.verb == "updated":
+            yield f"{seen.sentence()}, and {key_of(covering[0])} was not charged for it"
+
+
+@transition(
+    "kube",
+    source="disruption.go: buildDisruptedPodMap",
+    sees=(ApiEvent,),
+    of=(PodDisruptionBudget.kind,),
+    ghosts=(paid_for,),
+)
+def evictions_are_not_forgotten(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    paid: frozenset[str],
+) -> Iterator[str]:
+    """An evicted pod stays in disruptedPods until it is terminating or two minutes have passed."""
+    for seen in observed:
+        if seen.kind != PodDisruptionBudget.kind or seen.verb != "updated":
+            continue
+        kept, writer = seen.obj.status.disrupted_pods, after.processes.get(ProcessName(seen.by))
+        now = seen.at + (0 if writer is None else writer.skew)
+        for name, at in seen.before.status.disrupted_pods.items():
+            pod = after.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
+            if name in kept or pod is None or is_deleting(pod) or now - at >= DELETION_TIMEOUT:
+                continue
+            is_selected = selects(seen.obj.spec.selector, pod.metadata.labels)
+            if is_selected and key_of(pod) in paid and pod.metadata.creation_timestamp <= at:
+                yield f"{seen.sentence()}, and forgets that {name} was evicted {now - at} s ago"
+
+
+@history(
+    "kube",
+    source="disruption.go: trySync, recheckQueue",
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=(DISRUPTION_CONTROLLER,),
+)
+def an_eviction_is_not_awaited_for_ever(
+    due: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, FrozenMap[str, int]]:
+    """The controller syncs a budget again when an entry in disruptedPods expires.
+
+    No event reports a deletion that never happens. Only budgets with an integer minAvailable are
+    checked, because their status can always be computed.
+    """
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        budget = seen.view.get(PodDisruptionBudget, str(seen.key))
+        if budget and budget.status.disrupted_pods and isinstance(budget.spec.min_available, int):
+            evicted = budget.status.disrupted_pods
+            left = (
+                evicted[pod.metadata.name] + DELETION_TIMEOUT - seen.view.now
+                for pod in pods_covered_by(budget, seen.view.list(Pod))
+                if pod.metadata.name in evicted and not is_deleting(pod)
+            )
+            if soonest := min((each for each in left if each > 0), default=0):
+                return due.set(name, soonest)
+    elif isinstance(seen, Answered):
+        if seen.response.ok:
+            return due
+    elif name in due and (seen.requeue_after is None or seen.requeue_after > due[name]):
+        yield f"{seen.sentence()}, and sleeps when an eviction is overdue in {due[name]} s"
+    return due.discard(name) if name in due else due
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Safely Drain a Node",
+    within=rounds_to_converge,
+    anomaly="F5",
+)
+def drains_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
+    """Every node drain eventually completes."""
+    for node in plane.processes[KUBECTL].memory or ():
+        left = sum(
+            not is_terminal(pod) for pod in plane.objects(Pod.kind) if _is_on_node(pod, node)
+        )
+        yield f"the drain of node {node} goes on: {left} of its pods are left"
+
+
+def _is_on_node(pod: Pod, node: str) -> bool:
+    return pod.spec.node_name == node
+
+
+def _budgets_of_evicted_pod(plane: ControlPlane, seen: ApiEvent) -> list[PodDisruptionBudget]:
+    """Return the budgets of a ready pod that this write evicted; none for any other write."""
+    if seen.kind != Pod.kind or not isinstance(seen.request, Evict) or not is_ready(seen.before):
+        return []
+    return [
+        b for b in plane.objects(PodDisruptionBudget.kind) if pods_covered_by(b, (seen.before,))
+    ]
+
+
+@transition("kube", source="disruption.go: DeletionTimeout", sees=(ApiEvent,), anomaly="F2")
+def an_eviction_is_counted_until_it_lands(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A disruption that an eviction has used is not granted again while that eviction is in
+    flight.
+    """
+    for seen in observed:
+        for budget in _budgets_of_evicted_pod(after, seen):
+            status = budget.status
+            if status.disruptions_allowed and seen.obj.metadata.name not in status.disrupted_pods:
+                yield f"{seen.key} is evicted; {key_of(budget)} has forgotten, and lets another go"
+
+
+@transition("kube", source="kubernetes/kubernetes issue 105326", sees=(ApiEvent,), anomaly="F4")
+def an_eviction_leaves_enough_pods_ready(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """After an eviction, at least as many pods are ready as the PodDisruptionBudget requires."""
+    for seen in observed:
+        for budget in _budgets_of_evicted_pod(after, seen):
+            left = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, seen.at)
+            least = desired_healthy(budget, budget.status.expected_pods)
+            if left < least:
+                yield f"{seen.key} is evicted: {left} pods are ready, its budget wants {least}"
+
+
+def _has_budgets(plane: ControlPlane) -> bool:
+    return any(isinstance(each, PodDisruptionBudget) for each in plane.config.objects)
+
+
+@sometimes("kube", source="disruption.go: disruptedPods", each=stored_keys, needs=_has_budgets)
+def an_eviction_is_awaited(key: str, kv: KeyValue) -> bool:
+    """A PodDisruptionBudget lists an evicted pod in disruptedPods."""
+    return isinstance(kv.value, PodDisruptionBudget) and bool(kv.value.status.disrupted_pods)

@@ -1,0 +1,1 @@
+"""Invariants of the scheduler: placement, binding, the queue, preemption and topology spread."""

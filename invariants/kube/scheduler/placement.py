@@ -1,0 +1,395 @@
+"""Pod placement: bound pods satisfy the filters, and pods that fit are eventually bound.
+
+Sources: Kubernetes documentation (Kubernetes Scheduler; Assigning Pods to Nodes). A decision is
+compared with the scheduler's own snapshot. The API server does not validate a binding, so the
+stored state satisfies the filters only if one scheduler knows of every binding. The ghost variables
+track the bindings that it may have missed.
+
+z3 is used only in the calm phase, and an independent checker verifies its results. Fragmentation is
+not a violation: the scheduler does not move running pods to fit a pending one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+
+from wavetank.invariants.feasibility import Feasible, feasible, problem_of
+from wavetank.invariants.feasibility.solve import first_fit
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.filters import (
+    ANTI_AFFINITY_CONFLICT,
+    INSUFFICIENT_RESOURCES,
+    find_unfit_reason,
+)
+from wavetank.invariants.kube.oracle.missed_events import ends_that_were_forgotten
+from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
+from wavetank.invariants.kube.oracle.pods import is_terminal, total_requests
+from wavetank.invariants.kube.oracle.scheduling import (
+    feasible_nodes,
+    must_be_scheduled,
+    placed_in_snapshot,
+    scheduling_decision,
+)
+from wavetank.invariants.kube.oracle.volumes import (
+    CLAIM,
+    VOLUME,
+    claim_keys,
+    filter_nodes_by_volumes,
+    find_driver_over_limit,
+    violates_volume_affinity,
+)
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node, NodeSpec
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Bind
+from wavetank.model.client.observed import Answered, Asked, Reserves
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.leadership import leaders
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent, Bound
+from wavetank.model.evolve import evolve
+from wavetank.model.world import Action
+
+
+@history(
+    "kube",
+    source="Kubernetes scheduler: filters in its own snapshot",
+    sees=(Asked, Reserves),
+    by=(SCHEDULER_PROCESS,),
+)
+def the_scheduler_binds_where_the_pod_fits(
+    nothing: None, seen: Asked | Reserves
+) -> Generator[str, None, None]:
+    """The scheduler binds a pod only to a node that passes every filter in its own snapshot.
+
+    The snapshot consists of its cache and the pods that it has assumed.
+    """
+    choice = scheduling_decision(seen)
+    if choice is None:
+        return
+    view, (key, name) = seen.view, choice
+    node, pod = view.get(Node, name), view.get(Pod, key)
+    if node is None or pod is None:
+        yield f"{seen.sentence()}: it knows no {'node' if node is None else 'pod'} like that"
+        return
+    nodes = {each.metadata.name: each for each in view.list(Node)}
+    why = find_unfit_reason(
+        pod, node, nodes, tuple(placed_in_snapshot(view, seen.memory.assumed, key))
+    )
+    if why is not None:
+        yield f"{seen.sentence()}, but {why}, in its own snapshot"
+
+
+@history(
+    "kube",
+    source="Kubernetes documentation: Persistent Volumes, node affinity",
+    sees=(Asked,),
+    by=("scheduler",),
+)
+def pods_go_where_their_volumes_are(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """The scheduler binds a pod only to a node that can reach and attach the pod's volumes."""
+    request, view = seen.request, seen.view
+    if not isinstance(request, Bind) or CLAIM not in view.kinds:
+        return
+    pod, node = view.get(Pod, request.key), view.get(Node, request.node_name)
+    for key in claim_keys(pod) if pod is not None and node is not None else ():
+        claim = view.get(CLAIM, key)
+        name = "" if claim is None else claim.spec.rest.get("volumeName", "")
+        volume = view.get(VOLUME, name)
+        if node is not None and volume is not None and violates_volume_affinity(volume, node):
+            yield f"{seen.sentence()}, which cannot have its volume {name}"
+    if pod is not None and node is not None and "CSINode" in view.kinds:
+        driver = find_driver_over_limit(view.get, pod, node, view.on_node(Pod, request.node_name))
+        if driver:
+            yield f"{seen.sentence()}, which can attach no more volumes of {driver}"
+
+
+@eventually(
+    "kube", source="Kubernetes documentation: Kubernetes Scheduler", within=rounds_to_converge
+)
+def pods_are_bound_where_they_fit(plane: ControlPlane) -> Iterator[str]:
+    """A pod does not stay pending while it fits on some node."""
+    for pod in plane.objects("Pod"):
+        if pod.spec.node_name or is_deleting(pod) or is_terminal(pod):
+            continue
+        fitting = feasible_nodes(plane, pod)
+        if fitting:
+            yield f"pod {key_of(pod)} is pending, though {', '.join(fitting)} could take it"
+
+
+def _initially_prebound(plane: ControlPlane) -> frozenset[str]:
+    found = (
+        plane.object(Pod.kind, key_of(obj))
+        for obj in plane.config.objects
+        if isinstance(obj, Pod) and obj.spec.node_name
+    )
+    return frozenset(pod.metadata.uid for pod in found if pod is not None)
+
+
+@ghost("kube", start=_initially_prebound, sees=(ApiEvent,))
+def placed_by_hand(
+    uids: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of the pods that were created with a nodeName, and so bypassed the scheduler."""
+    is_prebound = seen.kind == Pod.kind and seen.verb == "created" and seen.obj.spec.node_name
+    return uids | {seen.uid} if is_prebound else uids
+
+
+def _is_scheduler_up(plane: ControlPlane) -> bool:
+    return SCHEDULER_PROCESS in plane.processes and plane.processes[SCHEDULER_PROCESS].up
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), when=_is_scheduler_up)
+def missed_at_a_restart(
+    uids: frozenset[str], before: ControlPlane, seen: None, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of bound pods that a restarted scheduler's first list does not show as bound."""
+    if not _is_scheduler_up(after):
+        return uids
+    listed = (each.obj for _, each in after.informers[Pod.kind][SCHEDULER_PROCESS].objects.items())
+    shown = {pod.metadata.uid for pod in listed if pod.spec.node_name}
+    return uids | {p.metadata.uid for p in after.objects(Pod.kind) if p.spec.node_name} - shown
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(Bound, Answered))
+def bound_unawares(
+    uids: frozenset[str], before: ControlPlane, seen: Bound | Answered, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of the pods whose binding took effect although its response was lost.
+
+    With replicated etcd, a binding may take effect before or after a timeout or a scheduler crash.
+    """
+    if isinstance(seen, Answered):
+        if after.etcd is None or not isinstance(seen.request, Bind) or not seen.request.uid:
+            return uids
+        return uids | {seen.request.uid} if seen.response.code in (503, 504) else uids
+    is_lost = before.faults.left.get("lose answer") != after.faults.left.get("lose answer")
+    return uids | {seen.uid} if is_lost or seen.by.endswith(GIVEN_UP) else uids
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+def unlabelled_on_the_way(
+    uids: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of the pods that lost their labels before the scheduler saw them as bound."""
+    if seen.kind != Pod.kind or seen.verb != "updated" or seen.obj.metadata.labels:
+        return uids
+    if not seen.before.metadata.labels or SCHEDULER_PROCESS not in after.processes:
+        return uids
+    shown = after.informers[Pod.kind][SCHEDULER_PROCESS].objects.get(seen.key)
+    is_shown_bound = (
+        shown is not None and shown.obj.metadata.uid == seen.uid and shown.obj.spec.node_name
+    )
+    return uids if is_shown_bound else uids | {seen.uid}
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Kubernetes Scheduler, PodFitsResources; Assigning Pods to "
+    "Nodes, nodeName",
+    sees=(Bound,),
+    ghosts=(placed_by_hand, missed_at_a_restart, bound_unawares, ends_that_were_forgotten),
+)
+def node_is_not_overcommitted(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Bound, ...],
+    by_hand: frozenset[str],
+    missed: frozenset[str],
+    unawares: frozenset[str],
+    forgotten: frozenset[str],
+) -> Iterator[str]:
+    """With a single scheduler, the pods that it binds to a node never request more than
+    allocatable.
+
+    Pods that were created with a nodeName, such as static pods, are not counted; if they use up the
+    node, the kubelet rejects pods. Nor are pods that the scheduler missed after restarting against
+    a stale API server (kubernetes/kubernetes issue 59848), pods whose binding response was lost, or
+    terminal pods that a rebooted node runs again.
+
+    Replicated schedulers are exempt, because a new leader does not know its predecessor's latest
+    bindings.
+    """
+    if after.config.controller_replicas > 1 or len(after.config.schedulers) > 1:
+        return
+    for name in sorted({bound.node for bound in observed}):
+        node = after.object("Node", name)
+        if node is None:
+            continue
+        bound_pods = [pod for pod in after.objects("Pod") if pod.spec.node_name == name]
+        total = total_requests(
+            pod
+            for pod in bound_pods
+            if not is_terminal(pod)
+            and pod.metadata.uid not in by_hand | missed | unawares | forgotten
+        )
+        for resource, amount in sorted(total.items()):
+            allocatable = node.status.allocatable.get(resource, 0)
+            if amount > allocatable:
+                yield f"the pods bound to {name} request {resource} {amount}, it has {allocatable}"
+
+
+def find_conflict(plane: ControlPlane, pod: Pod, name: str) -> str | None:
+    """Return why the other stored pods rule out this node for the pod, or None.
+
+    Taints are ignored, because they change over time.
+    """
+    nodes = {each.metadata.name: each for each in plane.objects(Node.kind)}
+    others = (each for each in plane.objects(Pod.kind) if each is not pod and not is_terminal(each))
+    placed = [(each, each.spec.node_name) for each in others if each.spec.node_name]
+    if name not in nodes:
+        return None
+    return find_unfit_reason(pod, evolve(nodes[name], spec=NodeSpec()), nodes, placed)
+
+
+def _check_bindings(plane: ControlPlane, observed: tuple[Bound, ...], reason: str) -> Iterator[str]:
+    for seen in observed:
+        pod = plane.object(Pod.kind, seen.pod)
+        if pod is None or (reason == ANTI_AFFINITY_CONFLICT and pod.spec.affinity is None):
+            continue
+        if find_conflict(plane, pod, seen.node) == reason:
+            yield f"{seen.sentence()}, though {reason}"
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Assigning Pods to Nodes",
+    sees=(Bound,),
+    ghosts=(missed_at_a_restart, bound_unawares),
+)
+def one_scheduler_keeps_pods_apart(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Bound, ...],
+    missed: frozenset[str],
+    unawares: frozenset[str],
+) -> Iterator[str]:
+    """With a single scheduler, every binding satisfies required anti-affinity in the stored state.
+
+    This holds while that scheduler places all pods, knows of all its bindings, and no labels
+    change.
+    """
+    config = after.config
+    if missed or unawares:
+        return
+    if config.controller_replicas > 1 or len(config.schedulers) > 1 or config.rare_wishes:
+        return
+    has_manual_changes = config.static_pods or any(
+        each.kind in ("Pod", "Node") for each in config.edits
+    )
+    if not has_manual_changes and CLIENTS not in after.processes:
+        yield from _check_bindings(after, observed, ANTI_AFFINITY_CONFLICT)
+
+
+@transition("kube", source="kubernetes/kubernetes issue 65257", sees=(Bound,), anomaly="G1")
+def whoever_leads_keeps_pods_apart(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
+) -> Iterator[str]:
+    """Required anti-affinity holds even when a deposed scheduler binds alongside the new leader."""
+    schedulers = [each for each in leaders(after) if each.component == "scheduler"]
+    if len(schedulers) > 1:
+        old, *_, new = sorted(schedulers, key=lambda each: each.record.lease_transitions)
+        late = tuple(each for each in observed if each.by == old.name)
+        for wrong in _check_bindings(after, late, ANTI_AFFINITY_CONFLICT):
+            yield wrong
+            yield f"{old.name} and {new.name} both lead; the lease is that of {new.name}"
+
+
+@transition("kube", source="kubernetes/kubernetes issue 60469", sees=(Bound,), anomaly="G9")
+def schedulers_do_not_give_room_twice(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
+) -> Iterator[str]:
+    """A pod is bound only to a node that has capacity for it, whichever scheduler bound the
+    others.
+    """
+    yield from _check_bindings(after, observed, INSUFFICIENT_RESOURCES)
+
+
+@eventually(
+    "kube", source="Kubernetes documentation: Kubernetes Scheduler", within=rounds_to_converge
+)
+def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
+    """A pod does not stay pending if the feasibility solver can place it beside the bound pods."""
+    pods = plane.objects("Pod")
+    running = [pod for pod in pods if pod.spec.node_name]
+    for pod in pods:
+        if not must_be_scheduled(plane, pod) or _has_indirect_terms(plane):
+            continue
+        # The pod would be bound now, so constraints that apply only at binding also count.
+        nodes = plane.objects("Node")
+        if len(filter_nodes_by_volumes(plane, pod, nodes)) < len(nodes):
+            continue  # the solver does not model volumes
+        problem = problem_of(nodes, [*running, pod], whole=True)
+        answer = first_fit(problem)
+        if answer is not None:
+            (_, node), *_ = answer.assignment
+            yield f"pod {key_of(pod)} is pending, though it fits on {node}"
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Kubernetes Scheduler, filtering",
+    within=rounds_to_converge,
+    ghosts=(bound_unawares, missed_at_a_restart, unlabelled_on_the_way),
+)
+def what_is_bound_is_a_placement(
+    plane: ControlPlane,
+    unawares: frozenset[str] = frozenset(),
+    missed: frozenset[str] = frozenset(),
+    unlabelled: frozenset[str] = frozenset(),
+) -> Iterator[str]:
+    """The bound pods can all be placed together: z3 finds an assignment that meets their
+    constraints.
+
+    A pod whose labels were removed and then restored is exempt, because it may have been placed
+    without them.
+    """
+    if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
+        return  # each scheduler knows only its own bindings
+    if _has_indirect_terms(plane):
+        return
+    if any(each.kind == "Node" for each in plane.config.edits):
+        return  # pods are not moved when node labels change
+    selector_keys = (key for pod in plane.objects("Pod") for key in pod.spec.node_selector)
+    if plane.config.rare_wishes and any("kubernetes.io/" not in key for key in selector_keys):
+        return  # users add and remove such labels
+    nodes = plane.objects("Node")
+    names = {node.metadata.name for node in nodes}
+    bound = [
+        evolve(pod, spec=evolve(pod.spec, node_name=""))
+        for pod in plane.objects("Pod")
+        if pod.spec.node_name in names
+        and not is_terminal(pod)
+        and not _is_older_than_its_node(plane, pod)
+        and pod.metadata.uid not in unawares | missed
+        and not (pod.metadata.uid in unlabelled and pod.metadata.labels)
+    ]
+    open_nodes = [
+        evolve(node, spec=evolve(node.spec, unschedulable=False, taints=())) for node in nodes
+    ]
+    answer = feasible(problem_of(open_nodes, bound))
+    if not isinstance(answer, Feasible):
+        reasons = getattr(answer, "reasons", (getattr(answer, "why", ""),))
+        yield f"the {len(bound)} pods that are bound cannot be placed: {'; '.join(reasons)}"
+
+
+def _has_indirect_terms(plane: ControlPlane) -> bool:
+    """Return whether an affinity term uses namespace labels or label keys, which the solver
+    ignores.
+    """
+    affinities = (pod.spec.affinity for pod in plane.objects("Pod"))
+    keys = ("namespaceSelector", "matchLabelKeys", "mismatchLabelKeys")
+    return any(
+        k in t.rest for each in affinities if each for t in each.pod + each.pod_anti for k in keys
+    )
+
+
+def _is_older_than_its_node(plane: ControlPlane, pod: Pod) -> bool:
+    """Return whether the pod's Node was recreated. Meanwhile the pod was in no topology domain."""
+    keys = plane.store.keys
+    node = keys[store_key("Node", pod.spec.node_name)]
+    return keys[store_key("Pod", key_of(pod))].create_revision < node.create_revision

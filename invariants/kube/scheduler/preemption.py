@@ -1,0 +1,390 @@
+"""Preemption: the choice of victims and node, nominated capacity, and cascades.
+
+Source: Kubernetes documentation (Pod Priority and Preemption). A decision is compared with the
+scheduler's snapshot at that time. The cost of preempting on each node is computed independently.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator, Mapping, Sequence
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.invariants.invariant import history, sometimes
+from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
+from wavetank.invariants.kube.oracle.filters import PlacedPods, find_unfit_reason
+from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
+from wavetank.invariants.kube.oracle.scheduling import (
+    is_scheduler,
+    placed_in_snapshot,
+    scheduling_decision,
+)
+from wavetank.invariants.kube.oracle.state import processes
+from wavetank.invariants.selection import selects
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.apiserver.requests import Bind
+from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
+from wavetank.model.client.process import Process
+from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+
+MAX_EXHAUSTIVE_NODES = 100
+"""The largest cluster in which every node is a candidate. Larger clusters are sampled."""
+
+MIN_PRIORITY = -(2**31)
+"""The lowest possible priority."""
+
+LOOP_THRESHOLD = 3
+"""Repetitions after which evictions for the same reason count as an endless loop."""
+
+
+def _snapshot_with_nominated(
+    view: View, memory: Any, pod: Pod, key: str
+) -> tuple[Mapping[str, Node], list[tuple[Pod, str]]]:
+    """Return the nodes by name, and the other pods that occupy capacity, including nominated
+    ones.
+    """
+    nodes = {each.metadata.name: each for each in view.list(Node)}
+    return nodes, [
+        *placed_in_snapshot(view, memory.assumed, key),
+        *_nominated_pods(view, memory, pod, key),
+    ]
+
+
+def _nominated_pods(view: View, memory: Any, pod: Pod, key: str) -> Iterator[tuple[Pod, str]]:
+    """Yield (pod, node) for the other nominated pods of equal or higher priority."""
+    for other, each in memory.nominated.items():
+        waiting = view.get(Pod, other)
+        if waiting is None or other == key or waiting.metadata.uid != each.uid:
+            continue
+        if waiting.spec.priority >= pod.spec.priority and not waiting.spec.node_name:
+            yield waiting, each.node_name
+
+
+@history(
+    "kube",
+    source="Pod Priority and Preemption: pods with lower priority are preempted",
+    sees=(MakesRoom,),
+)
+def only_less_important_pods_make_room(
+    nothing: None, seen: MakesRoom
+) -> Generator[str, None, None]:
+    """Every preemption victim has a lower priority than the preemptor."""
+    pod = seen.view.get(Pod, seen.pod)
+    for key in seen.victims:
+        victim = seen.view.get(Pod, key)
+        if pod is None or victim is None or victim.spec.priority >= pod.spec.priority:
+            yield f"{seen.sentence()}, though {key} is no less important"
+
+
+@history(
+    "kube",
+    source="default_preemption.go: SelectVictimsOnNode",
+    sees=(MakesRoom,),
+)
+def victims_are_what_it_takes(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
+    """The victims are sufficient and minimal: the preemptor fits only once all of them are gone."""
+    pod = seen.view.get(Pod, seen.pod)
+    if pod is None:
+        return
+    nodes, placed = _snapshot_with_nominated(seen.view, seen.memory, pod, seen.pod)
+    node = nodes[seen.node]
+    left = [(each, name) for each, name in placed if key_of(each) not in seen.victims]
+    why = find_unfit_reason(pod, node, nodes, left)
+    if why is not None:
+        yield f"{seen.sentence()}, and then it does not fit: {why}"
+    for victim in (each for each in placed if key_of(each[0]) in seen.victims):
+        if (
+            _has_monotonic_fit(pod)
+            and not seen.memory.plugins
+            and find_unfit_reason(pod, node, nodes, [*left, victim]) is None
+        ):
+            yield f"{seen.sentence()}, though it fits beside {key_of(victim[0])}"
+
+
+def _has_monotonic_fit(pod: Pod) -> bool:
+    """Return whether adding a pod to a node can never make this pod fit there."""
+    spec = pod.spec
+    return not (spec.topology_spread_constraints or (spec.affinity and spec.affinity.pod))
+
+
+PreemptionCost = tuple[int, int, int, int, int]
+"""The cost of a preemption, compared lexicographically.
+
+The components are PodDisruptionBudget violations, the highest victim priority, the sum of victim
+priorities, the number of victims, and the negated earliest start time among the highest-priority
+victims.
+"""
+
+
+@history(
+    "kube",
+    source="preemption.go: pickOneNodeForPreemption",
+    sees=(MakesRoom,),
+)
+def room_is_made_where_it_costs_least(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
+    """The scheduler preempts on the cheapest node: fewest budget violations, then lowest
+    priorities.
+    """
+    pod = seen.view.get(Pod, seen.pod)
+    if (
+        pod is None
+        or not _has_monotonic_fit(pod)
+        or seen.memory.plugins
+        or len(seen.view.cache(Node)) > MAX_EXHAUSTIVE_NODES
+    ):
+        return
+    nodes, placed = _snapshot_with_nominated(seen.view, seen.memory, pod, seen.pod)
+    known = PodDisruptionBudget.kind in seen.view.kinds
+    budgets = seen.view.list(PodDisruptionBudget) if known else ()
+    costs = {
+        name: preemption_cost(pod, node, nodes, placed, budgets) for name, node in nodes.items()
+    }
+    chosen_cost = costs[seen.node]
+    for name, other in costs.items():
+        if other is not None and (chosen_cost is None or other < chosen_cost):
+            yield f"{seen.sentence()}; on {name} it would cost less: {other} against {chosen_cost}"
+
+
+def preemption_cost(
+    pod: Pod,
+    node: Node,
+    nodes: Mapping[str, Node],
+    placed: PlacedPods,
+    budgets: Sequence[PodDisruptionBudget],
+) -> PreemptionCost | None:
+    """Return the cost of making the pod fit on the node, or None if preemption cannot.
+
+    As many pods as possible are reprieved: first those whose eviction would violate a budget, and
+    within each group by descending priority.
+    """
+    name, least = node.metadata.name, pod.spec.priority
+    candidates = [each for each, on in placed if on == name and each.spec.priority < least]
+    stay = [(each, on) for each, on in placed if on != name or each.spec.priority >= least]
+    if not candidates or find_unfit_reason(pod, node, nodes, stay) is not None:
+        return None
+    candidates.sort(key=lambda each: (-each.spec.priority, _start_time(each)))
+    violating = _over_budget(candidates, budgets)
+    victims: list[Pod] = []
+    for each in sorted(candidates, key=lambda each: key_of(each) not in violating):
+        if find_unfit_reason(pod, node, nodes, [*stay, (each, name)]) is None:
+            stay.append((each, name))
+        else:
+            victims.append(each)
+    if not victims:
+        return None
+    highest = max(each.spec.priority for each in victims)
+    return (
+        sum(key_of(each) in violating for each in victims),
+        highest,
+        sum(each.spec.priority - MIN_PRIORITY for each in victims),
+        len(victims),
+        -min(_start_time(each) for each in victims if each.spec.priority == highest),
+    )
+
+
+def _start_time(pod: Pod) -> int:
+    """Return the pod's start time. A pod that has not started sorts last."""
+    return 2**62 if pod.status.start_time is None else pod.status.start_time
+
+
+def _over_budget(pods: Sequence[Pod], budgets: Sequence[PodDisruptionBudget]) -> set[str]:
+    """Return the keys of the pods that would violate a budget if all were evicted in this order."""
+    over: set[str] = set()
+    for budget in budgets:
+        if budget.spec.selector in (None, LabelSelector()):
+            continue
+        awaited = budget.status.disrupted_pods
+        counted = [
+            each for each in pods_covered_by(budget, pods) if each.metadata.name not in awaited
+        ]
+        over |= {key_of(each) for each in counted[budget.status.disruptions_allowed :]}
+    return over
+
+
+@frozen
+class Nomination:
+    """The capacity freed on a ``node`` for the preemptor with this ``uid`` and ``priority``."""
+
+    uid: str
+    priority: int
+    node: str
+
+
+@history(
+    "kube",
+    source="kubernetes/kubernetes issue 72124: the room that a preemptor has made",
+    start=FrozenMap(),
+    sees=(MakesRoom, ReconcileBegan, Notified, Asked, Reserves),
+    by=(SCHEDULER_PROCESS,),
+)
+def room_that_is_made_is_kept(
+    rooms: FrozenMap[str, Nomination],
+    seen: MakesRoom | ReconcileBegan | Notified | Asked | Reserves,
+) -> Generator[str, None, FrozenMap[str, Nomination]]:
+    """Capacity freed for a preemptor is not given to a pod of equal or lower priority.
+
+    The monitor tracks a nomination until the preemptor's next cycle, or until a late status update
+    changes or clears it (``UpdateNominatedPod``). After that, the scheduler's own nominations
+    apply.
+    """
+    if isinstance(seen, Notified):
+        for event in seen.events:
+            if event.kind == Pod.kind and event.key in rooms and event.old is not None:
+                was, now = (each.status.nominated_node_name for each in (event.old, event.obj))
+                if (was or now) and now != rooms[event.key].node:
+                    rooms = rooms.discard(event.key)
+        return rooms
+    if isinstance(seen, MakesRoom):
+        pod = seen.view.get(Pod, seen.pod)
+        if pod is None:
+            return rooms
+        least = pod.spec.priority
+        gone = [k for k, each in rooms.items() if each.node == seen.node and each.priority < least]
+        for key in gone:
+            rooms = rooms.discard(key)
+        return rooms.set(seen.pod, Nomination(pod.metadata.uid, least, seen.node))
+    if isinstance(seen, ReconcileBegan):
+        return rooms.discard(str(seen.key)) if seen.key in rooms else rooms
+    choice, view, memory = scheduling_decision(seen), seen.view, seen.memory
+    if choice is None:
+        return rooms
+    request = Bind(*choice)
+    bound, node = view.get(Pod, request.key), view.get(Node, request.node_name)
+    if bound is None or node is None or not (rooms or memory.nominated):
+        return rooms
+    nodes = {each.metadata.name: each for each in view.list(Node)}
+    placed = list(placed_in_snapshot(view, memory.assumed, request.key))
+    expected = list(_nominated_pods(view, memory, bound, request.key))
+    known = {key_of(each) for each, _ in (*placed, *expected)}
+    for key, kept in rooms.items():
+        waiting = view.get(Pod, key)
+        if waiting is None or waiting.metadata.uid != kept.uid or waiting.spec.node_name:
+            continue
+        # A scheduler that has restarted since knows the nomination only from the pod's status.
+        waits = key in memory.failed and key not in known and key != request.key
+        if waits and kept.priority >= bound.spec.priority:
+            expected.append((waiting, kept.node))
+    why = find_unfit_reason(bound, node, nodes, [*placed, *expected])
+    if why is not None and find_unfit_reason(bound, node, nodes, placed) is None:
+        preemptors = ", ".join(key_of(each) for each, name in expected if name == request.node_name)
+        yield f"{seen.sentence()}, where room was made for {preemptors}: {why}"
+    return rooms
+
+
+@frozen
+class Cascade:
+    """The preemptions so far.
+
+    ``driven_out`` maps the (owner, priority) of each victim to the length of the chain of
+    preemptions that evicted it. ``priorities`` holds the priorities of all preemptors.
+    """
+
+    driven_out: FrozenMap[tuple[str, int], int] = FrozenMap()
+    priorities: frozenset[int] = frozenset()
+
+
+def _lineage(pod: Pod) -> tuple[str, int]:
+    """Return the (owner UID, priority) that a pod shares with its replacement."""
+    owner = controller_of(pod)
+    return (pod.metadata.uid if owner is None else owner.uid), pod.spec.priority
+
+
+def _record_preemption(so_far: Cascade, seen: MakesRoom) -> tuple[Cascade, int]:
+    """Return the updated cascade and this preemption's depth in it, starting at 1."""
+    pod = seen.view.get(Pod, seen.pod)
+    if pod is None:
+        return so_far, 0
+    depth = so_far.driven_out.get(_lineage(pod), 0) + 1
+    driven_out = so_far.driven_out
+    for victim in filter(None, (seen.view.get(Pod, key) for key in seen.victims)):
+        driven_out = driven_out.set(_lineage(victim), depth)
+    priorities = so_far.priorities | {pod.spec.priority}
+    return evolve(so_far, driven_out=driven_out, priorities=priorities), depth
+
+
+@history(
+    "kube",
+    source="Kubernetes documentation: Pod Priority and Preemption",
+    start=Cascade(),
+    sees=(MakesRoom,),
+)
+def a_cascade_goes_down(so_far: Cascade, seen: MakesRoom) -> Generator[str, None, Cascade]:
+    """A chain of preemptions is no longer than the number of distinct preemptor priorities.
+
+    In a chain, each preemptor replaces a victim of the previous preemption.
+    """
+    so_far, depth = _record_preemption(so_far, seen)
+    if depth > len(so_far.priorities):
+        yield f"{seen.sentence()}: the preemption number {depth} that follows from another"
+    return so_far
+
+
+@history(
+    "kube",
+    source="kubernetes/community pull request 1228: cascades",
+    start=Cascade(),
+    sees=(MakesRoom,),
+    anomaly="F11",
+)
+def one_arrival_drives_out_once(so_far: Cascade, seen: MakesRoom) -> Generator[str, None, Cascade]:
+    """The replacement of a preemption victim does not preempt other pods."""
+    so_far, depth = _record_preemption(so_far, seen)
+    if depth > 1:
+        yield f"{seen.sentence()}, which stands in for a pod that had to go itself"
+    return so_far
+
+
+@history(
+    "kube",
+    source="kubernetes/kubernetes issue 91492",
+    sees=(MakesRoom,),
+    anomaly="F7",
+)
+def preemption_keeps_within_budgets(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
+    """Preemption evicts no more pods than their PodDisruptionBudgets allow."""
+    if PodDisruptionBudget.kind not in seen.view.kinds:
+        return
+    victims = [pod for pod in (seen.view.get(Pod, key) for key in seen.victims) if pod is not None]
+    for budget in seen.view.list(PodDisruptionBudget):
+        selected = [pod for pod in victims if selects(budget.spec.selector, pod.metadata.labels)]
+        spare = budget.status.disruptions_allowed
+        if len(pods_covered_by(budget, selected)) > spare:
+            yield f"{seen.sentence()}, though budget {key_of(budget)} can spare {spare}"
+
+
+@history(
+    "kube",
+    source="kubernetes/kubernetes issue 130429",
+    start=FrozenMap(),
+    sees=(MakesRoom,),
+    anomaly="F9",
+)
+def preempting_comes_to_an_end(
+    victims: FrozenMap[str, frozenset[str]], seen: MakesRoom
+) -> Generator[str, None, FrozenMap[str, frozenset[str]]]:
+    """The scheduler does not keep preempting new victims for the same pod."""
+    so_far = victims.get(seen.pod, frozenset()) | set(seen.victims[:1])
+    if len(so_far) >= LOOP_THRESHOLD:
+        yield f"{seen.sentence()}; for it have gone by now {', '.join(sorted(so_far))}"
+    return victims.set(seen.pod, so_far)
+
+
+@sometimes(
+    "kube",
+    source="Kubernetes documentation: Pod Priority and Preemption",
+    each=processes,
+    needs=lambda plane: any(isinstance(each, PriorityClass) for each in plane.config.objects),
+)
+def room_is_being_made(name: str, process: Process) -> bool:
+    """A preemptor is waiting for its victims to leave the node."""
+    if not is_scheduler(name) or not process.up:
+        return False
+    return bool(process.memory.preempting or process.memory.nominated)

@@ -1,0 +1,258 @@
+"""The scheduling queue and cycle: no pod is lost, overtaken or wrongly left unschedulable.
+
+Sources: ``scheduling_queue.go``, ``schedule_one.go`` and ``eventhandlers.go``. The scheduler is
+compared with its own cache at the start and the end of each scheduling cycle.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+from typing import Any
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.filters import find_unfit_reason
+from wavetank.invariants.kube.oracle.idleness import is_idle
+from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
+from wavetank.invariants.kube.oracle.scheduling import (
+    feasible_nodes,
+    is_scheduler,
+    needs_scheduling,
+    placed_in_snapshot,
+    scheduler_names,
+    scheduling_decision,
+)
+from wavetank.invariants.kube.scheduler.placement import unlabelled_on_the_way
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Bind, Get
+from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.scheduler.scheduler import SCHEDULER
+from wavetank.model.world import Action
+
+
+def _schedulable_pod(seen: ReconcileBegan, key: Any) -> Pod | None:
+    """Return the pod with this key if this scheduler must schedule it, else None."""
+    pod, memory = seen.view.get(Pod, key), seen.memory
+    if (
+        pod is None
+        or not needs_scheduling(pod)
+        or pod.spec.scheduler_name not in scheduler_names([memory.config])
+    ):
+        return None
+    return (
+        None
+        if any(plugin.pre_enqueue and plugin.pre_enqueue(pod) for plugin in memory.plugins)
+        else pod
+    )
+
+
+def _started_cycles(observed: tuple[ReconcileBegan, ...]) -> Iterator[tuple[ReconcileBegan, Pod]]:
+    for seen in observed:
+        pod = _schedulable_pod(seen, seen.key) if is_scheduler(seen.process) else None
+        if pod is not None:
+            yield seen, pod
+
+
+@transition(
+    "kube",
+    source="scheduling_queue.go: PrioritySort; backoffQ",
+    sees=(ReconcileBegan,),
+    by=(SCHEDULER_PROCESS,),
+)
+def the_most_important_pod_is_next(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
+) -> Iterator[str]:
+    """No pod is popped from the queue while a pod with a higher priority is active."""
+    for seen, pod in _started_cycles(observed):
+        for key in before.processes[seen.process].queue:
+            other, failed = seen.view.get(Pod, str(key)), seen.memory.failed.get(key)
+            if other is None or (failed is not None and failed.until > seen.view.now):
+                continue
+            if other.spec.priority > pod.spec.priority and _schedulable_pod(seen, key):
+                yield f"{seen.sentence()}, while {key} is active and more important"
+
+
+@transition(
+    "kube",
+    source="scheduling_queue.go; schedule_one.go: FitError",
+    sees=(ReconcileBegan,),
+    by=(SCHEDULER_PROCESS,),
+)
+def a_pod_gets_a_node_or_rightly_waits(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
+) -> Iterator[str]:
+    """After its scheduling cycle, a pod is either assumed or queued for another attempt.
+
+    It is marked unschedulable only if it fits on no node, given the cached and assumed pods.
+    """
+    for seen, pod in _started_cycles(observed):
+        process, key = after.processes[seen.process], str(seen.key)
+        memory = process.memory
+        if key in memory.assumed or process.works_on(key):
+            continue
+        if key not in process.queue and all(key != each for _, each in process.later):
+            yield f"{seen.process} is done with {key}, which has no node and is in no queue"
+        failed = memory.failed.get(key)
+        if (
+            failed is seen.memory.failed.get(key)
+            or failed is None
+            or _has_extra_constraints(seen, pod)
+        ):
+            continue
+        nodes = {each.metadata.name: each for each in seen.view.list(Node)}
+        placed = tuple(placed_in_snapshot(seen.view, memory.assumed, key))
+        for name, node in nodes.items():
+            if find_unfit_reason(pod, node, nodes, placed) is None:
+                yield f"{seen.process} finds no node for {key}, though it fits on {name}"
+
+
+def _has_extra_constraints(seen: ReconcileBegan, pod: Pod) -> bool:
+    """Return whether constraints beyond the standard filters may keep the pod off a node."""
+    memory = seen.memory
+    return bool(memory.nominated or memory.plugins or memory.config or pod.spec.rest.get("volumes"))
+
+
+@transition(
+    "kube",
+    source="schedule_one.go: skipPodSchedule",
+    sees=(ReconcileBegan,),
+    by=(SCHEDULER_PROCESS,),
+)
+def an_assumed_pod_has_no_further_cycle(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
+) -> Iterator[str]:
+    """A pod that is popped while its binding is in flight is not scheduled again."""
+    for seen, pod in _started_cycles(observed):
+        was, now, key = seen.memory, after.processes[seen.process].memory, seen.key
+        assumed = was.assumed.get(key)
+        if assumed is None or assumed.uid != pod.metadata.uid or assumed.waits_for:
+            continue
+        sent_request = len(after.processes[seen.process].running) > len(
+            before.processes[seen.process].running
+        )
+        if sent_request or now.failed.get(key) != was.failed.get(key):
+            yield f"{seen.process} schedules {key} again, assumed on {assumed.node_name}"
+
+
+@transition(
+    "kube",
+    source="schedule_one.go: assume, handleSchedulingFailure",
+    sees=(ReconcileBegan, Asked, Reserves, MakesRoom),
+    by=(SCHEDULER_PROCESS,),
+)
+def a_cycle_tells_what_it_has_decided(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
+) -> Iterator[str]:
+    """A scheduling cycle assumes or nominates a pod only through an observable decision.
+
+    The other invariants rely on this to check every decision. A new nomination is also written to
+    the pod's status, and no pod stays assumed once the cache shows it as bound or deleted.
+    """
+    for seen, pod in _started_cycles(
+        tuple(each for each in observed if isinstance(each, ReconcileBegan))
+    ):
+        was, now, key = seen.memory, after.processes[seen.process].memory, seen.key
+        choices = (
+            scheduling_decision(each) for each in observed if isinstance(each, Asked | Reserves)
+        )
+        if key in now.assumed and key not in was.assumed and not any(choices):
+            yield f"{seen.process} assumes {key}, and neither binds it nor says so"
+        if key in now.nominated and now.nominated[key] != was.nominated.get(key):
+            requests = (each.request for each in observed if isinstance(each, Asked))
+            is_in_status = now.nominated[key].node_name == pod.status.nominated_node_name
+            if not any(isinstance(each, MakesRoom) for each in observed):
+                yield f"{seen.process} keeps room for {key}, and does not say at whose cost"
+            elif not is_in_status and Get(Pod.kind, str(key)) not in requests:
+                yield f"{seen.process} keeps room for {key}, and does not tell the pod"
+        for other in now.assumed:
+            if (shown := seen.view.get(Pod, other)) is None or shown.spec.node_name:
+                yield f"{seen.process} still assumes {other}, which it sees bound or gone"
+
+
+@transition(
+    "kube",
+    source="eventhandlers.go: only pods without a node are queued",
+    sees=(Notified,),
+    by=(SCHEDULER_PROCESS,),
+)
+def only_pods_that_wait_are_queued(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """An event enqueues only its own pod, if that is unbound, and pods that are waiting.
+
+    A bound or deleted pod is no longer unschedulable, and a new pod of the same name does not
+    inherit its backoff.
+    """
+    for seen in (each for each in observed if is_scheduler(each.process)):
+        was, now = before.processes[seen.process], after.processes[seen.process]
+        pods = {e.key: e for each in observed for e in each.events if e.kind == Pod.kind}
+        for key, event in pods.items():
+            failed, pod = now.memory.failed.get(key), event.obj
+            if failed and (
+                event.type == "DELETED" or pod.spec.node_name or failed.uid != pod.metadata.uid
+            ):
+                yield f"{seen.sentence()}, and goes on holding a failure against {key}"
+        for key in map(str, now.queue[len(was.queue) :]):
+            waits = key in was.memory.assumed and was.memory.assumed[key].waits_for
+            if not (
+                waits
+                or key in was.memory.failed
+                or (key in pods and not pods[key].obj.spec.node_name)
+            ):
+                yield f"{seen.sentence()}, and queues {key}, which waits for no node"
+
+
+@ghost("kube", start=lambda plane: False, sees=(Asked,))
+def a_bound_pod_was_assumed_elsewhere(
+    has_been: bool, before: ControlPlane, seen: Asked, after: ControlPlane
+) -> bool:
+    """Whether a scheduler has ever chosen another node for a pod that it did not know was bound."""
+    if has_been or not isinstance(seen.request, Bind):
+        return has_been
+    pod = after.object("Pod", seen.request.key)
+    return pod is not None and pod.spec.node_name not in ("", seen.request.node_name)
+
+
+@transition(
+    "kube",
+    source="scheduling_queue.go: queueing hints",
+    when=attrgetter("clock"),
+    ghosts=(unlabelled_on_the_way, a_bound_pod_was_assumed_elsewhere),
+)
+def no_pod_has_to_wait_for_the_flush(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    unlabelled: frozenset[str],
+    elsewhere: bool,
+) -> Iterator[str]:
+    """An event that makes an unschedulable pod fit requeues it, without waiting for the periodic
+    flush.
+
+    As in Kubernetes, four changes requeue nothing: a pod starts terminating and so leaves a
+    topology spread count; a pod loses its labels while being bound; a pod turns out to be on
+    another node than assumed; or a nomination ends that was never written to a status.
+    """
+    process = before.processes.get(SCHEDULER.name) if before.config.rare_wishes else None
+    if process is None or not process.memory.failed or not is_idle(before, SCHEDULER):
+        return
+    memory = process.memory
+    if memory.nominated or memory.config or memory.plugins or elsewhere:
+        return
+    if any(each.waits_for for each in memory.assumed.values()):
+        return
+    pods = before.objects("Pod")
+    if before.objects("PriorityClass") or any(each.spec.priority for each in pods):
+        return
+    any_terminating = any(each.metadata.deletion_timestamp is not None for each in pods)
+    for key in memory.failed:
+        pod = before.object("Pod", key)
+        is_checked = pod is not None and needs_scheduling(pod) and not pod.spec.rest.get("volumes")
+        is_checked = is_checked and not (any_terminating and pod.spec.topology_spread_constraints)
+        if is_checked and unlabelled:
+            is_checked = not (pod.spec.topology_spread_constraints or pod.spec.affinity)
+        if is_checked and (fitting := feasible_nodes(before, pod)):
+            yield f"pod {key} fits on {fitting[0]}, and nothing has woken it"

@@ -1,0 +1,1 @@
+"""Invariants of PersistentVolumes, their claims and their attachments."""

@@ -1,0 +1,159 @@
+"""Volume attachment: a volume is attached where its pods run, and respects its access modes.
+
+Sources: Kubernetes documentation (Persistent Volumes), and the attach/detach controller. That
+controller runs only in configurations that have StorageClasses.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import always, history
+from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.state import machines, stored
+from wavetank.invariants.kube.oracle.volumes import VOLUME, claim_keys, has_volume_binder
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+
+BINDER, ATTACH_DETACH_CONTROLLER = "persistentvolume-binder-controller", "attachdetach-controller"
+
+MULTI_NODE_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
+"""The access modes that allow several nodes to use a volume."""
+
+
+def _attached_volumes(node: Node) -> set[str]:
+    return {each["name"] for each in node.status.rest.get("volumesAttached") or ()}
+
+
+def _needed_volumes(pods: Iterable[Pod], view: Any) -> dict[str, set[str]]:
+    """Return the volumes that the pods on each node need. Claims are looked up in ``view``."""
+    found: dict[str, set[str]] = {}
+    for pod in pods:
+        if not pod.spec.node_name or is_terminal(pod):
+            continue
+        for key in claim_keys(pod):
+            claim = view.get(PersistentVolumeClaim, key)
+            if claim is not None and claim.status.phase == "Bound":
+                volume = str(claim.spec.rest.get("volumeName"))
+                found.setdefault(pod.spec.node_name, set()).add(volume)
+    return found
+
+
+@history(
+    "kube",
+    source="pkg/controller/volume/attachdetach: reconciler.go, multi-attach",
+    sees=(Asked,),
+    by=(ATTACH_DETACH_CONTROLLER,),
+)
+def a_volume_is_where_its_pods_are(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """A volume is attached only to nodes whose pods need it, and a single-node volume to one only.
+
+    It is not detached while a pod needs it, or while a ready node reports it in use.
+    """
+    request = seen.request
+    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Node):
+        return
+    node, view, prefix = request.obj, seen.view, seen.sentence()
+    cached = view.get(Node, node.metadata.name)
+    if cached is None:
+        return
+    wanted = _needed_volumes(view.list(Pod), view).get(node.metadata.name, set())
+    for name in sorted(_attached_volumes(node) - _attached_volumes(cached)):
+        volume = view.get(PersistentVolume, name)
+        modes = () if volume is None else volume.spec.rest.get("accessModes") or ()
+        if name not in wanted:
+            yield f"{prefix}: no pod there wants {name}"
+        for other in view.list(Node) if not any(mode in MULTI_NODE_MODES for mode in modes) else ():
+            if other.metadata.name != node.metadata.name and name in _attached_volumes(other):
+                yield f"{prefix}: {name} is on {other.metadata.name} still"
+    for name in sorted(_attached_volumes(cached) - _attached_volumes(node)):
+        if name in wanted:
+            yield f"{prefix}: {name} is taken away, and a pod there wants it"
+        elif (
+            name in (cached.status.rest.get("volumesInUse") or ()) and cached.status.ready == "True"
+        ):
+            yield f"{prefix}: {name} is taken away while the node uses it"
+
+
+def _is_single_node(volume: Any) -> bool:
+    modes = volume.spec.rest.get("accessModes") or ()
+    return volume.kind == VOLUME and MULTI_NODE_MODES.isdisjoint(modes)
+
+
+@always(
+    "kube",
+    source="attach_detach_controller.go: a volume of one node",
+    when=stored,
+)
+def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
+    """A single-node volume is in the volumesAttached status of at most one node."""
+    if not has_volume_binder(plane):
+        return
+    nodes_by_volume: dict[str, list[str]] = {}
+    for node in plane.objects(Node.kind):
+        for each in node.status.rest.get("volumesAttached") or ():
+            nodes_by_volume.setdefault(each["name"], []).append(node.metadata.name)
+    for name, nodes in nodes_by_volume.items():
+        volume = plane.object(VOLUME, name) if len(nodes) > 1 else None
+        if volume is not None and _is_single_node(volume):
+            yield f"volume {name} is attached to {' and '.join(nodes)}"
+
+
+@always(
+    "kube",
+    source="kubernetes/kubernetes issues 61832 and 62061",
+    when=machines,
+    anomaly="H13",
+)
+def one_node_writes_a_volume(plane: ControlPlane) -> Iterator[str]:
+    """Containers on two nodes never use the same single-node volume at the same time."""
+    if not has_volume_binder(plane):
+        return
+    users_by_volume: dict[str, list[tuple[str, str]]] = {}
+    for node, machine in plane.machines.items():
+        for sandbox in machine.pods.values():
+            if any(run.state == "running" for run in sandbox.containers):
+                for name in sandbox.volumes:
+                    users_by_volume.setdefault(name, []).append((node, sandbox.key))
+    for name, users in users_by_volume.items():
+        if len({node for node, _ in users}) < 2:
+            continue
+        volume = plane.object(VOLUME, name)
+        if volume is None or _is_single_node(volume):
+            who = " and ".join(f"{key} on {node}" for node, key in users)
+            yield f"{who} write to volume {name} at once"
+
+
+class _StoreView:
+    """An adapter that reads the stored objects through the ``get`` method of a view."""
+
+    def __init__(self, plane: ControlPlane) -> None:
+        self.plane = plane
+
+    def get(self, kind: type[Any], key: str) -> Any:
+        return self.plane.object(kind.kind, key)
+
+
+def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterator[str]:
+    """Yield evidence for volumes that are attached but unneeded, or needed but not attached."""
+    nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
+    attachments = {name: _attached_volumes(node) for name, node in nodes.items()}
+    by_node = _needed_volumes(pods, _StoreView(plane))
+    for name, attached in attachments.items():
+        wanted = by_node.get(name, set())
+        in_use = nodes[name].status.rest.get("volumesInUse") or ()
+        for volume in sorted(attached - wanted - set(in_use)):
+            yield f"{volume} is attached to {name}, where nobody wants it"
+        for volume in sorted(wanted - attached):
+            others = [
+                other
+                for other, volumes in attachments.items()
+                if other != name and volume in volumes
+            ]
+            if not others:
+                yield f"{volume} is not attached to {name}, where a pod waits for it"
