@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.support.processes import Process, free_ports
 import signal
 import subprocess
 import tempfile
@@ -11,7 +12,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from wavetank.live.links import Links
-from wavetank.real_etcd.server import START_MOST, free_ports
+from wavetank.real_etcd.server import START_MOST
 from wavetank.support.errors import BadInput
 
 NAMES = ("m1", "m2", "m3")
@@ -27,43 +28,37 @@ class Member:
         self.name = name
         self.address = address
         self.log = log
-        self._command = command
         self.starts = 0
-        self._process: subprocess.Popen[bytes] | None = None
+        self._process = Process(f"etcd member {name}", command, log)
 
     def start(self) -> None:
         """Start it, unless it runs."""
-        if self._process is None:
+        if self._process.pid is None:
             self.starts += 1
-            with self.log.open("ab") as written:
-                self._process = subprocess.Popen(
-                    self._command, stdout=written, stderr=subprocess.STDOUT
-                )
+            self._process.start()
+
+    def wait_until_ready(self) -> None:
+        """Wait until the member responds to a status request. Raises ``BadInput`` otherwise."""
+        from wavetank.live.asking import status_of
+
+        self._process.wait_until(lambda: status_of(self.address) is not None, START_MOST, 0.05)
 
     def kill(self) -> None:
         """It ends at once, wherever it is (SIGKILL); its files stay."""
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
-            self._process = None
+        self._process.kill()
 
     def pause(self) -> None:
         """It stands still, and does not know it (SIGSTOP)."""
-        self._signal(signal.SIGSTOP)
+        self._process.send_signal(signal.SIGSTOP)
 
     def go_on(self) -> None:
         """It goes on (SIGCONT)."""
-        self._signal(signal.SIGCONT)
-
-    def _signal(self, number: int) -> None:
-        if self._process is not None:
-            with suppress(ProcessLookupError):
-                self._process.send_signal(number)
+        self._process.send_signal(signal.SIGCONT)
 
     @property
     def has_ended(self) -> bool:
         """Whether it has ended by itself."""
-        return self._process is not None and self._process.poll() is not None
+        return self._process.exit_code is not None
 
 
 @contextmanager
@@ -100,17 +95,6 @@ def three_members(binary: Path, links: Links) -> Iterator[tuple[Member, ...]]:
         for member in members:
             stack.callback(member.kill)
             member.start()
-        _wait_for_all(members)
+        for member in members:
+            member.wait_until_ready()
         yield tuple(members)
-
-
-def _wait_for_all(members: list[Member]) -> None:
-    from wavetank.live.asking import status_of
-
-    until = time.monotonic() + START_MOST
-    for member in members:
-        while status_of(member.address) is None:
-            if member.has_ended or time.monotonic() > until:
-                said = member.log.read_text(errors="replace").strip().splitlines()
-                raise BadInput(f"etcd does not start: {said[-1] if said else 'it says nothing'}")
-            time.sleep(0.05)

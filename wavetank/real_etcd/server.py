@@ -5,6 +5,7 @@ Rules of this file: who starts it stops it, also when interrupted; nothing is le
 
 from __future__ import annotations
 
+from wavetank.support.processes import Process, free_ports, is_listening, run_program
 import shutil
 import socket
 import subprocess
@@ -61,10 +62,7 @@ def find_binary(given: str | None = None) -> Path:
 
 def version_of(binary: Path) -> str:
     """What the binary says that it is, ``3.5.1``."""
-    said = subprocess.run(
-        [_runnable(binary), "--version"], capture_output=True, text=True, check=False
-    )
-    for line in said.stdout.splitlines():
+    for line in run_program(_runnable(binary), "--version", check=False).splitlines():
         name, _, version = line.partition(":")
         if name == "etcd Version":
             return version.strip()
@@ -90,7 +88,6 @@ def running(
     with tempfile.TemporaryDirectory(prefix="wavetank-etcd-") as folder:
         client, peer = free_ports(2)
         number, urls = joins or (1, {1: f"http://127.0.0.1:{peer}"})
-        log = Path(folder) / "log"
         command = [
             str(binary),
             f"--name=m{number}",
@@ -104,35 +101,6 @@ def running(
             "--log-level=error",
             *options,
         ]
-        with log.open("wb") as written:
-            process = subprocess.Popen(command, stdout=written, stderr=subprocess.STDOUT)
-            try:
-                _wait_until_it_listens(process, client, log)
-                yield RealEtcd(f"127.0.0.1:{client}", version, urls[number], binary)
-            finally:
-                process.kill()
-                process.wait()
-
-
-def free_ports(count: int) -> list[int]:
-    """So many ports that nobody listens on now."""
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
-
-
-def _wait_until_it_listens(process: subprocess.Popen[bytes], port: int, log: Path) -> None:
-    until = time.monotonic() + START_MOST
-    while time.monotonic() < until:
-        if process.poll() is not None:
-            said = log.read_text(errors="replace").strip().splitlines()
-            raise BadInput(f"etcd ended at once: {said[-1] if said else process.returncode}")
-        try:
-            socket.create_connection(("127.0.0.1", port), timeout=1).close()
-        except OSError:
-            time.sleep(0.02)
-        else:
-            return
-    raise BadInput(f"etcd does not answer on port {port} after {START_MOST:.0f} s")
+        with Process("etcd", command, Path(folder, "log")) as process:
+            process.wait_until(lambda: is_listening(client), START_MOST, interval=0.02)
+            yield RealEtcd(f"127.0.0.1:{client}", version, urls[number], binary)

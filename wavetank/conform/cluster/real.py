@@ -6,6 +6,7 @@ round for its moves, and is looked at just before the next.
 
 from __future__ import annotations
 
+from wavetank.support.processes import Process
 import heapq
 import json
 import subprocess
@@ -20,7 +21,7 @@ from wavetank.conform.cluster.pictures import ROUND
 from wavetank.conform.cluster.proxy import Proxy, proxy_of
 from wavetank.conform.cluster.stage import JSON, Send, Stage
 from wavetank.conform.cluster.themes import Plot
-from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, running
+from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, require_programs, running
 from wavetank.conform.kubernetes.record.tape import Tape
 from wavetank.support.errors import BadInput
 
@@ -60,37 +61,27 @@ _OF_BOTH = ("--leader-elect=false", "--secure-port=0", "--kube-api-qps=500", "--
 @contextmanager
 def control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[Proxy]:
     """The programs of this folder at work, until the end of the block. Raises ``BadInput``."""
-    for name in ("kube-apiserver", *PROGRAMS):
-        if not (folder / name).is_file():
-            raise BadInput(f"--record {folder}: expected a folder with the program {name}")
+    require_programs(folder, "kube-apiserver", *PROGRAMS)
     with running(str(folder / "kube-apiserver"), None, GATES) as server, ExitStack() as started:
         proxy = started.enter_context(proxy_of(server))
-        config = {
-            "current-context": "it",
-            "contexts": [{"name": "it", "context": {"cluster": "it"}}],
-            "clusters": [{"name": "it", "cluster": {"server": proxy.address}}],
-        }
-        path = Path(server.certificate).with_name("kubeconfig")
-        path.write_text(json.dumps(config))
+        path, processes = server.kubeconfig(proxy.address), {}
         for name, options in PROGRAMS.items():
-            command = [str(folder / name), f"--kubeconfig={path}", *_OF_BOTH, *options]
+            command = [str(folder.absolute() / name), f"--kubeconfig={path}", *_OF_BOTH, *options]
             command += [f"--controllers={each}" for each in besides if "manager" in name]
-            process = started.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL))
-            started.callback(process.kill)
-        _wait_for_the_collector(Tape(server, "start", managed=False))
+            log = path.with_name(f"{name}.log")
+            processes[name] = started.enter_context(Process(name, command, log))
+        _wait_for_garbage_collector(server, processes["kube-controller-manager"])
+        processes["kube-scheduler"].check_running()
         yield proxy
 
 
-def _wait_for_the_collector(tape: Tape) -> None:
-    """It is the last to begin."""
-    maps = f"/api/v1/namespaces/{tape.namespace}/configmaps"
+def _wait_for_garbage_collector(server: RealApiServer, manager: Process) -> None:
+    """Wait until the garbage collector, the last controller to start, has deleted an orphan."""
+    send = Tape(server, "start", managed=False).unrecorded
+    maps = "/api/v1/namespaces/start/configmaps"
     owner = {"apiVersion": "v1", "kind": "Pod", "name": "gone", "uid": "gone"}
-    tape.unrecorded("POST", maps, {"metadata": {"name": "left", "ownerReferences": [owner]}})
-    for _ in range(PATIENCE_S):
-        time.sleep(1)
-        if tape.unrecorded("GET", f"{maps}/left")[0] == 404:
-            return
-    raise BadInput(f"kube-controller-manager does not work after {PATIENCE_S} s")
+    send("POST", maps, {"metadata": {"name": "left", "ownerReferences": [owner]}})
+    manager.wait_until(lambda: send("GET", f"{maps}/left")[0] == 404, PATIENCE_S, interval=1)
 
 
 def recorded(proxy: Proxy, plots: Sequence[Plot]) -> Iterator[list[Any]]:

@@ -37,7 +37,8 @@ from wavetank.model.etcd.watch_stream import WatchCreate, WatchProgress, WatchRe
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
 from wavetank.real_etcd.client import Client
-from wavetank.real_etcd.server import RealEtcd, free_ports
+from wavetank.real_etcd.server import RealEtcd
+from wavetank.support.processes import free_ports
 from wavetank.traces.codec import plain
 
 

@@ -7,6 +7,8 @@ stories from its input and prints each when it is over.
 
 from __future__ import annotations
 
+from wavetank.support.processes import Process
+from tempfile import TemporaryDirectory
 import json
 import shutil
 import subprocess
@@ -23,7 +25,7 @@ from typing import Any
 from wavetank.conform.kubelet.cri import services_of, serving
 from wavetank.conform.kubelet.real_node import CONFINED, COVER, RealNode
 from wavetank.conform.kubelet.stories import PRIORITIES, SHARED, VOLUME, kinds_in, request_of
-from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, running
+from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, require_programs, running
 from wavetank.conform.kubernetes.record.tape import JSON
 from wavetank.support.errors import BadInput
 
@@ -39,9 +41,7 @@ TICK = 0.25
 
 def recorded(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
     """The stories with what was ``seen``, as they come to their ends. Raises ``BadInput``."""
-    for name in ("kube-apiserver", "kubelet"):
-        if not (folder / name).is_file():
-            raise BadInput(f"--record {folder}: expected a folder with the program {name}")
+    require_programs(folder, "kube-apiserver", "kubelet")
     services_of(folder / "kubelet")
     if not all(map(shutil.which, ("unshare", "ip"))) or not Path("/sys/fs/cgroup/memory").is_dir():
         raise BadInput("--record needs Linux with cgroups v1, and the programs unshare and ip")
@@ -58,17 +58,17 @@ def recorded(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
 def _in_a_child(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
     inside = [sys.executable, "-m", __name__, str(folder.resolve())]
     command = [*CONFINED, "sh", "-ec", COVER, "sh", "env", "TMPDIR=/run", *inside]
-    pipe = subprocess.PIPE
-    with subprocess.Popen(command, stdin=pipe, stdout=pipe, start_new_session=True) as child:
-        assert child.stdin is not None and child.stdout is not None
-        try:
-            with suppress(BrokenPipeError), child.stdin:
-                child.stdin.write(json.dumps(stories).encode())
+    with TemporaryDirectory(prefix="wavetank-kubelet-") as scratch:
+        (given := Path(scratch, "stories")).write_text(json.dumps(stories))
+        log = Path(scratch, "log")
+        with (
+            given.open("rb") as stdin,
+            Process(
+                "the kubelet recorder", command, log, stdin=stdin, stdout=subprocess.PIPE, start_new_session=True
+            ) as child,
+        ):
             yield from map(json.loads, child.stdout)
-            if child.wait():
-                raise BadInput("the real kubelets could not be run, for the reason above")
-        finally:
-            child.kill()
+            child.wait()
 
 
 class _Recorder:
@@ -111,8 +111,9 @@ class _Recorder:
             node.start()
         patience = time.time() + PATIENCE_S
         while node.name not in self._ready:
+            node.kubelet.check_running()
             if time.time() > patience:
-                raise BadInput(f"no kubelet: {(node.folder / 'log').read_text()[-2000:]}")
+                raise node.kubelet.error(f"is not ready after {PATIENCE_S} s")
             yield None
         begins, uid = int(time.time()) + 2, ""
         for second, *move in story["moves"]:

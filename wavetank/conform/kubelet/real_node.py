@@ -7,6 +7,7 @@ and so is what it reads its memory and its disk from.
 
 from __future__ import annotations
 
+from wavetank.support.processes import Process, run_program
 import json
 import os
 import subprocess
@@ -58,17 +59,19 @@ class RealNode:
 
     def __init__(self, name: str, stories: list[Any], command: list[str]) -> None:
         self.name, self.folder = name, Path("/run", name)
-        self._command = [*command, f"--hostname-override={name}", "--config=config.json"]
-        self._command += [f"--root-dir={self.folder}/disk", f"--cert-dir={self.folder}"]
-        self._command += ["--node-ip=192.0.2.2", "--housekeeping-interval=1s"]
-        self._process: subprocess.Popen[bytes] | None = None
+        command = [*command, f"--hostname-override={name}", "--config=config.json"]
+        command += [f"--root-dir={self.folder}/disk", f"--cert-dir={self.folder}"]
+        command += ["--node-ip=192.0.2.2", "--housekeeping-interval=1s"]
+        confined = ["unshare", "--mount", "sh", "-ec", _OF_ONE, "sh", *command]
+        self.kubelet = Process(
+            f"the kubelet of {name}", confined, self.folder / "log", cwd=self.folder, start_new_session=True
+        )
         self._used = 0, 0
         images = {image: does for each in stories for image, does in behaviours_in(each).items()}
         self.runtime = Runtime(images, self.folder / "disk")
         for each in ("disk", "static", "drivers/played~disk"):
             (self.folder / each).mkdir(parents=True)
-        disk = ["mount", "-t", "tmpfs", "-o", f"size={DISK}", "none", f"{self.folder}/disk"]
-        subprocess.run(disk, check=True)
+        run_program("mount", "-t", "tmpfs", "-o", f"size={DISK}", "none", f"{self.folder}/disk")
         files = {
             "config.json": json.dumps(self._config(stories[0].get("pods", 1000))),
             "meminfo": f"MemTotal: {MEMORY >> 10} kB\nSwapTotal: 0 kB\n",
@@ -106,17 +109,11 @@ class RealNode:
 
     def start(self) -> None:
         """Its kubelet starts."""
-        command = ["unshare", "--mount", "sh", "-ec", _OF_ONE, "sh", *self._command]
-        with (self.folder / "log").open("ab") as log:
-            self._process = subprocess.Popen(
-                command, cwd=self.folder, stdout=log, stderr=log, start_new_session=True
-            )
+        self.kubelet.start()
 
     def crash(self) -> None:
         """Its kubelet is killed; containers run on."""
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
+        self.kubelet.kill()
 
     def lose_power(self) -> None:
         """Nothing runs any more."""
@@ -141,7 +138,7 @@ class RealNode:
     def running(self) -> Iterator[tuple[str, str, Any]]:
         """(story, pod/container, the values in its environment and files) of all that run."""
         for each in list(self.runtime.containers.values()):
-            if each.runs and self._process is not None:
+            if each.runs:
                 story, pod, name = (
                     each.status["labels"][f"io.kubernetes.{label}"]
                     for label in ("pod.namespace", "pod.name", "container.name")
@@ -150,7 +147,7 @@ class RealNode:
                 files = []
                 for mount in each.config.get("mounts", ()):
                     if mount["container_path"].startswith("/data"):
-                        path = Path(f"/proc/{self._process.pid}/root{mount['host_path']}")
+                        path = Path(f"/proc/{self.kubelet.pid}/root{mount['host_path']}")
                         with suppress(OSError):
                             inside = [path] if path.is_file() else path.glob("[!.]*")
                             files += [file.read_text() for file in inside]

@@ -21,7 +21,7 @@ from wavetank.conform.scenes.done import ALWAYS_ASKED, CYCLE, REFUSES, in_order,
 from wavetank.conform.scenes.roles import COUNTED, ROLES
 from wavetank.conform.scenes.served import Served
 from wavetank.conform.scenes.store import Store
-from wavetank.real_etcd.server import free_ports
+from wavetank.support.processes import Process, free_ports
 from wavetank.support.errors import BadInput
 
 QUIET, STARTING, PATIENCE = 0.4, 2.0, 90
@@ -39,30 +39,32 @@ _SCORE = re.compile(
 class _Take:
     """The program at work."""
 
-    def __init__(self, served: Served, process: subprocess.Popen[str]) -> None:
-        self.served, self.process, self.last = served, process, ""
+    def __init__(self, served: Served, command: list[str], log: Path) -> None:
+        self.served, self.last = served, ""
         self.scores: dict[str, Any] = {}
         self.moved = time.time()
+        name = Path(command[0]).name
+        self.process = Process(name, command, log, self.parse_line, env={"GOGC": "400"})
 
-    def read_log(self) -> None:
-        """Until the program ends."""
-        for line in self.process.stderr or ():
-            self.last = line
-            if found := _CYCLE.search(line):
-                with self.served.lock:
-                    self.served.store.done.append(CYCLE + found[1])
-                    self.served.stirred = self.served.did = time.time()
-            elif found := _SCORE.search(line):
-                pod, plugin, node, points = found.groups()
-                self.scores.setdefault(pod, {}).setdefault(node, {})[plugin] = int(points)
+    def parse_line(self, line: str) -> None:
+        """Extract a scheduling cycle or a score from one line of the program's log."""
+        self.last = line
+        if found := _CYCLE.search(line):
+            with self.served.lock:
+                self.served.store.done.append(CYCLE + found[1])
+                self.served.stirred = self.served.did = time.time()
+        elif found := _SCORE.search(line):
+            pod, plugin, node, points = found.groups()
+            self.scores.setdefault(pod, {}).setdefault(node, {})[plugin] = int(points)
 
     def settle(self, quiet: float = QUIET) -> None:
         """Raises ``BadInput`` when it has ended, or finds no rest."""
         until, calm = time.time() + PATIENCE, 0
         while calm < 2:
             time.sleep(max(0.05, self.served.stirred + quiet - time.time()))
-            if self.process.poll() is not None or time.time() > until:
-                raise BadInput(f"the program has ended, or finds no rest: {self.last.strip()}")
+            self.process.check_running()
+            if time.time() > until:
+                raise self.process.error(f"is still busy after {PATIENCE} s")
             threads = Path(f"/proc/{self.process.pid}/task").iterdir()
             sleeps = all(b") S " in (each / "stat").read_bytes() for each in threads)
             is_silent = self.served.is_watched and time.time() > self.served.stirred + quiet
@@ -73,12 +75,12 @@ class _Take:
         served, store, told = self.served, self.served.store, {}
         if move[0] == "wait":
             self.moved += move[1]
-            while time.time() < self.moved and self.process.poll() is None:
+            while time.time() < self.moved and self.process.exit_code is None:
                 time.sleep(max(0, min(1, self.moved - time.time())))
         elif move[0] == "next":
             done, did = len(store.done), served.did
             while len(store.done) == done and time.time() < did + move[1]:
-                if self.process.poll() is not None:
+                if self.process.exit_code is not None:
                     break
                 time.sleep(0.1)
             told["after"] = round(served.did - did, 1) if len(store.done) > done else move[1]
@@ -104,13 +106,8 @@ def recorded(programs: Path, scene: Any) -> Any:
         (port,) = free_ports(1) if scene["role"] == COUNTED else (0,)
         command += [f"--secure-port={port}", "--bind-address=127.0.0.1", f"--cert-dir={folder}"]
         command += ["--authorization-always-allow-paths=/metrics"]
-        process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env={"GOGC": "400"})
-        ending.enter_context(process)
-        take = _Take(served, process)
-        reader = Thread(target=take.read_log, daemon=True)
-        reader.start()
-        ending.callback(reader.join)
-        ending.callback(process.kill)
+        take = _Take(served, command, Path(folder, "log"))
+        ending.enter_context(take.process)
         try:
             take.settle(STARTING)
         except BadInput:

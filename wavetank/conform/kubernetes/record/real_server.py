@@ -6,6 +6,7 @@ writes; its ranges are the model's. Who starts it stops it, and nothing is left 
 
 from __future__ import annotations
 
+from wavetank.support.processes import Process, free_ports, run_program
 import json
 import re
 import secrets
@@ -50,9 +51,9 @@ class RealApiServer:
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # it has made the certificate itself
         return HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)
 
-    def kubeconfig(self) -> Path:
-        """A file by which other programs find it, for as long as it runs."""
-        address = f"https://127.0.0.1:{self.port}"
+    def kubeconfig(self, address: str = "") -> Path:
+        """Write a kubeconfig file for this server, or for a proxy to it at ``address``."""
+        address = address or f"https://127.0.0.1:{self.port}"
         cluster = {"server": address, "certificate-authority": self.certificate}
         config = {
             "current-context": "it",
@@ -74,8 +75,7 @@ def release_of(binary: str) -> str:
     """What the program says that it is, ``1.34``. Raises ``BadInput`` when it is none."""
     if shutil.which(binary) is None:
         raise BadInput(f"--record {shortened(binary)}: no program of that name can be run")
-    said = subprocess.run([binary, "--version"], capture_output=True, text=True, check=False)
-    found = re.match(r"Kubernetes v(1\.\d+)", said.stdout)
+    found = re.match(r"Kubernetes v(1\.\d+)", run_program(binary, "--version", check=False))
     if found is None:
         raise BadInput(f"--record {shortened(binary)}: expected a kube-apiserver")
     return found[1]
@@ -96,24 +96,19 @@ def running(
     with (
         tempfile.TemporaryDirectory(prefix="wavetank-apiserver-") as folder,
         etcd.running(etcd.find_binary(etcd_binary), "--unsafe-no-fsync") as store,
-        Path(folder, "log").open("wb") as log,
         _proxy(store.address) if proxied else nullcontext() as proxy,
     ):
-        (port,) = etcd.free_ports(1)
+        (port,) = free_ports(1)
         server = RealApiServer(
             port, secrets.token_hex(), f"{folder}/apiserver.crt", release, plugins, proxy
         )
         Path(folder, "tokens").write_text(f"{server.token},admin,1,system:masters\n")
-        key = ["openssl", "genrsa", "-out", f"{folder}/key", "2048"]
-        subprocess.run(key, capture_output=True, check=True)
+        run_program("openssl", "genrsa", "-out", f"{folder}/key", "2048")
         command = [binary, *_options(server, folder, (proxy or store).address), *options]
-        process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT)
-        try:
-            _wait_until_ready(process, server, Path(log.name))
+        with Process("kube-apiserver", command, Path(folder, "log")) as process:
+            process.wait_until(lambda: _is_ready(server), PATIENCE_S, interval=0.3)
+            time.sleep(1)  # it creates its default objects after it reports ready
             yield server
-        finally:
-            process.kill()
-            process.wait()
 
 
 def _proxy(etcd_address: str) -> closing[Any]:
@@ -148,17 +143,15 @@ def _options(server: RealApiServer, folder: str, store: str) -> list[str]:
     ]
 
 
-def _wait_until_ready(process: subprocess.Popen[bytes], server: RealApiServer, log: Path) -> None:
-    until = time.monotonic() + PATIENCE_S
-    while time.monotonic() < until:
-        if process.poll() is not None:
-            said = log.read_text(errors="replace").strip().splitlines()
-            raise BadInput(f"kube-apiserver ended: {said[-1] if said else process.returncode}")
-        with suppress(OSError, HTTPException):
-            connection = server.connect()
-            connection.request("GET", "/readyz", headers=server.headers)
-            if connection.getresponse().status == 200:
-                time.sleep(1)  # for what it makes once it is ready
-                return
-        time.sleep(0.3)
-    raise BadInput(f"kube-apiserver is not ready after {PATIENCE_S} s")
+def _is_ready(server: RealApiServer) -> bool:
+    with suppress(OSError, HTTPException), closing(server.connect()) as connection:
+        connection.request("GET", "/readyz", headers=server.headers)
+        return connection.getresponse().status == 200
+    return False
+
+
+def require_programs(folder: Path, *names: str) -> None:
+    """Raise ``BadInput`` unless the folder given with ``--record`` contains these programs."""
+    for name in names:
+        if not (folder / name).is_file():
+            raise BadInput(f"--record {folder}: expected a folder with the program {name}")
