@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 import argparse
-import json
 import sys
-from collections import Counter
 from itertools import cycle, islice
 from pathlib import Path
 from typing import Any
 
-from rich.table import Table
-
-from wavetank.cli.terminal import say, show_table, status
+from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, check_themes, run_suite
+from wavetank.cli.terminal import status
 from wavetank.conform.json_lines import new_recording
-from wavetank.invariants.counted import counted
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.conform.suite import load_suite
+from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:
@@ -30,17 +27,9 @@ exit codes: 0 equal, 1 differences, 2 bad input
 
 def add_to(suites: Any) -> None:
     """Add the suite to the command line."""
-    parser = suites.add_parser(
-        "cluster",
-        help="what real controllers and a real scheduler made of random stories, field for field",
-        epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
-    parser.add_argument("path", type=Path, metavar="FILE", help="JSON lines, plain or gzipped")
-    parser.add_argument(
-        "--differences", type=int, default=5, metavar="N", help="how many are shown (default: 5)"
-    )
-    parser.add_argument("--json", action="store_true", help="print the result as JSON")
+    help = "replay scenarios recorded on a real control plane"
+    parser = add_suite_parser(suites, "cluster", help, EPILOG, run)
+    parser.add_argument("path", type=Path, metavar="FILE", help=JSON_LINES)
     group = parser.add_argument_group("recording")
     group.add_argument(
         "--record",
@@ -56,38 +45,13 @@ def add_to(suites: Any) -> None:
     group.add_argument("--stories", type=int, default=60, metavar="N", help="(default: 60)")
     group.add_argument("--rounds", type=int, default=20, metavar="N", help="of 10 s (default: 20)")
     group.add_argument("--seed", type=int, default=0, metavar="N", help="(default: 0)")
-    parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
     """Let the model live through each story, up to where it first shows something else."""
-    from wavetank.conform.cluster.modelled import first_difference
-    from wavetank.conform.cluster.stories import in_words, read_stories
-
     if options.record is not None:
         _record(options)
-    stories, differences = list(read_stories(options.path)), []
-    by_theme: dict[str, Counter[str]] = {}
-    with status("stories") as tell:
-        for story in stories:
-            tell(story["name"])
-            found = first_difference(story)
-            counts = by_theme.setdefault(story["name"].partition("-")[0], Counter())
-            agree = found.get("round", len(story["rounds"]))
-            counts.update(stories=1, agree=agree, differ=int(bool(found)))
-            differences += [{"story": story["name"], **found}] if found else []
-    if options.json:
-        print(json.dumps({"by_theme": by_theme, "differences": differences}, indent=2))
-        return 1 if differences else 0
-    table = Table("theme", "stories", "rounds that agree", "differ")
-    for theme, counts in sorted(by_theme.items()):
-        table.add_row(theme, *map(str, counts.values()))
-    show_table(table)
-    for each in differences[: max(options.differences, 0)]:
-        say(in_words(each["story"], each))
-    rounds = counted(sum(each["agree"] for each in by_theme.values()), "round")
-    say(f"{rounds} agree; {len(differences)} of {len(stories)} stories come to a difference")
-    return 1 if differences else 0
+    return run_suite(load_suite("cluster"), [options.path], options)
 
 
 def _record(options: argparse.Namespace) -> None:
@@ -131,10 +95,6 @@ def _drawn(options: argparse.Namespace) -> list[Any]:
     known = themes()
     if min(options.stories, options.rounds) < 1 or not 0 <= options.seed < 2**32:
         raise BadInput("expected --stories and --rounds from 1, and a --seed from 0 to 2^32 - 1")
-    for name in map(shortened, options.theme or ()):
-        if name not in known:
-            raise BadInput(
-                f"unknown theme {name!r}{nearest(name, known)}; known: {', '.join(known)}"
-            )
+    check_themes(options.theme or (), known)
     about = islice(cycle(options.theme or known), options.stories)
     return [drawn(theme, options.seed, at, options.rounds) for at, theme in enumerate(about)]

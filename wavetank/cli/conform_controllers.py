@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Mapping, Sequence
+import argparse
+from pathlib import Path
+from typing import Any
 
-from wavetank.cli.conform_decisions import Row, Suite
-from wavetank.conform.controllers.recording import Outcome
-from wavetank.conform.controllers.recordings import RECORDINGS
+from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite
+from wavetank.conform.suite import load_suite
+
+HELP = "replay recorded decisions of Kubernetes controllers"
 
 EPILOG = """\
 examples:
@@ -20,26 +22,12 @@ exit codes: 0 equal, 1 differences, 2 bad input
 """
 
 
-def by_recording(outcomes: Sequence[Outcome]) -> Mapping[str, Row]:
-    """For each recording in how many cases each part of the decision differs."""
-    found: dict[str, list[Outcome]] = {recording.name: [] for recording in RECORDINGS}
-    for outcome in outcomes:
-        found[outcome.case.recording.name].append(outcome)
-    return {name: _row(of_name) for name, of_name in found.items() if of_name}
+def add_to(suites: Any) -> None:
+    """Add the suite to the command line."""
+    parser = add_suite_parser(suites, "controllers", HELP, EPILOG, run)
+    parser.add_argument("path", type=Path, metavar="DIR_OR_FILE", help=JSON_LINES)
 
 
-def _row(outcomes: Sequence[Outcome]) -> Row:
-    agree = sum(outcome.agrees for outcome in outcomes)
-    kinds = Counter(name for outcome in outcomes for name in outcome.differing)
-    return Row(agree, len(outcomes) - agree, dict(kinds.most_common()))
-
-
-SUITE = Suite(
-    "controllers",
-    "recorded decisions of Kubernetes' controllers, request for request",
-    EPILOG,
-    RECORDINGS,
-    "recording",
-    by_recording,
-)
-add_to = SUITE.add_to
+def run(options: argparse.Namespace) -> int:
+    """Compare the model's decisions with the recorded ones."""
+    return run_suite(load_suite("controllers"), [options.path], options)

@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
+from wavetank.cli.conform_report import add_suite_parser, run_suite
 from wavetank.cli.terminal import say, status
 from wavetank.conform.json_lines import new_recording
+from wavetank.conform.suite import load_suite
 from wavetank.support.errors import BadInput
 
 if TYPE_CHECKING:
@@ -34,12 +36,8 @@ exit codes: 0 no difference, 1 a difference, 2 bad input or no etcd
 
 def add_to(suites: Any) -> None:
     """Add the suite to the command line."""
-    parser = suites.add_parser(
-        "etcd",
-        help="random requests to a real etcd and to the model",
-        epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
+    help = "send random requests to a real etcd and to the model"
+    parser = add_suite_parser(suites, "etcd", help, EPILOG, run)
     parser.add_argument(
         "--requests",
         type=int,
@@ -57,14 +55,12 @@ def add_to(suites: Any) -> None:
     kept = parser.add_mutually_exclusive_group()
     kept.add_argument("--record", type=Path, metavar="FILE", help="keep the answers in a new file")
     kept.add_argument("--recorded", type=Path, metavar="FILE", help="ask this file, and no server")
-    parser.add_argument("--json", action="store_true", help="print the outcome as JSON")
-    parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
     """Ask both, and print the outcome."""
     if options.recorded:
-        return _ask_recorded(options.recorded, as_json=options.json)
+        return run_suite(load_suite("etcd"), [options.recorded], options)
     if options.requests < 1:
         raise BadInput(f"--requests {options.requests}: expected a number of at least 1")
     try:
@@ -104,21 +100,6 @@ def run(options: argparse.Namespace) -> int:
     else:
         _print(outcome, server.version, options.seed, known)
     return 1 if outcome.found else 0
-
-
-def _ask_recorded(path: Path, *, as_json: bool) -> int:
-    from wavetank.conform.etcd.recording import first_difference, read_sequences
-
-    sequences = list(read_sequences(path))
-    found = list(filter(None, map(first_difference, sequences)))
-    asked = sum(len(each.exchanges) for each in sequences)
-    if as_json:
-        say(json.dumps({"sequences": len(sequences), "requests": asked, "differences": found}))
-    else:
-        for each in found[:5]:
-            say(each)
-        say(f"{len(found)} of {len(sequences):,} sequences differ; they have {asked:,} requests")
-    return 1 if found else 0
 
 
 def _found_as_json(found: Found) -> dict[str, Any]:

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import argparse
-import json
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.terminal import say, status
+from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite
+from wavetank.cli.terminal import status
 from wavetank.conform.json_lines import new_recording
-from wavetank.support.errors import BadInput, shortened
 
 EPILOG = """\
 examples:
@@ -28,13 +27,9 @@ AT_ONCE, APART = 60, 0.7
 
 def add_to(suites: Any) -> None:
     """Add the suite to the command line."""
-    parser = suites.add_parser(
-        "scenes",
-        help="what a real scheduler, autoscaler or controller of volumes did, write for write",
-        epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
-    parser.add_argument("path", type=Path, metavar="FILE", help="JSON lines, plain or gzipped")
+    help = "replay scripted tests of the real scheduler, autoscaler and volume controllers"
+    parser = add_suite_parser(suites, "scenes", help, EPILOG, run, differences=None)
+    parser.add_argument("path", type=Path, metavar="FILE", help=JSON_LINES)
     parser.add_argument("--only", default="", metavar="TEXT", help="scenes with it in their name")
     parser.add_argument(
         "--record",
@@ -42,41 +37,27 @@ def add_to(suites: Any) -> None:
         metavar="DIR",
         help="first let the kube-scheduler and kube-controller-manager of this folder play",
     )
-    parser.add_argument("--json", action="store_true", help="print the result as JSON")
-    parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
     """Let the model play each scene, up to where it first does something else."""
-    from wavetank.conform.scenes.modelled import first_difference
-    from wavetank.conform.scenes.script import read_scenes, written
+    from wavetank.conform.scenes.script import written
+    from wavetank.conform.scenes.suite import ScenesSuite
 
+    suite = ScenesSuite(options.only)
     if options.record is not None:
-        _record(_named(written(), options.only), options.record, options.path)
-    scenes = _named(read_scenes(options.path), options.only)
-    found = list(filter(None, map(first_difference, scenes)))
-    if options.json:
-        print(json.dumps({"scenes": len(scenes), "differences": found}, indent=2))
-    else:
-        say("\n\n".join((*found, f"{len(scenes) - len(found)} of {len(scenes)} scenes agree")))
-    return 1 if found else 0
-
-
-def _named(scenes: Any, only: str) -> list[Any]:
-    found = [each for each in scenes if only in each["name"]]
-    if not found:
-        raise BadInput(f"--only {shortened(only)}: no scene has it in its name; try 'scheduler'")
-    return found
+        _record(suite.select(written()), options.record, options.path)
+    return run_suite(suite, [options.path], options)
 
 
 def _record(scenes: list[Any], programs: Path, path: Path) -> None:
     """Write the file; after an interrupt it has the scenes that were complete."""
+    from wavetank.conform.kubernetes.record.real_server import require_programs
     from wavetank.conform.scenes.real import recorded
     from wavetank.conform.scenes.roles import ROLES
+    from wavetank.support.processes import kill_all
 
-    for name in sorted({ROLES[each["role"]].program for each in scenes}):
-        if not (programs / name).is_file():
-            raise BadInput(f"--record {programs}: expected a folder with the program {name}")
+    require_programs(programs, *sorted({ROLES[each["role"]].program for each in scenes}))
     takes: list[Future[Any]] = []
     with (
         status("scenes") as tell,
@@ -94,3 +75,4 @@ def _record(scenes: list[Any], programs: Path, path: Path) -> None:
         finally:
             whole += [each.result() for each in takes if each.done() and not each.exception()]
             pool.shutdown(wait=False, cancel_futures=True)
+            kill_all()

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import argparse
+from pathlib import Path
+from typing import Any
 
-from wavetank.cli.conform_decisions import Row, Suite
-from wavetank.conform.controllers.recording import Outcome
-from wavetank.conform.scheduler.decisions import DECISIONS, by_plugin
+from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite
+from wavetank.conform.suite import load_suite
+
+HELP = "replay recorded decisions of kube-scheduler, plugin by plugin"
 
 EPILOG = """\
 examples:
@@ -21,17 +24,12 @@ exit codes: 0 equal, 1 differences, 2 bad input
 """
 
 
-def rows(outcomes: Sequence[Outcome]) -> Mapping[str, Row]:
-    """For each plugin how often it has said the same of a node."""
-    return {name: Row(each.agrees, each.differs) for name, each in by_plugin(outcomes).items()}
+def add_to(suites: Any) -> None:
+    """Add the suite to the command line."""
+    parser = add_suite_parser(suites, "scheduler", HELP, EPILOG, run)
+    parser.add_argument("path", type=Path, metavar="DIR_OR_FILE", help=JSON_LINES)
 
 
-SUITE = Suite(
-    "scheduler",
-    "recorded decisions of Kubernetes' scheduler, plugin for plugin",
-    EPILOG,
-    (DECISIONS,),
-    "plugin",
-    rows,
-)
-add_to = SUITE.add_to
+def run(options: argparse.Namespace) -> int:
+    """Compare the model's decisions with the recorded ones."""
+    return run_suite(load_suite("scheduler"), [options.path], options)

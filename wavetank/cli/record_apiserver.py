@@ -8,11 +8,11 @@ from collections.abc import Callable, Generator
 from contextlib import closing
 from pathlib import Path
 
+from wavetank.cli.conform_report import check_themes
 from wavetank.cli.terminal import status
 from wavetank.conform.json_lines import json_lines, new_recording
-from wavetank.conform.kubernetes.baseline import mark
 from wavetank.model.apiserver.release import Release
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.support.errors import BadInput
 
 
 def add_record_options(parser: argparse.ArgumentParser) -> None:
@@ -59,11 +59,7 @@ def record(options: argparse.Namespace) -> None:
         raise BadInput(f"{path}: --record writes one new file, in a folder that is there")
     if options.sequences < 1 or not 0 <= options.seed < 2**32:
         raise BadInput("expected --sequences of at least 1, and a --seed from 0 to 2^32 - 1")
-    for name in map(shortened, options.theme or ()):
-        if name not in THEMES:
-            raise BadInput(
-                f"unknown theme {name!r}{nearest(name, THEMES)}; known: {', '.join(THEMES)}"
-            )
+    check_themes(options.theme or (), THEMES)
     themes = options.theme or [name for name in THEMES if options.etcd or name != "watches"]
     if "watches" in themes and not options.etcd:
         raise BadInput("--theme watches: expected --etcd PROGRAM, of 3.5.13 or later")
@@ -92,8 +88,13 @@ def record(options: argparse.Namespace) -> None:
 
 def write_baseline(paths: list[Path], new: Path, release_named: Callable[[str], Release]) -> None:
     """Write the sequences of these recordings, with the marks of a baseline."""
-    read = [data for path in paths for _, data in json_lines(path, "one recorded sequence")]
+    from wavetank.conform.kubernetes.baseline import mark
+    from wavetank.conform.kubernetes.recording import sequence_of
+
+    marked = []
     with new_recording(new) as lines:
-        for data in read:
-            mark(data, release_named(data.get("release", "")))
-        lines += read
+        for path in paths:
+            for number, data in json_lines(path, "one recorded sequence"):
+                mark(data, release_named(sequence_of(data, f"{path}:{number}").release))
+                marked.append(data)
+        lines += marked

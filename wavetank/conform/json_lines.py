@@ -12,6 +12,9 @@ from typing import Any
 
 from wavetank.support.errors import BadInput
 
+SUFFIXES = (".jsonl", ".jsonl.gz")
+"""File name endings of recordings."""
+
 
 def json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
     """(number of the line, its data) of each that is not empty.

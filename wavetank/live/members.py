@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-from wavetank.support.processes import Process, free_ports
 import signal
-import subprocess
 import tempfile
-import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from wavetank.live.links import Links
 from wavetank.real_etcd.server import START_MOST
-from wavetank.support.errors import BadInput
+from wavetank.support.processes import Process, free_ports
 
 NAMES = ("m1", "m2", "m3")
 
@@ -87,7 +84,7 @@ def three_members(binary: Path, links: Links) -> Iterator[tuple[Member, ...]]:
                 "--election-timeout=500",
                 "--snapshot-count=500",
                 "--experimental-watch-progress-notify-interval=1s",
-                "--log-level=error",
+                "--log-level=warn",
             ]
             member = Member(name, command, f"127.0.0.1:{client_link}", folder / f"{name}.log")
             members.append(member)

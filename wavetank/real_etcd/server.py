@@ -5,12 +5,8 @@ Rules of this file: who starts it stops it, also when interrupted; nothing is le
 
 from __future__ import annotations
 
-from wavetank.support.processes import Process, free_ports, is_listening, run_program
 import shutil
-import socket
-import subprocess
 import tempfile
-import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from importlib.util import find_spec
@@ -19,6 +15,7 @@ from pathlib import Path
 from attrs import frozen
 
 from wavetank.support.errors import BadInput, shortened
+from wavetank.support.processes import Process, free_ports, is_listening, run_program
 
 START_MOST = 20.0
 """Seconds that a server may take until it answers."""
@@ -98,7 +95,7 @@ def running(
             f"--initial-advertise-peer-urls={urls[number]}",
             "--initial-cluster=" + ",".join(f"m{each}={url}" for each, url in urls.items()),
             f"--initial-cluster-state={'existing' if joins else 'new'}",
-            "--log-level=error",
+            "--log-level=warn",  # etcd reports an invalid configuration as a warning
             *options,
         ]
         with Process("etcd", command, Path(folder, "log")) as process:

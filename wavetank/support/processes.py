@@ -181,13 +181,17 @@ def run_program(*command: str, check: bool = True) -> str:
 def _error(name: str, problem: str, output: str) -> BadInput:
     lines = output.strip().splitlines()[-TAIL_LINES:]
     tail = "".join(f"\n  {line[:TAIL_WIDTH]}" for line in lines)
-    return BadInput(f"{name} {problem}; " + (f"its log ends with:{tail}" if tail else "its log is empty"))
+    return BadInput(
+        f"{name} {problem}; " + (f"its log ends with:{tail}" if tail else "its log is empty")
+    )
 
 
 def free_ports(count: int) -> list[int]:
     """Return ``count`` distinct TCP ports that are currently free on 127.0.0.1."""
     with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        sockets = [
+            stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)
+        ]
         return [each.getsockname()[1] for each in sockets]
 
 

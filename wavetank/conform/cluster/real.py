@@ -6,10 +6,7 @@ round for its moves, and is looked at just before the next.
 
 from __future__ import annotations
 
-from wavetank.support.processes import Process
 import heapq
-import json
-import subprocess
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
@@ -21,9 +18,14 @@ from wavetank.conform.cluster.pictures import ROUND
 from wavetank.conform.cluster.proxy import Proxy, proxy_of
 from wavetank.conform.cluster.stage import JSON, Send, Stage
 from wavetank.conform.cluster.themes import Plot
-from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, require_programs, running
+from wavetank.conform.kubernetes.record.real_server import (
+    PATIENCE_S,
+    RealApiServer,
+    require_programs,
+    running,
+)
 from wavetank.conform.kubernetes.record.tape import Tape
-from wavetank.support.errors import BadInput
+from wavetank.support.processes import Process
 
 CONTROLLERS = (
     "cronjob daemonset deployment disruption endpoint endpointslice garbagecollector job namespace "

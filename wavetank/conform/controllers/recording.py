@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from difflib import unified_diff
 from typing import Any
 
 from attrs import field, frozen
+
+from wavetank.conform.result import Result, diff_json
 
 
 def _as_recorded(expected: Any) -> Any:
@@ -45,7 +46,7 @@ class Case:
 
 
 @frozen
-class Outcome:
+class Outcome(Result):
     """A ``case``, with what was ``expected`` and what the model has ``decided``, as JSON data.
 
     ``crash``: the exception when the model has failed, "" otherwise.
@@ -74,13 +75,23 @@ class Outcome:
 
     def difference(self) -> str:
         """The input, and a unified diff from the recorded decision to the model's."""
-        where = f"{self.case.at}: {self.case.recording.name} {self.case.name}"
+        where = f"{self.case.at}: {self.location}"
         given = f"{where}\n  given {json.dumps(self.case.given, sort_keys=True)}\n"
         if self.crash:
             return f"{given}  the model fails: {self.crash}\n"
-        sides = (_lines(self.expected), _lines(self.decided))
-        return given + "".join(unified_diff(*sides, "recorded", "model"))
+        return given + diff_json(self.expected, self.decided)
 
+    @property
+    def location(self) -> str:
+        return f"{self.case.recording.name} {self.case.name}"
 
-def _lines(value: Any) -> list[str]:
-    return [line + "\n" for line in json.dumps(value, indent=1, sort_keys=True).splitlines()]
+    def as_json(self) -> dict[str, Any]:
+        return {
+            "recording": self.case.recording.name,
+            "case": self.case.name,
+            "at": self.case.at,
+            "input": self.case.given,
+            "recorded": self.expected,
+            "model": self.decided,
+            "crash": self.crash or None,
+        }

@@ -14,7 +14,7 @@ from wavetank.conform.controllers.pod_phase import POD_PHASE
 from wavetank.conform.controllers.recording import Case, Outcome, Recording
 from wavetank.conform.controllers.replicaset_scale_down import REPLICASET_SCALE_DOWN
 from wavetank.conform.controllers.statefulset import STATEFULSET
-from wavetank.conform.json_lines import json_lines
+from wavetank.conform.json_lines import SUFFIXES, json_lines
 from wavetank.model.program import ProgramError
 from wavetank.support.errors import BadInput, shown
 
@@ -28,8 +28,6 @@ RECORDINGS: tuple[Recording, ...] = (
     STATEFULSET,
 )
 """A row a recording."""
-
-SUFFIXES = (".jsonl", ".jsonl.gz")
 
 
 def find_recordings(path: Path) -> tuple[Path, ...]:
@@ -45,10 +43,11 @@ def find_recordings(path: Path) -> tuple[Path, ...]:
 def read_cases(path: Path, known: tuple[Recording, ...] = RECORDINGS) -> Iterator[Case]:
     """The cases of a file. Raises :class:`BadInput` with the line that is none."""
     for number, data in json_lines(path, "one recorded decision"):
-        yield _case(data, f"{path}:{number}", number, known)
+        yield parse_case(data, f"{path}:{number}", number, known)
 
 
-def _case(data: Any, at: str, number: int, recordings: tuple[Recording, ...]) -> Case:
+def parse_case(data: Any, at: str, number: int, recordings: tuple[Recording, ...]) -> Case:
+    """Parse line ``number`` as one of these kinds of decision. ``at`` is its file and line."""
     given = data.get("input") if isinstance(data, dict) else None
     if not isinstance(given, dict) or "expected" not in data:
         raise BadInput(f"{at}: expected an object with input and expected")

@@ -7,8 +7,6 @@ stories from its input and prints each when it is over.
 
 from __future__ import annotations
 
-from wavetank.support.processes import Process
-from tempfile import TemporaryDirectory
 import json
 import shutil
 import subprocess
@@ -19,15 +17,22 @@ from contextlib import ExitStack, closing, suppress
 from http.client import HTTPException
 from itertools import pairwise
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any
 
 from wavetank.conform.kubelet.cri import services_of, serving
 from wavetank.conform.kubelet.real_node import CONFINED, COVER, RealNode
 from wavetank.conform.kubelet.stories import PRIORITIES, SHARED, VOLUME, kinds_in, request_of
-from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, require_programs, running
+from wavetank.conform.kubernetes.record.real_server import (
+    PATIENCE_S,
+    RealApiServer,
+    require_programs,
+    running,
+)
 from wavetank.conform.kubernetes.record.tape import JSON
 from wavetank.support.errors import BadInput
+from wavetank.support.processes import Process
 
 APART = 6
 """Seconds between the beginnings of two stories."""
@@ -64,7 +69,12 @@ def _in_a_child(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
         with (
             given.open("rb") as stdin,
             Process(
-                "the kubelet recorder", command, log, stdin=stdin, stdout=subprocess.PIPE, start_new_session=True
+                "the kubelet recorder",
+                command,
+                log,
+                stdin=stdin,
+                stdout=subprocess.PIPE,
+                start_new_session=True,
             ) as child,
         ):
             yield from map(json.loads, child.stdout)

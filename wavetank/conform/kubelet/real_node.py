@@ -7,10 +7,8 @@ and so is what it reads its memory and its disk from.
 
 from __future__ import annotations
 
-from wavetank.support.processes import Process, run_program
 import json
 import os
-import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -18,6 +16,7 @@ from typing import Any
 
 from wavetank.conform.kubelet.runtime import Runtime
 from wavetank.conform.kubelet.stories import CPU, DISK, MEMORY, behaviours_in
+from wavetank.support.processes import Process, run_program
 
 CONFINED = ("unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child")
 """What a command begins with that runs in namespaces of its own."""
@@ -64,7 +63,11 @@ class RealNode:
         command += ["--node-ip=192.0.2.2", "--housekeeping-interval=1s"]
         confined = ["unshare", "--mount", "sh", "-ec", _OF_ONE, "sh", *command]
         self.kubelet = Process(
-            f"the kubelet of {name}", confined, self.folder / "log", cwd=self.folder, start_new_session=True
+            f"the kubelet of {name}",
+            confined,
+            self.folder / "log",
+            cwd=self.folder,
+            start_new_session=True,
         )
         self._used = 0, 0
         images = {image: does for each in stories for image, does in behaviours_in(each).items()}

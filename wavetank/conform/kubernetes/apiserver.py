@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
-from difflib import unified_diff
 from itertools import pairwise
 from typing import Any, Protocol
 from urllib.parse import urlencode
@@ -37,6 +36,7 @@ from wavetank.conform.kubernetes.recording import (
 )
 from wavetank.conform.kubernetes.typed import TypedClient
 from wavetank.conform.kubernetes.webhooks import WEBHOOKS
+from wavetank.conform.result import Result, diff_json
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse, is_watch
@@ -47,7 +47,7 @@ from wavetank.support.errors import BadInput
 
 
 @frozen
-class Outcome:
+class Outcome(Result):
     """One request: ``sequence`` and ``number`` of the step, its ``verb`` and ``kind`` (plural and
     subresource); what was ``expected`` and what the model ``answered``, as JSON data."""
 
@@ -65,13 +65,20 @@ class Outcome:
 
     def difference(self) -> str:
         """A unified diff from the recorded answer to the model's."""
-        where = f"{self.sequence}, step {self.number}: {self.verb} {self.kind}"
-        sides = (_lines(self.expected), _lines(self.answered))
-        return "".join(unified_diff(*sides, f"{where} (recorded)", f"{where} (model)"))
+        return diff_json(self.expected, self.answered, self.location)
 
+    @property
+    def location(self) -> str:
+        return f"{self.sequence}, step {self.number}: {self.verb} {self.kind}"
 
-def _lines(value: Any) -> list[str]:
-    return [line + "\n" for line in json.dumps(value, indent=1, sort_keys=True).splitlines()]
+    def as_json(self) -> dict[str, Any]:
+        where = {
+            "sequence": self.sequence,
+            "step": self.number,
+            "verb": self.verb,
+            "kind": self.kind,
+        }
+        return where | {"recorded": self.expected, "model": self.answered}
 
 
 class Server(Protocol):

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from difflib import unified_diff
 from pathlib import Path
 from traceback import extract_tb
+from typing import Any
 
 from attrs import frozen
 
@@ -14,6 +15,7 @@ from wavetank.conform.raft.confchange_script import ConfChanges
 from wavetank.conform.raft.interaction import Interaction
 from wavetank.conform.raft.quorum_script import run_quorum
 from wavetank.conform.raft.script import Block, read_script
+from wavetank.conform.result import Result
 from wavetank.support.errors import BadInput
 
 COMMANDS_OF = {
@@ -27,7 +29,7 @@ TEMPORARY = re.compile(r"\..*|.*~|#.*#")
 
 
 @frozen
-class Outcome:
+class Outcome(Result):
     """One case, and what the model printed. ``crash``: what ended the script, or nothing."""
 
     block: Block
@@ -51,6 +53,14 @@ class Outcome:
                 f"{where} (model)",
             )
         )
+
+    @property
+    def location(self) -> str:
+        return f"{Path(self.block.file).name}:{self.block.line}"
+
+    def as_json(self) -> dict[str, Any]:
+        where = {"line": self.block.line, "command": self.block.directive}
+        return where | {"crash": self.crash or None, "diff": self.difference()}
 
 
 @frozen

@@ -8,6 +8,7 @@ from time import perf_counter
 
 from attrs import frozen
 
+from wavetank.conform.raft_trace import MAX_STATES
 from wavetank.conform.raft_trace.event import Event, agrees, differences
 from wavetank.conform.raft_trace.inputs import first_starts, options, restarts
 from wavetank.conform.raft_trace.search import Candidate, Search, World, written_by
@@ -33,7 +34,7 @@ class Assumptions:
 
     check_quorum: bool | None = None
     max_inflight: int | None = None
-    states: int = 2000
+    states: int = MAX_STATES
 
 
 def validate(

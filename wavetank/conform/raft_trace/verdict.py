@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from enum import Enum
+from pathlib import Path
 from typing import Any
 
 from attrs import frozen
 
 from wavetank.conform.raft_trace.event import Event, Place, differences
+from wavetank.conform.result import Result
 
 SHOWN = 5
 """So many of the possible states are printed; all are in the JSON."""
@@ -37,7 +39,7 @@ class Possible:
 
 
 @frozen
-class Verdict:
+class Verdict(Result):
     """The outcome, with what was covered.
 
     ``most``: the greatest number of states that were possible at once, of all nodes together.
@@ -60,6 +62,24 @@ class Verdict:
     def place(self) -> Place | None:
         """Where the event is."""
         return None if self.event is None else self.event.place
+
+    @property
+    def agrees(self) -> bool:
+        return self.outcome is Outcome.EXPLAINED
+
+    @property
+    def is_undecided(self) -> bool:
+        return self.outcome is Outcome.UNDECIDED
+
+    @property
+    def location(self) -> str:
+        return f"{Path(self.file).name}, after {self.explained} events"
+
+    def difference(self) -> str:
+        return "\n".join(describe(self))
+
+    def as_json(self) -> dict[str, Any]:
+        return as_json(self)
 
 
 def describe(verdict: Verdict) -> Iterator[str]:

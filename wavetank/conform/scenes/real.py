@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 import time
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -21,8 +20,8 @@ from wavetank.conform.scenes.done import ALWAYS_ASKED, CYCLE, REFUSES, in_order,
 from wavetank.conform.scenes.roles import COUNTED, ROLES
 from wavetank.conform.scenes.served import Served
 from wavetank.conform.scenes.store import Store
-from wavetank.support.processes import Process, free_ports
 from wavetank.support.errors import BadInput
+from wavetank.support.processes import Process, free_ports
 
 QUIET, STARTING, PATIENCE = 0.4, 2.0, 90
 """Seconds: of silence after a move, and after the start; until it has to have started."""

@@ -6,13 +6,11 @@ writes; its ranges are the model's. Who starts it stops it, and nothing is left 
 
 from __future__ import annotations
 
-from wavetank.support.processes import Process, free_ports, run_program
 import json
 import re
 import secrets
 import shutil
 import ssl
-import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
@@ -28,6 +26,7 @@ from wavetank.model.apiserver.admission.config import PLUGINS
 from wavetank.model.apiserver.ranges import NETWORKS
 from wavetank.real_etcd import server as etcd
 from wavetank.support.errors import BadInput, shortened
+from wavetank.support.processes import Process, free_ports, run_program
 
 PATIENCE_S = 120
 

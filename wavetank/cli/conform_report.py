@@ -1,0 +1,102 @@
+"""Options, text output, JSON output and exit code shared by all ``wavetank conform`` suites."""
+
+from __future__ import annotations
+
+import argparse
+import json
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from wavetank.cli.terminal import say, show_table, status
+from wavetank.support.errors import BadInput, nearest, shortened
+
+if TYPE_CHECKING:
+    from wavetank.conform.suite import Suite
+
+FIRST = 5
+"""Default number of differences in the text output."""
+
+JSON_LINES = "JSON Lines, plain or gzipped"
+
+
+def add_suite_parser(
+    suites: Any,
+    name: str,
+    help: str,
+    epilog: str,
+    run: Callable[[argparse.Namespace], int],
+    differences: int | None = FIRST,
+) -> argparse.ArgumentParser:
+    """Add a suite's subcommand. ``differences`` is the default number shown; None shows all."""
+    parser: argparse.ArgumentParser = suites.add_parser(
+        name, help=help, epilog=epilog, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "--differences",
+        type=int,
+        default=differences,
+        metavar="N",
+        help=f"number of differences to show (default: {differences or 'all'})",
+    )
+    parser.add_argument("--json", action="store_true", help="print the result as JSON")
+    parser.set_defaults(run=run)
+    return parser
+
+
+def check_themes(names: Iterable[str], known: Iterable[str]) -> None:
+    """Raise :class:`BadInput` for a ``--theme`` that is not known."""
+    for name in map(shortened, names):
+        if name not in known:
+            raise BadInput(
+                f"unknown theme {name!r}{nearest(name, known)}; known: {', '.join(known)}"
+            )
+
+
+def run_suite(suite: Suite[Any, Any], paths: Iterable[Path], options: argparse.Namespace) -> int:
+    """Run the suite on these files or folders, print the report, and return the exit code."""
+    with status("reading the recordings") as progress:
+        report = suite.run_all(paths, progress)
+    if options.json:
+        print(json.dumps(suite.as_json(report), indent=2))
+    elif report.runs:
+        print_table(suite.table(report))
+        limit = getattr(options, "differences", None)
+        known = [each for each in report.differing if each.is_known]
+        new = [each for each in report.differing if not each.is_known]
+        shown = new if limit is None else new[: max(limit, 0)]
+        for result in (*known, *shown):
+            say(result.difference())
+        if hidden := len(new) - len(shown):
+            say(f"{hidden:,} more not shown; use --differences N or --json")
+        say(suite.summary(report))
+    if report.errors:
+        raise BadInput("; ".join(map(str, report.errors)))
+    if any(not each.is_undecided for each in report.differing):
+        return 1
+    return 3 if report.differing else 0
+
+
+def print_table(rows: Sequence[Mapping[str, Any]]) -> None:
+    """Print rows whose keys are the column names. Prints nothing if there are no rows."""
+    if not rows:
+        return
+    from rich.table import Table
+    from rich.text import Text
+
+    def cell(column: str, value: Any) -> str | Text:
+        if isinstance(value, int):
+            return Text(f"{value:,}", "bold red" if value and column == "differ" else "")
+        if isinstance(value, dict):
+            return ", ".join(f"{name} {count}" for name, count in value.items())
+        return str(value)
+
+    table = Table()
+    for column, value in rows[0].items():
+        if isinstance(value, int):
+            table.add_column(column, justify="right", no_wrap=True)
+        else:
+            table.add_column(column.replace("_", " "), overflow="fold")
+    for row in rows:
+        table.add_row(*(cell(*each) for each in row.items()))
+    show_table(table)

@@ -1,0 +1,88 @@
+"""Deprecated names from before the conformance suites had one interface.
+
+New code uses :mod:`wavetank.conform.suite`.
+"""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.cli import conform_controllers, conform_scheduler
+from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, print_table, run_suite
+from wavetank.conform.controllers.recording import Case, Outcome, Recording
+from wavetank.conform.controllers.recordings import RECORDINGS
+from wavetank.conform.controllers.suite import ControllersSuite, Row, by_recording
+from wavetank.conform.scheduler.decisions import DECISIONS
+from wavetank.conform.scheduler.suite import rows
+from wavetank.conform.suite import Report, load_suite
+
+
+@frozen
+class Suite:
+    """A subcommand for recorded decisions, as an adapter over :class:`ControllersSuite`."""
+
+    name: str
+    help: str
+    epilog: str
+    recordings: tuple[Recording, ...]
+    by: str
+    rows: Callable[[Sequence[Outcome]], Mapping[str, Row]]
+
+    def _suite(self) -> ControllersSuite:
+        suite = ControllersSuite()
+        vars(suite).update(recordings=self.recordings, by=self.by, count=self.rows)
+        return suite
+
+    def add_to(self, suites: Any) -> None:
+        """Add the subcommand."""
+        parser = add_suite_parser(suites, self.name, self.help, self.epilog, self.run)
+        parser.add_argument("path", type=Path, metavar="DIR_OR_FILE", help=JSON_LINES)
+
+    def run(self, options: argparse.Namespace) -> int:
+        """Run the subcommand and return its exit code."""
+        return run_suite(self._suite(), [options.path], options)
+
+    def show(self, outcomes: Sequence[Outcome]) -> None:
+        """Print the table."""
+        print_table(self._suite().table(_as_report(outcomes, 0)))
+
+    def as_data(self, outcomes: Sequence[Outcome], seconds: float) -> Any:
+        """Return the ``--json`` output."""
+        return self._suite().as_json(_as_report(outcomes, seconds))
+
+
+def _as_report(outcomes: Sequence[Outcome], seconds: float) -> Report[Case, Outcome]:
+    return Report(tuple((each.case, [each]) for each in outcomes), seconds)
+
+
+CONTROLLERS_SUITE = Suite(
+    "controllers",
+    conform_controllers.HELP,
+    conform_controllers.EPILOG,
+    RECORDINGS,
+    "recording",
+    by_recording,
+)
+SCHEDULER_SUITE = Suite(
+    "scheduler", conform_scheduler.HELP, conform_scheduler.EPILOG, (DECISIONS,), "plugin", rows
+)
+
+Questions = Callable[[Path], Iterable[Callable[[], str]]]
+KINDS = (*RECORDINGS, DECISIONS)
+BY_SUFFIX = {
+    ".txt": lambda path: load_suite("raft").trials(path)[0](),
+    ".ndjson": lambda path: load_suite("trace").trials(path)[0](),
+}
+BY_FIELD: Mapping[str, Questions] = {
+    "etcd": load_suite("etcd").trials,
+    "images": load_suite("kubelet").trials,
+    "steps": load_suite("apiserver").trials,
+    "rounds": load_suite("cluster").trials,
+    "role": load_suite("scenes").trials,
+    "decisions": load_suite("scheduler").trials,
+}

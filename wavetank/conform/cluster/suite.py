@@ -1,0 +1,69 @@
+"""The ``cluster`` suite: scenarios recorded on a real control plane, compared round by round."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from wavetank.conform.cluster.modelled import broken_by_refusals, first_difference
+from wavetank.conform.cluster.stories import in_words, read_stories
+from wavetank.conform.result import ScenarioResult
+from wavetank.conform.suite import Report, Suite
+from wavetank.invariants.counted import counted
+
+
+class ClusterSuite(Suite[Any, ScenarioResult]):
+    """A case is a scenario, which ends at its first difference."""
+
+    fields = frozenset({"rounds", "kinds"})
+    case_noun = result_noun = ("story", "stories")
+
+    def read(self, path: Path) -> Iterator[Any]:
+        return read_stories(path)
+
+    def run(self, case: Any) -> list[ScenarioResult]:
+        name, found = case["name"], first_difference(case)
+        if not found:
+            return [ScenarioResult(name)]
+        where = f"{name}, round {found['round']}"
+        return [ScenarioResult(where, in_words(name, found), {"story": name, **found})]
+
+    def trials(self, path: Path) -> list[Callable[[], str]]:
+        """Every third scenario also runs with failing requests, checked by invariants only."""
+        stories = list(self.read(path))
+        replays = [partial(self.locate_difference, each) for each in stories]
+        return [*replays, *(partial(_first_violation, each) for each in stories[::3])]
+
+    def table(self, report: Report[Any, ScenarioResult]) -> list[dict[str, Any]]:
+        return [
+            {
+                "theme": theme,
+                "stories": n["stories"],
+                "rounds that agree": n["agree"],
+                "differ": n["differ"],
+            }
+            for theme, n in sorted(_count_by_theme(report).items())
+        ]
+
+    def summary(self, report: Report[Any, ScenarioResult]) -> str:
+        rounds = sum(counts["agree"] for counts in _count_by_theme(report).values())
+        return f"{counted(rounds, 'round')} agree; {super().summary(report)}"
+
+    def as_json(self, report: Report[Any, ScenarioResult]) -> Any:
+        return {"by_theme": _count_by_theme(report)} | super().as_json(report)
+
+
+def _count_by_theme(report: Report[Any, ScenarioResult]) -> dict[str, Counter[str]]:
+    counts: dict[str, Counter[str]] = defaultdict(Counter)
+    for story, (result,) in report.runs:
+        rounds = len(story["rounds"]) if result.agrees else result.data["round"]
+        theme = story["name"].partition("-")[0]
+        counts[theme].update(stories=1, agree=rounds, differ=int(not result.agrees))
+    return counts
+
+
+def _first_violation(story: Any) -> str:
+    return "".join(broken_by_refusals(story)[:1])

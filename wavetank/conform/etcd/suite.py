@@ -1,0 +1,40 @@
+"""The ``etcd`` suite: recorded requests to etcd, compared without a server.
+
+The comparison with a running etcd, which also makes these recordings, is in ``campaign.py``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from wavetank.conform.etcd.recording import Recorded, first_difference, read_sequences
+from wavetank.conform.result import ScenarioResult
+from wavetank.conform.suite import Report, Suite
+from wavetank.invariants.counted import counted
+
+
+class EtcdSuite(Suite[Recorded, ScenarioResult]):
+    """A case is a sequence of requests, which ends at its first difference."""
+
+    fields = frozenset({"etcd", "exchanges"})
+    case_noun = result_noun = ("sequence", "sequences")
+    json_keys = ("sequences", "differences")
+
+    def read(self, path: Path) -> Iterator[Recorded]:
+        return read_sequences(path)
+
+    def run(self, case: Recorded) -> list[ScenarioResult]:
+        text = first_difference(case)
+        return [ScenarioResult(text.partition(": etcd ")[0] or case.at, text)]
+
+    def summary(self, report: Report[Recorded, ScenarioResult]) -> str:
+        return f"{counted(_count_requests(report), 'request')}; {super().summary(report)}"
+
+    def as_json(self, report: Report[Recorded, ScenarioResult]) -> Any:
+        return super().as_json(report) | {"requests": _count_requests(report)}
+
+
+def _count_requests(report: Report[Recorded, ScenarioResult]) -> int:
+    return sum(len(sequence.exchanges) for sequence, _ in report.runs)
