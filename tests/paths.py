@@ -1,8 +1,9 @@
 """Locations that the tests read from."""
 
+import os
 from pathlib import Path
 
 TESTS = Path(__file__).parent
 ROOT = TESTS.parent
-SHARED = ROOT.parent / "shared"
+SHARED = Path(os.environ.get("WAVETANK_TEST_DATA") or ROOT.parent / "shared")
 """Public test files and large recordings, kept outside the repository. Tests skip without them."""

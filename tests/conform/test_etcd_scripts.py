@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from tests.external_data import skip_reason
 from tests.paths import SHARED
 from wavetank.conform.raft.raft import find_scripts, run_script
 
@@ -21,7 +22,7 @@ FOLDER = Path(GIVEN) if GIVEN else BESIDE
 def _scripts() -> list[Any]:
     if GIVEN or FOLDER.is_dir():
         return [pytest.param(p, id=f"{p.parent.name}/{p.stem}") for p in find_scripts(FOLDER)]
-    why = f"no scripts of etcd-io/raft at {FOLDER}: set ETCD_RAFT_SCRIPTS to a checkout"
+    why = skip_reason(FOLDER)
     return [pytest.param(None, id="none", marks=pytest.mark.skip(reason=why))]
 
 

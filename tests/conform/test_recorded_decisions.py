@@ -7,12 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import SHARED
 from wavetank.cli import main
 from wavetank.conform.controllers.recordings import ask, find_recordings, read_cases
 
 OWN = Path(__file__).parent / "controllers"
-PUBLIC = SHARED / "conformance/kubernetes/controllers"
 
 
 @pytest.mark.parametrize("path", find_recordings(OWN), ids=lambda path: path.stem)

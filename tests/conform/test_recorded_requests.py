@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.cli import main
 from wavetank.conform.kubernetes.apiserver import run_sequence
@@ -54,7 +55,7 @@ def test_the_served_api_server_answers_by_http_as_the_function_does() -> None:
     assert {"create", "watch"} <= {outcome.verb for outcome in outcomes}
 
 
-@pytest.mark.skipif(not PUBLIC.exists(), reason="needs the shared recordings beside the clone")
+@needs(PUBLIC)
 def test_all_recorded_sequences_are_answered_alike() -> None:
     outcomes = [each for sequence in read_recording(PUBLIC) for each in run_sequence(sequence)]
     differing = [each.difference() for each in outcomes if not each.agrees]

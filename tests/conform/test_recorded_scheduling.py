@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.cli import main
 from wavetank.conform.controllers.recordings import ask, read_cases
@@ -24,7 +25,7 @@ def test_recorded_decisions_are_the_models_too() -> None:
         assert outcome.agrees, outcome.difference()
 
 
-@pytest.mark.skipif(not PUBLIC.is_file(), reason="the recordings are not beside the clone")
+@needs(PUBLIC)
 def test_more_of_them_agree() -> None:
     """Each thirtieth; ``wavetank conform scheduler`` takes all 3,000 in some seconds."""
     for case in islice(read_cases(PUBLIC, (DECISIONS,)), 0, None, 30):

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import pytest
-
+from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.conform.raft_trace.read import read_trace
 from wavetank.conform.raft_trace.validate import validate
@@ -12,7 +11,7 @@ from wavetank.conform.raft_trace.verdict import Outcome, describe
 RECORDED = SHARED / "conformance/raft_state_traces"
 
 
-@pytest.mark.skipif(not RECORDED.is_dir(), reason="the recordings are not beside the clone")
+@needs(RECORDED)
 def test_recorded_traces_are_explained() -> None:
     """Each sixth; ``wavetank conform trace`` takes all of them in a few seconds."""
     for path in sorted(RECORDED.glob("*.ndjson"))[::6]:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.support.errors import BadInput
@@ -136,7 +137,7 @@ def test_an_octal_number_of_yaml_1_1_is_read_as_kubectl_reads_it() -> None:
     assert web.spec.replicas == 8  # type: ignore[attr-defined]
 
 
-@pytest.mark.skipif(not FOUND.is_dir(), reason="needs the shared manifests beside the clone")
+@needs(FOUND)
 @pytest.mark.parametrize(
     "path", sorted(FOUND.glob("*.yaml")) if FOUND.is_dir() else (), ids=lambda path: path.stem
 )

@@ -86,5 +86,5 @@ def diff_json(recorded: Any, model: Any, label: str = "") -> str:
     """Return a unified diff of two JSON values. ``label`` appears in its two header lines."""
     sides = (json.dumps(each, indent=1, sort_keys=True) + "\n" for each in (recorded, model))
     before, after = (text.splitlines(keepends=True) for text in sides)
-    names = (f"{label} ({side})" if label else side for side in ("recorded", "model"))
-    return "".join(unified_diff(before, after, *names))
+    old, new = (f"{label} ({side})" if label else side for side in ("recorded", "model"))
+    return "".join(unified_diff(before, after, old, new))

@@ -81,7 +81,7 @@ class Process:
         # An interrupt inside Popen would lose the process ID, so it is deferred.
         with interrupts_noted() as interrupts, self.log.open("ab") as log:
             output = log if self._on_line is None else subprocess.PIPE
-            streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": log}
+            streams: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": log}
             if self._on_line is not None:
                 streams["stderr"] = subprocess.STDOUT
             try:

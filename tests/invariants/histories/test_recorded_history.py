@@ -11,6 +11,7 @@ from attrs import evolve
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.histories.jepsen import read_history
 from wavetank.invariants.histories.models import REGISTER, TEXTS
@@ -18,9 +19,7 @@ from wavetank.invariants.histories.recorded import Operation, check, first_unexp
 from wavetank.support.errors import BadInput
 
 HISTORIES = SHARED / "conformance" / "histories"
-needs_histories = pytest.mark.skipif(
-    not HISTORIES.is_dir(), reason=f"no recorded histories in {HISTORIES}"
-)
+needs_histories = needs(HISTORIES)
 READ = ("read",)
 
 

@@ -13,6 +13,7 @@ from attrs import evolve
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.model.api.codec import Undecodable, decode, encode, filled, unread
 from wavetank.model.api.config import ConfigMap
@@ -147,7 +148,7 @@ def recorded() -> Iterator[tuple[dict[str, Any], Any]]:
                         yield from ((item, row) for item in each["items"])
 
 
-@pytest.mark.skipif(not RECORDED.exists(), reason="needs the shared recordings beside the clone")
+@needs(RECORDED)
 def test_every_recorded_object_is_written_as_it_was_read() -> None:
     count = 0
     for data, row in recorded():

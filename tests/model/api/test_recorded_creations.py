@@ -8,18 +8,16 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
-import pytest
 from attrs import evolve
 
+from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.model.api.kinds import causes_of_new, find_kind
 from wavetank.model.api.objects import as_stored, decode_object, encode_object
 
 RECORDED = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
 
-pytestmark = pytest.mark.skipif(
-    not RECORDED.exists(), reason="needs the shared recordings beside the clone"
-)
+pytestmark = needs(RECORDED)
 
 OTHERS = {
     "Deployment.spec.template.metadata.creationTimestamp": "null is no longer written",

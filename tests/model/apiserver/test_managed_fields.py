@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from tests.external_data import needs
 from tests.model.apiserver.applied import (
     CONFIG_MAP,
     MORNING,
@@ -91,7 +92,7 @@ def recorded_owners() -> Iterator[tuple[dict[str, Any], Fields]]:
                 yield obj, frozenset[Any]().union(*fields)
 
 
-@pytest.mark.skipif(not RECORDED.exists(), reason="the recordings are not here")
+@needs(RECORDED)
 def test_a_created_object_is_owned_as_by_a_real_api_server() -> None:
     count = 0
     for obj, fields in recorded_owners():

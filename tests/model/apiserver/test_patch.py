@@ -12,6 +12,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.model.api.schema.openapi import struct_of
 from wavetank.model.apiserver.json_patch import json_patch
@@ -303,7 +304,7 @@ def said(obj: dict[str, Any]) -> dict[str, Any]:
     return {**obj, "metadata": metadata, "status": None}
 
 
-@pytest.mark.skipif(not RECORDED.exists(), reason="the recordings are not here")
+@needs(RECORDED)
 def test_recorded_patches_give_the_recorded_objects() -> None:
     """Kubernetes 1.20 wrote a label that was null as one without a value; those are left out."""
     applied = refused = 0

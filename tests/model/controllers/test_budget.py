@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from tests.external_data import skip_reason
 from tests.paths import SHARED
 from wavetank.model.controllers.budget import (
     Budget,
@@ -45,7 +46,7 @@ def test_an_evicted_pod_counts_as_gone_until_its_deletion_is_overdue() -> None:
 def test_every_recorded_sync_of_a_budget_gives_the_same_status() -> None:
     path = RECORDED / "disruption_budget.jsonl.gz"
     if not path.exists():
-        pytest.skip(f"the recorded decisions are not there: {path}")
+        pytest.skip(skip_reason(path))
     different = []
     with gzip.open(path, "rt") as lines:
         cases = [json.loads(line) for line in lines]

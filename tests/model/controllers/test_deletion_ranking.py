@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.external_data import skip_reason
 from tests.paths import SHARED
 from wavetank.model.controllers.deletion_ranking import (
     Candidate,
@@ -88,7 +89,7 @@ def candidate(pod: dict[str, Any]) -> Candidate:
 def test_every_recorded_ranking_is_the_same() -> None:
     path = RECORDED / "replicaset_scale_down.jsonl.gz"
     if not path.exists():
-        pytest.skip(f"the recorded decisions are not there: {path}")
+        pytest.skip(skip_reason(path))
     different = []
     with gzip.open(path, "rt") as lines:
         cases = [json.loads(line) for line in lines]

@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from tests.external_data import skip_reason
 from tests.paths import SHARED
 from wavetank.model.controllers.scaling import (
     ReplicaSetSize,
@@ -84,7 +85,7 @@ def test_unhealthy_old_pods_go_first() -> None:
 def recorded(name: str) -> list[dict[str, object]]:
     path = RECORDED / f"{name}.jsonl.gz"
     if not path.exists():
-        pytest.skip(f"the recorded decisions are not there: {path}")
+        pytest.skip(skip_reason(path))
     with gzip.open(path, "rt") as lines:
         return [json.loads(line) for line in lines]
 

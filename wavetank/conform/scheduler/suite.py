@@ -30,12 +30,12 @@ class SchedulerSuite(ControllersSuite):
     recordings, by = (DECISIONS,), "plugin"
 
     def recognises(self, path: Path, first_line: Mapping[str, Any] | None) -> bool:
-        return FIELDS <= (first_line or {}).keys() or super().recognises(path, first_line)
+        return FIELDS.issubset(first_line or ()) or super().recognises(path, first_line)
 
     def read(self, path: Path) -> Iterator[Case]:
         for number, data in json_lines(path, "one recorded decision"):
             at = f"{path}:{number}"
-            if isinstance(data, dict) and FIELDS <= data.keys():
+            if isinstance(data, dict) and FIELDS.issubset(data):
                 yield Case(_LOG, str(number), at, data, [])
             else:
                 yield parse_case(data, at, number, self.recordings)
