@@ -1,0 +1,27 @@
+"""The admission webhook invariant reports an object that was created although denied."""
+
+from attrs import evolve
+
+from tests.invariants.kube.apiserver.test_updates import POD, STEP, event
+from wavetank.defects.kube.j8_webhook_guards_itself import GUARD, NAME
+from wavetank.invariants.kube.apiserver.admission_webhooks import (
+    what_a_webhook_denies_is_not_made as check,
+)
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.worlds.kube import KUBE
+
+
+def with_webhook(says: str) -> ControlPlane:
+    metadata = ObjectMeta("guard", "", annotations=FrozenMap({f"webhook.wavetank/{NAME}": says}))
+    return KUBE.start(KubeConfig(objects=(evolve(GUARD, metadata=metadata),)))
+
+
+def test_a_pod_that_is_denied_is_told() -> None:
+    made = (event("created", None, POD, Create(POD)),)
+    for says, wrong in (("deny: no", True), ("allow", False)):
+        plane = with_webhook(says)
+        assert bool(list(check(plane, STEP, plane, made))) == wrong

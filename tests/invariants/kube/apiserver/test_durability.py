@@ -1,0 +1,58 @@
+"""The durability invariants report a write that etcd has lost."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from wavetank.invariants.kube.apiserver.durability import (
+    nothing_vanishes_without_a_deletion,
+    what_was_acknowledged_is_there,
+)
+from wavetank.invariants.kube.apiserver.resource_versions import resource_versions_only_grow
+from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.kinds import store_key_of
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.worlds.kube import KUBE
+
+TICK = PassTime(10)
+
+
+def config_map(name: str) -> ConfigMap:
+    return ConfigMap(ObjectMeta(name, uid=f"uid of {name}"))
+
+
+def with_objects(*names: str) -> Store:
+    store = Store()
+    for name in names:
+        store = store.put(store_key_of(config_map(name)), config_map(name))
+    return store
+
+
+def test_a_store_that_goes_on_has_lost_nothing() -> None:
+    store = with_objects("a", "b")
+    gone = store.delete(store_key_of(config_map("a")))
+    assert list(nothing_vanishes_without_a_deletion(store, TICK, gone)) == []
+    assert list(resource_versions_only_grow(store, TICK, gone)) == []
+
+
+def test_a_store_that_is_not_the_same_any_more() -> None:
+    lost = with_objects("a", "other", "later")
+    said = list(nothing_vanishes_without_a_deletion(with_objects("a", "b"), TICK, lost))
+    assert said == [
+        "ConfigMap default/b (uid of b) of resourceVersion 3 is gone, and nobody has deleted it"
+    ]
+    assert list(resource_versions_only_grow(lost, TICK, with_objects("a")))
+
+
+def test_what_was_acknowledged_and_is_not_there() -> None:
+    plane = KUBE.start(KUBE.config())
+    obj = config_map("a")
+    told = Answered("kubectl", Create(obj), Response(201, obj=obj, resource_version=9))
+    (said,) = what_was_acknowledged_is_there(plane, TICK, plane, (told,))
+    assert "it is not there" in said
+    there = evolve(plane, store=plane.store.put(store_key_of(obj), obj))
+    assert list(what_was_acknowledged_is_there(plane, TICK, there, (told,))) == []

@@ -1,0 +1,139 @@
+"""The invariants of UIDs and of writes to pods, each on a valid and an invalid step."""
+
+from itertools import pairwise
+from typing import Any
+
+from attrs import evolve
+from hypothesis import given
+from hypothesis import strategies as st
+
+from tests.invariants.kube.test_convergence import PLANE
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.kube.apiserver.uids import UidSet
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent, Bound
+from wavetank.model.world import Observation, Transition
+from wavetank.model.worlds.kube import KUBE
+
+POD = PLANE.objects("Pod")[0]
+OTHER = PLANE.objects("Pod")[1]
+
+
+class Steps:
+    """Writes by hand, one a step, and what the invariants of kube say of the last."""
+
+    def __init__(self) -> None:
+        self.checker = Checker.of(KUBE, invariants_for(KUBE))
+        self.plane: ControlPlane = PLANE
+        self.readings, _ = self.checker.start(PLANE)
+        self.said: dict[str, tuple[str, ...]] = {}
+
+    def _step(self, verb: str, obj: Any, before: Any, store: Any, *more: Observation) -> "Steps":
+        meta = obj.metadata
+        request = Delete(obj.kind, key_of(obj), grace_period_seconds=0)
+        event = ApiEvent(
+            verb, obj.kind, key_of(obj), meta.uid, store.revision, "us", obj, before, request, 0
+        )
+        moved = Transition(evolve(self.plane, store=store), (event, *more))
+        self.readings, found = self.checker.read(self.readings, self.plane, PassTime(1), moved)
+        self.readings = self.checker.reach(self.readings, moved.world, self.plane)
+        self.plane = moved.world
+        self.said = {finding.invariant.name: finding.evidence for finding in found}
+        return self
+
+    def put(self, obj: Any, *more: Observation) -> "Steps":
+        before = self.plane.object(obj.kind, key_of(obj))
+        store = self.plane.store.put(store_key(obj.kind, key_of(obj)), obj)
+        return self._step("created" if before is None else "updated", obj, before, store, *more)
+
+    def delete(self, obj: Any) -> "Steps":
+        before = self.plane.object(obj.kind, key_of(obj))
+        store = self.plane.store.delete(store_key(obj.kind, key_of(obj)))
+        return self._step("deleted", before, before, store)
+
+
+def named(pod: Any, name: str, uid: str) -> Any:
+    return evolve(
+        pod,
+        metadata=evolve(pod.metadata, name=name, uid=uid),
+        status=evolve(pod.status, phase="Pending"),
+    )
+
+
+def test_a_pod_that_moves() -> None:
+    spec = evolve(POD.spec, node_name="n9")
+    assert "one_bind_a_pod" in Steps().put(evolve(POD, spec=spec)).said
+    assert Steps().put(evolve(POD, status=evolve(POD.status, phase="Pending"))).said == {}
+
+
+def test_a_deletion_that_is_taken_back() -> None:
+    meta = evolve(POD.metadata, deletion_timestamp=40)
+    steps = Steps().put(evolve(POD, metadata=meta))
+    assert steps.said == {}
+    assert "deletion_is_not_taken_back" in steps.put(POD).said
+
+
+def test_a_pod_that_comes_back_to_life() -> None:
+    ended = evolve(POD, status=evolve(POD.status, phase="Failed"))
+    steps = Steps().put(ended)
+    assert steps.said == {}
+    assert "a_pod_that_has_ended_stays_so" in steps.put(POD).said
+
+
+def test_a_node_with_too_much_on_it() -> None:
+    node = PLANE.object("Node", POD.spec.node_name)
+    small = evolve(
+        node, status=evolve(node.status, allocatable=node.status.allocatable.set("cpu", 1))
+    )
+    steps = Steps().put(small)
+    assert steps.said == {}
+    pod = named(POD, "more", "uid-7000")
+    steps.put(evolve(pod, spec=evolve(pod.spec, node_name="")))
+    bound = Bound(key_of(pod), "uid-7000", pod.spec.node_name, "scheduler")
+    assert "node_is_not_overcommitted" in steps.put(pod, bound).said
+
+
+def test_a_uid_of_an_object_that_exists() -> None:
+    twin = named(POD, "twin", OTHER.metadata.uid)
+    steps = Steps().put(twin)
+    other = store_key("Pod", key_of(OTHER))
+    assert steps.said["names_and_uids_are_unique"] == (
+        f"{other} and /registry/pods/default/twin both have uid {OTHER.metadata.uid}",
+    )
+    assert "uids_are_never_reused" in steps.said
+    assert steps.put(named(POD, "fine", "uid-7000")).said == {}
+
+
+def test_a_uid_of_an_object_that_is_gone() -> None:
+    steps = Steps().delete(POD)
+    assert steps.said == {}
+    steps.put(named(POD, "next", POD.metadata.uid))
+    assert set(steps.said) == {"uids_are_never_reused"}
+
+
+def test_a_cache_shows_a_predecessor() -> None:
+    steps = Steps().delete(POD)
+    name = "a_cache_shows_a_predecessor"
+    assert name in {inv.name for inv in steps.readings.unreached}
+    steps.put(named(POD, POD.metadata.name, "uid-7000"))
+    assert name not in {inv.name for inv in steps.readings.unreached}
+
+
+@given(st.lists(st.integers(0, 12).map("uid-{:04}".format) | st.sampled_from(["a", "7", "x-7"])))
+def test_a_set_of_uids_agrees_with_set(uids: list[str]) -> None:
+    made, expected = UidSet(), set()
+    for uid in uids:
+        assert (uid in made) == (uid in expected)
+        made = made.add(uid)
+        expected.add(uid)
+    forwards = UidSet()
+    for uid in sorted(expected):
+        forwards = forwards.add(uid)
+    assert (made, hash(made)) == (forwards, hash(forwards))
+    for runs in made.runs.values():
+        assert all(one[1] + 1 < two[0] for one, two in pairwise(runs))

@@ -1,0 +1,159 @@
+"""The invariants of single writes, each on a valid and an invalid write."""
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.invariants.kube.test_convergence import PLANE
+from wavetank.invariants.kube.apiserver.deletion import (
+    a_pod_has_its_time_to_end,
+    no_finalizer_comes_after_the_deletion,
+    what_a_finalizer_holds_stays,
+)
+from wavetank.invariants.kube.apiserver.pod_binding import (
+    a_gated_pod_is_not_bound,
+    a_pod_that_ends_is_not_bound,
+)
+from wavetank.invariants.kube.apiserver.resource_versions import (
+    a_resource_version_stands_for_one_state,
+    an_answer_tells_what_was_written,
+)
+from wavetank.invariants.kube.apiserver.updates import (
+    an_identity_never_changes,
+    spec_and_status_are_written_apart,
+    the_generation_counts_changes_of_the_spec,
+)
+from wavetank.invariants.kube.kubelet.pod_status import restarts_are_not_forgotten
+from wavetank.model.api.container_status import ContainerStatus
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.wire import Rest
+from wavetank.model.apiserver.requests import Delete, Response, Update, UpdateStatus
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.sorts import ProcessName
+
+STEP = PassTime(1)
+POD = PLANE.objects("Pod")[0]
+WEB = PLANE.object("Deployment", "default/web")
+ME = ProcessName("us")
+Check = Callable[..., Iterator[str]]
+
+
+def event(verb: str, before: Any, obj: Any, request: Any) -> ApiEvent:
+    meta = obj.metadata
+    return ApiEvent(verb, obj.kind, key_of(obj), meta.uid, 99, ME, obj, before, request, 0)
+
+
+def updated(check: Check, before: Any, obj: Any, request: type[Any] = Update) -> list[str]:
+    """What is said of an update."""
+    return list(check(PLANE, STEP, PLANE, (event("updated", before, obj, request(obj)),)))
+
+
+def with_meta(obj: Any, **changes: Any) -> Any:
+    return evolve(obj, metadata=evolve(obj.metadata, **changes))
+
+
+def with_spec(obj: Any, **changes: Any) -> Any:
+    return evolve(obj, spec=evolve(obj.spec, **changes))
+
+
+def with_status(obj: Any, **changes: Any) -> Any:
+    return evolve(obj, status=evolve(obj.status, **changes))
+
+
+def restarted(times: int) -> Any:
+    return with_status(POD, container_statuses=(ContainerStatus("web", restart_count=times),))
+
+
+GATED = with_spec(POD, rest=Rest({"schedulingGates": ({"name": "example.com/quota"},)}))
+GOING = with_meta(POD, deletion_timestamp=40)
+MORE = with_meta(WEB, generation=WEB.metadata.generation + 1)
+FINE: list[tuple[Check, Any, Any, type[Any]]] = [
+    (an_identity_never_changes, POD, with_meta(POD, labels=WEB.metadata.labels), Update),
+    (the_generation_counts_changes_of_the_spec, WEB, with_spec(MORE, replicas=9), Update),
+    (the_generation_counts_changes_of_the_spec, WEB, WEB, UpdateStatus),
+    (spec_and_status_are_written_apart, POD, with_status(POD, reason="x"), UpdateStatus),
+    (no_finalizer_comes_after_the_deletion, POD, with_meta(POD, finalizers=("a",)), Update),
+    (a_pod_that_ends_is_not_bound, with_spec(POD, node_name=""), POD, Update),
+    (restarts_are_not_forgotten, restarted(1), restarted(2), UpdateStatus),
+]
+BROKEN: list[tuple[Check, Any, Any, type[Any]]] = [
+    (an_identity_never_changes, POD, with_meta(POD, creation_timestamp=77), Update),
+    (the_generation_counts_changes_of_the_spec, WEB, with_spec(WEB, replicas=9), Update),
+    (the_generation_counts_changes_of_the_spec, WEB, MORE, Update),
+    (spec_and_status_are_written_apart, POD, with_status(POD, reason="x"), Update),
+    (spec_and_status_are_written_apart, WEB, with_spec(WEB, replicas=9), UpdateStatus),
+    (
+        no_finalizer_comes_after_the_deletion,
+        GOING,
+        with_meta(GOING, finalizers=("a",)),
+        Update,
+    ),
+    (a_pod_that_ends_is_not_bound, with_spec(GOING, node_name=""), GOING, Update),
+    (a_gated_pod_is_not_bound, with_spec(GATED, node_name=""), GATED, Update),
+    (restarts_are_not_forgotten, restarted(2), restarted(1), UpdateStatus),
+]
+
+
+@pytest.mark.parametrize(("check", "before", "after", "request_type"), FINE)
+def test_an_update_that_is_fine(
+    check: Check, before: Any, after: Any, request_type: type[Any]
+) -> None:
+    assert updated(check, before, after, request_type) == []
+
+
+@pytest.mark.parametrize(("check", "before", "after", "request_type"), BROKEN)
+def test_an_update_that_is_not(
+    check: Check, before: Any, after: Any, request_type: type[Any]
+) -> None:
+    assert len(updated(check, before, after, request_type)) == 1
+
+
+def deleted(check: Check, pod: Any, grace: int | None) -> list[str]:
+    request = Delete("Pod", key_of(pod), grace_period_seconds=grace)
+    return list(check(PLANE, STEP, PLANE, (event("deleted", pod, pod, request),)))
+
+
+def test_a_running_pod_is_removed_by_who_gives_it_no_time() -> None:
+    assert deleted(a_pod_has_its_time_to_end, POD, 0) == []
+    (said,) = deleted(a_pod_has_its_time_to_end, POD, None)
+    assert said.endswith(f"while it was Running on {POD.spec.node_name}")
+
+
+def test_what_a_finalizer_holds_is_not_removed() -> None:
+    assert deleted(what_a_finalizer_holds_stays, POD, 0) == []
+    assert deleted(what_a_finalizer_holds_stays, with_meta(POD, finalizers=("a",)), 0)
+
+
+def test_two_states_of_one_resource_version() -> None:
+    check, key = a_resource_version_stands_for_one_state, store_key("Pod", key_of(POD))
+    was = PLANE.store.keys[key]
+    now = PLANE.store.put(key, GOING).keys[key]
+    assert list(check(key, was, STEP, now)) == []
+    assert list(check(key, was, STEP, evolve(was, value=GOING)))
+
+
+def test_an_answer_with_another_state_than_was_written() -> None:
+    plane = evolve(PLANE, store=PLANE.store.put(store_key("Pod", key_of(POD)), GOING))
+    version = plane.store.revision
+
+    def said(response: Response) -> list[str]:
+        answered = (Answered(ME, Update(GOING), response),)
+        return list(an_answer_tells_what_was_written(PLANE, STEP, plane, answered))
+
+    assert said(Response(obj=GOING, resource_version=version)) == []
+    assert said(Response(obj=POD, resource_version=version))
+    assert said(Response(obj=GOING, resource_version=version - 1))
+
+
+def test_the_write_that_removes_an_object_is_answered_with_what_it_would_have_been() -> None:
+    key = store_key("Pod", key_of(POD))
+    held = PLANE.store.put(key, with_meta(GOING, finalizers=("a",)))
+    plane = evolve(PLANE, store=held.delete(key))
+    response = Response(obj=GOING, resource_version=plane.store.revision)
+    answered = (Answered(ME, Update(GOING), response),)
+    assert not list(an_answer_tells_what_was_written(PLANE, STEP, plane, answered))

@@ -1,0 +1,58 @@
+"""The invariants of watches report a gap in the events and a stale relist."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from wavetank.invariants.kube.apiserver.watches import a_watch_leaves_nothing_out
+from wavetank.invariants.kube.controllers.informers import an_informer_never_goes_back
+from wavetank.model.cluster.cluster import ControlPlane, Informer
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.failures import BreakWatch
+from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.cluster.work import CatchUp, Receive, Relist
+from wavetank.model.worlds.kube import KUBE
+
+PODS = "scheduler/Pod"
+
+
+def pods_are_made() -> ControlPlane:
+    """Three pods, of which the scheduler has not been told."""
+    plane = KUBE.start(KubeConfig())
+    for name in ("deployment-controller", "replicaset-controller"):
+        plane = KUBE.step(plane, CatchUp(name)).world
+    while KUBE.why_not(plane, ServerReceives("api-1")) is None:
+        plane = KUBE.step(plane, ServerReceives("api-1")).world
+    return plane
+
+
+BEFORE = pods_are_made()
+
+
+def at(plane: ControlPlane, position: int) -> ControlPlane:
+    """The world in which the scheduler has come as far with its pods."""
+    informer = evolve(plane.informers["Pod"]["scheduler"], position=position)
+    watching = plane.informers["Pod"].set("scheduler", informer)
+    return evolve(plane, informers=plane.informers.set("Pod", watching))
+
+
+def test_one_event_after_the_other() -> None:
+    after = KUBE.step(BEFORE, Receive(PODS)).world
+    assert list(a_watch_leaves_nothing_out(BEFORE, Receive(PODS), after)) == []
+    first = after.informers["Pod"]["scheduler"].position
+    (said,) = a_watch_leaves_nothing_out(BEFORE, Receive(PODS), at(after, first + 1))
+    pod = after.objects("Pod")[0].metadata.name
+    assert said.endswith(f"and never of the change of Pod default/{pod} at {first}")
+
+
+def test_the_same_event_again() -> None:
+    same = list(a_watch_leaves_nothing_out(BEFORE, Receive(PODS), BEFORE))
+    assert len(same) == 1
+
+
+def test_a_list_that_is_older_than_the_last() -> None:
+    broken = KUBE.step(BEFORE, BreakWatch(PODS)).world
+    after = KUBE.step(broken, Relist(PODS)).world
+    assert list(an_informer_never_goes_back(broken, Relist(PODS), after)) == []
+    assert Informer().position < broken.informers["Pod"]["scheduler"].position
+    assert len(list(an_informer_never_goes_back(broken, Relist(PODS), at(after, 1)))) == 1

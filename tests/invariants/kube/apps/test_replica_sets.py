@@ -1,0 +1,22 @@
+"""The ReplicaSet invariants report a pod created for a terminating ReplicaSet."""
+
+from __future__ import annotations
+
+from tests.invariants.kube.running_pod import POD
+from tests.model.controllers.conftest import Driven
+from wavetank.invariants.kube.apps.replica_sets import who_is_deleted_makes_no_pods
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.observed import Asked
+from wavetank.model.controllers.replica_set import REPLICA_SET
+
+
+def test_a_replica_set_on_its_way_out_makes_no_pods() -> None:
+    controller = Driven(REPLICA_SET)
+    metadata = ObjectMeta("web", uid="rs", deletion_timestamp=9)
+    controller.sees(ReplicaSet(metadata, ReplicaSetSpec(1)))
+    view = controller.around.view
+    asked = Asked(REPLICA_SET.name, "default/web", Create(POD), True, view, None)
+    (said,) = who_is_deleted_makes_no_pods(None, asked)
+    assert said.endswith("for the ReplicaSet default/web, which is being deleted")

@@ -1,0 +1,275 @@
+"""Each invariant of Deployments, ReplicaSets, StatefulSets and DaemonSets can be violated.
+
+A controller is run by hand, as it is and with one of its decisions made wrongly; the monitors are
+told what it has seen and asked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.model.controllers.conftest import Driven
+from wavetank.invariants.invariant import declared
+from wavetank.invariants.kube.apps.daemon_sets import (
+    daemons_are_on_every_node,
+    daemons_are_replaced_within_bounds,
+)
+from wavetank.invariants.kube.apps.deployments import (
+    a_rollout_stays_within_its_surge,
+    recreate_waits_for_old_pods,
+)
+from wavetank.invariants.kube.apps.replica_sets import pods_that_serve_go_last
+from wavetank.invariants.kube.apps.stateful_sets import (
+    a_pod_comes_once_its_old_claim_is_gone,
+    stateful_pods_are_replaced_from_the_top,
+    stateful_pods_come_and_go_in_order,
+    stateful_sets_converge,
+)
+from wavetank.model.api.daemon_set import (
+    DaemonSet,
+    DaemonSetSpec,
+    DaemonSetUpdateStrategy,
+    NodeByNode,
+)
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import (
+    Container,
+    Pod,
+    PodSpec,
+    PodStatus,
+    ResourceRequirements,
+    pod_template,
+    with_ready,
+)
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet, StatefulSetSpec
+from wavetank.model.api.storage import (
+    PersistentVolumeClaim,
+    PersistentVolumeClaimSpec,
+    StorageClass,
+)
+from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.workloads import (
+    Deployment,
+    DeploymentSpec,
+    DeploymentStrategy,
+    ReplicaSet,
+    ReplicaSetSpec,
+)
+from wavetank.model.cluster.config import GIB, KubeConfig, example_node
+from wavetank.model.cluster.users import RollOut
+from wavetank.model.controllers import deployment, replica_set
+from wavetank.model.controllers.daemon_set import placing
+from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
+from wavetank.model.controllers.stateful_set import controller as sets
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.worlds.fair_round import fair_round
+from wavetank.model.worlds.kube import KUBE
+
+WEB = FrozenMap({"app": "web"})
+SELECTOR = LabelSelector(WEB)
+OLD, NEW = (pod_template(WEB, PodSpec((Container("web", f"web:{n}"),))) for n in (1, 2))
+
+DECLARED = {invariant.name: invariant for invariant in declared()}
+
+
+def told(monitor: Callable[..., Any], seen: Iterable[Any]) -> list[str]:
+    """All that the monitor says of what was seen."""
+    invariant = DECLARED[monitor.__name__]
+    state, said = invariant.start, []
+    assert invariant.sees is not None
+    for each in seen:
+        if isinstance(each, invariant.sees):
+            sentences = monitor(state, each)
+            while True:
+                try:
+                    said.append(next(sentences))
+                except StopIteration as end:
+                    state = end.value
+                    break
+    return said
+
+
+def pod(name: str, owner: Any, *, ready: bool = True, node: str = "n1", version: str = "") -> Pod:
+    labels = WEB.set("controller-revision-hash", version) if version else WEB
+    labels = labels.set("statefulset.kubernetes.io/pod-name", name)
+    metadata = ObjectMeta(
+        name, uid=f"uid-{name}", labels=labels, owner_references=(owner_of(owner),)
+    )
+    status = with_ready(PodStatus("Running"), ready, 0)
+    return Pod(metadata, evolve(OLD.spec, node_name=node), status)
+
+
+def rollout(strategy: str = "RollingUpdate", paused: bool = False) -> Driven:
+    """A Deployment with a new template, and three pods of the old one."""
+    spec = DeploymentSpec(3, SELECTOR, NEW, DeploymentStrategy(strategy), paused=paused)
+    web = Deployment(ObjectMeta("web", uid="uid-web"), spec)
+    metadata = ObjectMeta("old", uid="uid-old", labels=WEB, owner_references=(owner_of(web),))
+    size = 0 if strategy == "Recreate" else 3
+    old = ReplicaSet(metadata, ReplicaSetSpec(size, SELECTOR, OLD))
+    driven = Driven(deployment.DEPLOYMENT)
+    driven.sees(web, old, pod("a", old))
+    driven.works()
+    return driven
+
+
+def test_a_new_version_starts_within_the_surge(monkeypatch: pytest.MonkeyPatch) -> None:
+    monitor = a_rollout_stays_within_its_surge
+    assert told(monitor, rollout().observed) == []
+    assert told(monitor, rollout(paused=True).observed) == []
+    made = "wavetank.model.controllers.new_replica_set.new_replica_set_replicas"
+    monkeypatch.setattr(made, lambda strategy, total, new: strategy.replicas)
+    assert "6 pods in all, 4 may be" in told(monitor, rollout().observed)[0]
+    monkeypatch.setattr(deployment, "is_scaling", lambda web, sizes: False)
+    assert "is paused" in told(monitor, rollout(paused=True).observed)[0]
+
+
+def test_recreate_has_no_two_versions_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monitor = recreate_waits_for_old_pods
+    assert told(monitor, rollout("Recreate").observed) == []
+    monkeypatch.setattr(deployment, "is_terminal", lambda pod: True)
+    assert "pod a is still there" in told(monitor, rollout("Recreate").observed)[0]
+
+
+def test_a_ready_pod_is_not_deleted_before_one_that_is_not(monkeypatch: pytest.MonkeyPatch) -> None:
+    def shrinks() -> Driven:
+        rs = ReplicaSet(ObjectMeta("web", uid="uid-rs"), ReplicaSetSpec(1, SELECTOR, OLD))
+        driven = Driven(replica_set.REPLICA_SET)
+        driven.sees(rs, pod("a", rs), pod("b", rs, ready=False))
+        driven.works()
+        return driven
+
+    assert told(pods_that_serve_go_last, shrinks().observed) == []
+    monkeypatch.setattr(replica_set, "ranked", lambda pods, *_: pods)
+    said = told(pods_that_serve_go_last, shrinks().observed)
+    assert "default/a, though b is of less use" in said[0]
+
+
+def stateful(*pods: tuple[str, bool], replicas: int = 3) -> Driven:
+    """A StatefulSet with pods of an old version, of which some are ready."""
+    db = StatefulSet(ObjectMeta("db", uid="uid-db"), StatefulSetSpec(replicas, SELECTOR, NEW))
+    driven = Driven(sets.STATEFUL_SET)
+    driven.sees(db, *(pod(name, db, ready=ready, version="old") for name, ready in pods))
+    driven.works()
+    return driven
+
+
+def test_stateful_pods_wait_for_each_other(monkeypatch: pytest.MonkeyPatch) -> None:
+    monitor = stateful_pods_come_and_go_in_order
+    up, down = ("db-0", True), ("db-0", False)
+    for pods in ((up,), (down,), (up, ("db-1", True), ("db-3", True), ("db-4", True))):
+        assert told(monitor, stateful(*pods).observed) == []
+    monkeypatch.setattr(sets.Sync, "is_healthy", lambda sync, pod: True)
+    assert "though db-0 is not up" in told(monitor, stateful(down).observed)[0]
+
+
+def test_stateful_pods_are_replaced_one_by_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    monitor = stateful_pods_are_replaced_from_the_top
+    all_up = [(f"db-{n}", True) for n in range(3)]
+    assert told(monitor, stateful(*all_up).observed) == []
+    right = sets.outdated
+    monkeypatch.setattr(sets, "most_unavailable", lambda db: 3)
+    assert "1 of them are not up already" in told(monitor, stateful(*all_up).observed)[0]
+    monkeypatch.setattr(sets, "outdated", lambda sync: right(sync)[::-1][:1])
+    assert "though db-1 is as old" in told(monitor, stateful(*all_up).observed)[0]
+
+
+def test_daemons_are_replaced_node_by_node(monkeypatch: pytest.MonkeyPatch) -> None:
+    def updates() -> Driven:
+        logs = DaemonSet(ObjectMeta("logs", uid="uid-logs"), DaemonSetSpec(SELECTOR, NEW))
+        nodes = [example_node(f"n{n}", "a") for n in range(3)]
+        driven = Driven(DAEMON_SET)
+        driven.sees(logs, *nodes, *(pod(f"l{n}", logs, node=f"n{n}") for n in range(3)))
+        driven.works()
+        return driven
+
+    assert told(daemons_are_replaced_within_bounds, updates().observed) == []
+    right = placing.resolve_int_or_percent
+    monkeypatch.setattr(
+        placing,
+        "resolve_int_or_percent",
+        lambda said, of, round_up: 3 * right(said, of, round_up=True),
+    )
+    said = told(daemons_are_replaced_within_bounds, updates().observed)
+    assert "1 may wait for their new one, and n0 do already" in said[0]
+
+
+def test_at_rest_every_number_and_every_node_has_its_pod() -> None:
+    db = StatefulSet(ObjectMeta("db"), StatefulSetSpec(2, SELECTOR, OLD))
+    logs = DaemonSet(ObjectMeta("logs"), DaemonSetSpec(SELECTOR, OLD))
+    plane = KUBE.start(KubeConfig(objects=(db, logs)))
+    missing = list(stateful_sets_converge(plane))
+    assert missing == [
+        "StatefulSet default/db has no pod db-0",
+        "StatefulSet default/db has no pod db-1",
+    ]
+    assert len(list(daemons_are_on_every_node(plane))) == 3
+    for _ in range(3):
+        plane = fair_round(KUBE, plane)
+    assert list(stateful_sets_converge(plane)) == []
+    assert list(daemons_are_on_every_node(plane)) == []
+
+
+@pytest.mark.parametrize(("policy", "is_excused"), [("Delete", True), ("Retain", False)])
+def test_a_pod_may_have_waited_for_a_claim_that_went_unnoticed(
+    policy: str, is_excused: bool
+) -> None:
+    claim = freeze({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"]}})
+    spec = StatefulSetSpec(
+        1,
+        SELECTOR,
+        OLD,
+        volume_claim_templates=(claim,),
+        persistent_volume_claim_retention_policy=ClaimRetention(when_scaled=policy),
+    )
+    db = StatefulSet(ObjectMeta("db"), spec)
+    missing = ["StatefulSet default/db has no pod db-0"]
+    nobody = KUBE.start(KubeConfig(objects=(db,)))
+    assert list(stateful_sets_converge(nobody)) == ([] if is_excused else missing)
+    strict = list(a_pod_comes_once_its_old_claim_is_gone(nobody))
+    assert strict == (missing if is_excused else [])
+    size = ResourceRequirements(FrozenMap({"storage": GIB}))
+    modes = Rest({"accessModes": ("ReadWriteOnce",)})
+    there = PersistentVolumeClaim(
+        ObjectMeta("data-db-0"), PersistentVolumeClaimSpec(size, rest=modes)
+    )
+    kept = KUBE.start(KubeConfig(objects=(db, there)))
+    assert list(stateful_sets_converge(kept)) == missing
+
+
+@pytest.mark.parametrize(("wanted", "is_excused"), [("gone", True), ("fast", False)])
+def test_pods_may_wait_for_a_volume_whose_storage_class_is_gone(
+    wanted: str, is_excused: bool
+) -> None:
+    template = freeze({"metadata": {"name": "data"}, "spec": {"storageClassName": wanted}})
+    spec = StatefulSetSpec(1, SELECTOR, OLD, volume_claim_templates=(template,))
+    db = StatefulSet(ObjectMeta("db"), spec)
+    size = ResourceRequirements(FrozenMap({"storage": GIB}))
+    modes = Rest({"accessModes": ("ReadWriteOnce",)})
+    claim = PersistentVolumeClaim(
+        ObjectMeta("data-db-0"), PersistentVolumeClaimSpec(size, wanted, rest=modes)
+    )
+    fast = StorageClass(ObjectMeta("fast", ""), "disks.example.com")
+    plane = KUBE.start(KubeConfig(objects=(db, claim, fast)))
+    missing = ["StatefulSet default/db has no pod db-0"]
+    assert list(stateful_sets_converge(plane)) == ([] if is_excused else missing)
+    elsewhere = KUBE.start(KubeConfig(objects=(db, claim)))  # nobody waits for volumes there
+    assert list(stateful_sets_converge(elsewhere)) == missing
+
+
+def test_a_surge_that_never_gets_ready_leaves_the_old_daemon_beside_the_new() -> None:
+    strategy = DaemonSetUpdateStrategy(rolling_update=NodeByNode(3, 0))
+    logs = DaemonSet(ObjectMeta("logs"), DaemonSetSpec(SELECTOR, OLD, strategy))
+    plane = KUBE.start(KubeConfig(objects=(logs,), wishes=1, bad_images=("web:2",)))
+    for _ in range(3):
+        plane = fair_round(KUBE, plane)
+    plane = KUBE.step(plane, RollOut("DaemonSet default/logs", "web:2")).world
+    for _ in range(3):
+        plane = fair_round(KUBE, plane)
+    assert len(plane.objects("Pod")) == 6
+    assert list(daemons_are_on_every_node(plane)) == []

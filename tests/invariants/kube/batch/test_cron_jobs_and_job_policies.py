@@ -1,0 +1,119 @@
+"""The invariants of cron schedules and Job policies, on valid and invalid input."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.invariants.kube.monitor_inputs import (
+    JOB,
+    NOW,
+    WORKER,
+    cron,
+    running,
+    said_of,
+    telling,
+)
+from wavetank.invariants.kube.batch.cron_jobs import (
+    SCHEDULED_TIME_ANNOTATION,
+    a_cron_job_tells_of_its_jobs,
+    a_job_starts_when_its_schedule_says,
+    jobs_that_run_are_kept,
+    who_is_replaced_goes_first,
+)
+from wavetank.invariants.kube.batch.job_policies import (
+    a_failed_pod_is_made_again_later,
+    a_job_is_over_by_its_policies,
+)
+from wavetank.invariants.kube.oracle.cron import latest_scheduled_time
+from wavetank.model.api.batch import (
+    CronJob,
+    CronJobStatus,
+    Job,
+    JobSpec,
+    JobStatus,
+    SuccessPolicy,
+    SuccessPolicyRule,
+)
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import Condition, ObjectMeta, key_of
+from wavetank.model.api.pod import PodStatus
+from wavetank.model.api.service import ObjectReference
+from wavetank.model.api.times import format_time
+from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.frozen_map import FrozenMap
+
+
+def due(at: str) -> Create:
+    notes = FrozenMap({SCHEDULED_TIME_ANNOTATION: f"2026-03-29T{at}:00Z"})
+    return Create(Job(ObjectMeta("tick-1", annotations=notes)))
+
+
+@pytest.mark.parametrize(
+    ("it", "at", "complaint"),
+    [
+        (cron("*/5 * * * *"), "01:05", ""),
+        (cron("*/5 * * * *"), "01:00", "names 2026-03-29T01:05:00Z"),
+        (cron("1-59/2 * * * *"), "01:04", "names 2026-03-29T01:05:00Z"),
+        (cron("0 3 * mar sun", "Europe/Berlin"), "01:00", ""),
+        (cron("0 2 * * *", "Europe/Berlin"), "01:00", "names no such time"),
+        (cron("0 1 28 * sun"), "01:00", ""),
+        (cron("0 1 28 * *"), "01:00", "names no such time"),
+        (cron("* 0 * * *", starting_deadline_seconds=60), "00:59", "60 s are the most"),
+        (cron("* * * * *", suspend=True), "01:05", "suspended"),
+    ],
+)
+def test_jobs_start_when_their_schedule_says(it: CronJob, at: str, complaint: str) -> None:
+    found = said_of(a_job_starts_when_its_schedule_says, due(at), it)
+    assert found == [] if not complaint else complaint in found[0]
+
+
+def ended(name: str, type: str, at: int) -> Job:
+    metadata = ObjectMeta(name, uid=name, owner_references=(owner_of(cron("* * * * *")),))
+    return Job(metadata, JobSpec(), JobStatus((Condition(type),), at, at))
+
+
+def test_a_cron_job_knows_and_keeps_its_jobs() -> None:
+    old, new = ended("tick-1", "Complete", 60), ended("tick-2", "Complete", 120)
+    tick = cron("* * * * *", successful_jobs_history_limit=1)
+    monitor: Any = jobs_that_run_are_kept
+    assert said_of(monitor, Delete("Job", key_of(old)), tick, old, new) == []
+    assert "1 are kept" in said_of(monitor, Delete("Job", key_of(new)), tick, old, new)[0]
+    monitor = a_cron_job_tells_of_its_jobs
+    right = CronJobStatus(last_successful_time=120)
+    assert said_of(monitor, telling(tick, right), tick, old, new) == []
+    runs = evolve(right, active=(ObjectReference("Job", "default", "tick-2", "tick-2"),))
+    assert "tick-2 runs, which has ended" in said_of(monitor, telling(tick, runs), tick, new)[0]
+    other = evolve(tick, spec=evolve(tick.spec, concurrency_policy="Replace"), status=runs)
+    begun = evolve(new, status=JobStatus())
+    monitor = who_is_replaced_goes_first
+    assert "tick-2 still runs" in said_of(monitor, Create(new), other, begun)[0]
+
+
+def test_a_job_is_over_when_its_policies_say_so() -> None:
+    monitor: Any = a_job_is_over_by_its_policies
+    since = JobStatus(start_time=NOW - 100)
+    late = evolve(JOB, spec=evolve(JOB.spec, active_deadline_seconds=90), status=since)
+    told = evolve(since, conditions=(Condition("FailureTarget", reason="DeadlineExceeded"),))
+    assert said_of(monitor, telling(late, told), late) == []
+    assert "it runs for 100 s, 90 are the most" in said_of(monitor, telling(late, since), late)[0]
+    early = evolve(late, status=JobStatus(start_time=NOW))
+    assert "DeadlineExceeded, which is not so" in said_of(monitor, telling(early, told), early)[0]
+    policy = SuccessPolicy((SuccessPolicyRule("0-1", 1),))
+    some = evolve(JOB, spec=evolve(JOB.spec, success_policy=policy))
+    well = evolve(running(WORKER, JOB, "a"), status=PodStatus("Succeeded"))
+    assert "[1] have succeeded" in said_of(monitor, telling(some, JobStatus()), some, well)[0]
+
+
+def test_a_number_that_has_failed_for_good_is_left_alone() -> None:
+    monitor = a_failed_pod_is_made_again_later
+    assert said_of(monitor, Create(WORKER), JOB) == []
+    lost = evolve(JOB, status=JobStatus(failed_indexes="0-1"))
+    assert "number 1 has failed for good" in said_of(monitor, Create(WORKER), lost)[0]
+
+
+def test_times_are_told_as_the_api_writes_them() -> None:
+    assert latest_scheduled_time("0 3 * * *", "Europe/Berlin", 0, NOW) == NOW - 300
+    assert format_time(NOW - 300) == "2026-03-29T01:00:00Z"

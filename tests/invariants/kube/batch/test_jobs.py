@@ -1,0 +1,135 @@
+"""The invariants of Job counts and of Job creation by CronJobs, on valid and invalid input."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.invariants.kube.apiserver.test_updates import PLANE, STEP, event
+from wavetank.invariants.kube.batch.cron_jobs import (
+    CRON_JOB_CONTROLLER,
+    SCHEDULED_TIME_ANNOTATION,
+    a_time_has_one_job,
+    jobs_that_may_not_overlap_do_not,
+)
+from wavetank.invariants.kube.batch.jobs import (
+    FinishedPods,
+    a_job_counts_each_pod_once,
+    a_job_ends_for_a_reason,
+    a_job_has_no_pods_too_many,
+    ended_pods,
+    what_a_job_has_counted_stays_counted,
+)
+from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
+from wavetank.model.api.batch import CronJob, CronJobSpec, CronJobStatus, Job, JobSpec, JobStatus
+from wavetank.model.api.kinds import owner_of, store_key_of
+from wavetank.model.api.meta import Condition, ObjectMeta, OwnerReference, key_of
+from wavetank.model.api.pod import Pod, PodStatus
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.service import ObjectReference
+from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
+from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.client.index import Cache
+from wavetank.model.client.observed import Asked
+from wavetank.model.client.view import View
+from wavetank.model.cluster.config import batch_job
+from wavetank.model.evolve import evolve as changed
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Uid
+
+JOB = evolve(
+    batch_job(JobSpec(2, 2, 1, LabelSelector())), metadata=ObjectMeta("work", uid=Uid("job"))
+)
+NEW = JobStatus()
+ONE_OF_EACH = FinishedPods(frozenset({("job", "pod-1")}), frozenset({("job", "pod-2")}))
+
+
+def said_of(status: JobStatus, before: JobStatus = NEW) -> list[str]:
+    """What is said of a Job whose status becomes this one, with one pod of either sort."""
+    was, now = (evolve(JOB, status=each) for each in (before, status))
+    written = (event("updated", was, now, UpdateStatus(now)),)
+    about: list[Iterable[str]] = [
+        a_job_counts_each_pod_once(PLANE, STEP, PLANE, written, ONE_OF_EACH),
+        a_job_ends_for_a_reason(PLANE, STEP, PLANE, written, ONE_OF_EACH),
+        what_a_job_has_counted_stays_counted(PLANE, STEP, PLANE, written),
+    ]
+    return [sentence for each in about for sentence in each]
+
+
+def test_a_job_may_tell_what_there_was() -> None:
+    assert said_of(JobStatus(succeeded=1, failed=1)) == []
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "complaint"),
+    [
+        (JobStatus(), JobStatus(succeeded=2), "2 pods have succeeded, there were 1"),
+        (JobStatus(succeeded=1), JobStatus(), "told that 1 pods had succeeded, and now tells 0"),
+        (JobStatus(), JobStatus((Condition("Complete"),)), "complete with 1 of 2 completions"),
+        (
+            JobStatus(),
+            JobStatus((Condition("Failed", reason="BackoffLimitExceeded"),)),
+            "has failed after 1 failures, it stands 1",
+        ),
+        (JobStatus((Condition("Failed"),)), JobStatus(), "was Failed, and is so no longer"),
+    ],
+)
+def test_a_job_may_not_tell_anything_else(
+    before: JobStatus, after: JobStatus, complaint: str
+) -> None:
+    (sentence,) = said_of(after, before)
+    assert complaint in sentence
+
+
+def asked(process: str, request: Any, *objects: Any, memory: Any = None) -> Asked:
+    """A process asks for something while it sees these objects."""
+    kinds = tuple(dict.fromkeys((*(obj.kind for obj in objects), "Pod", "Job")))
+    caches = tuple(
+        Cache.of(FrozenMap({key_of(obj): Cached(obj, 1) for obj in objects if obj.kind == kind}))
+        for kind in kinds
+    )
+    view = View(kinds, caches, 100)
+    return Asked(process, key_of(objects[0]), request, True, view, memory)  # type: ignore[arg-type]
+
+
+def sentences(monitor: Any) -> list[str]:
+    return list(monitor)
+
+
+def test_pods_that_are_not_seen_yet_count_for_a_job() -> None:
+    about = ObjectMeta("work-1", uid=Uid("pod"), owner_references=(owner_of(JOB),))
+    seen = asked(
+        JOB_CONTROLLER, Create(Pod(ObjectMeta())), JOB, Pod(about), memory=FrozenMap({"x": 1})
+    )
+    assert sentences(a_job_has_no_pods_too_many(FrozenMap(), seen)) == []
+    hidden = FrozenMap({"default/work-2": "job"})
+    (sentence,) = sentences(a_job_has_no_pods_too_many(hidden, seen))
+    assert "1 of its pods run and 1 more are on their way, 2 may run at once" in sentence
+
+
+def test_a_time_has_one_job_and_none_beside_another_where_that_is_forbidden() -> None:
+    cron = CronJob(ObjectMeta("tick", uid=Uid("cron")), CronJobSpec(concurrency_policy="Forbid"))
+    notes = FrozenMap({SCHEDULED_TIME_ANNOTATION: "now"})
+    job = Job(ObjectMeta("tick-1", annotations=notes, owner_references=(owner_of(cron),)))
+    made = (event("created", None, job, Create(job)),)
+    there = changed(PLANE, store=PLANE.store.put(store_key_of(cron), cron))
+    for count, plane, complaints in ((1, there, 0), (2, there, 1), (2, PLANE, 0)):
+        started = FrozenMap({"cron now": count})
+        found = list(a_time_has_one_job(PLANE, STEP, plane, made, started))
+        assert len(found) == complaints
+    named = CronJobStatus((ObjectReference(Job.kind, "default", "tick-1"),))
+    for told, count in ((cron, 0), (evolve(cron, status=named), 1)):
+        seen = asked(CRON_JOB_CONTROLLER, Create(job), told, job)
+        assert len(sentences(jobs_that_may_not_overlap_do_not(None, seen))) == count
+
+
+def test_a_pod_that_its_job_deletes_unaware_of_its_success_may_count_as_failed() -> None:
+    owner = OwnerReference(kind="Job", name="work", uid=Uid("job"), controller=True)
+    about = ObjectMeta("work-1", uid=Uid("pod"), owner_references=(owner,), deletion_timestamp=9)
+    pod = Pod(about, JOB.spec.template.spec, PodStatus(phase="Succeeded"))
+    by_a_user = event("updated", pod, pod, Delete("Pod", "default/work-1"))
+    assert not ended_pods(FinishedPods(), PLANE, by_a_user, PLANE).badly
+    assert ended_pods(FinishedPods(), PLANE, evolve(by_a_user, by=JOB_CONTROLLER), PLANE).badly

@@ -1,0 +1,245 @@
+"""The invariants of objects that controllers create, report on and delete."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.invariants.kube.monitor_inputs import (
+    CLAIM,
+    DAEMON,
+    FAST,
+    JOB,
+    LOG,
+    MEMBER,
+    MODES,
+    SET,
+    WEB,
+    WORKER,
+    cron,
+    named,
+    running,
+    said_of,
+    telling,
+)
+from wavetank.invariants.kube.apps.daemon_sets import (
+    a_daemon_is_made_for_a_node,
+    a_daemon_set_tells_what_there_is,
+)
+from wavetank.invariants.kube.apps.deployments import a_deployment_tells_what_there_is
+from wavetank.invariants.kube.apps.revision_history import (
+    the_newest_version_has_the_highest_number,
+    versions_in_use_are_kept,
+)
+from wavetank.invariants.kube.apps.stateful_sets import (
+    a_claim_goes_with_whom_its_policy_names,
+    a_stateful_pod_has_its_identity,
+    a_stateful_set_tells_what_there_is,
+)
+from wavetank.invariants.kube.batch.cron_jobs import no_time_of_a_schedule_is_missed
+from wavetank.invariants.kube.batch.job_policies import a_job_that_cannot_end_well_fails
+from wavetank.invariants.kube.batch.jobs import a_job_pod_has_work_of_its_own
+from wavetank.invariants.kube.controllers.dependents import what_is_made_is_as_its_owner_says
+from wavetank.invariants.kube.controllers.expectations import nobody_waits_for_what_has_happened
+from wavetank.invariants.kube.networking.service_allocation import no_address_is_lost
+from wavetank.invariants.kube.storage.persistent_volumes import volumes_find_their_places
+from wavetank.model.api.batch import (
+    JobSpec,
+)
+from wavetank.model.api.controller_revision import ControllerRevision
+from wavetank.model.api.daemon_set import DaemonSetStatus
+from wavetank.model.api.kinds import owner_of, store_key_of
+from wavetank.model.api.meta import Condition, ObjectMeta, key_of
+from wavetank.model.api.stateful_set import (
+    ClaimRetention,
+    StatefulSetStatus,
+)
+from wavetank.model.api.storage import (
+    PersistentVolumeClaim,
+)
+from wavetank.model.api.workloads import DeploymentStatus, ReplicaSet
+from wavetank.model.apiserver.ranges import ADDRESSES, RangeAllocation
+from wavetank.model.apiserver.requests import Create, Delete, Update
+from wavetank.model.cluster.config import KubeConfig, batch_job, example_node
+from wavetank.model.controllers.expectations import Expectations
+from wavetank.model.controllers.job.pods import new_pod as new_worker
+from wavetank.model.controllers.stateful_set.members import new_pod as new_member
+from wavetank.model.evolve import evolve as changed
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.container import EXIT_CODES
+from wavetank.model.sorts import ProcessName
+from wavetank.model.worlds.fair_round import fair_round
+from wavetank.model.worlds.kube import KUBE
+
+
+@pytest.mark.parametrize(
+    ("monitor", "owner", "right", "wrong", "complaint"),
+    [
+        (
+            what_is_made_is_as_its_owner_says,
+            SET,
+            MEMBER,
+            named(MEMBER, owner_references=()),
+            "not managed by StatefulSet default/db",
+        ),
+        (
+            what_is_made_is_as_its_owner_says,
+            LOG,
+            DAEMON,
+            named(DAEMON, labels=FrozenMap()),
+            "lacks labels",
+        ),
+        (
+            a_stateful_pod_has_its_identity,
+            SET,
+            MEMBER,
+            new_member(SET, SET.spec.template, "db-v2", 2),
+            "none of db-0, db-1",
+        ),
+        (
+            a_stateful_pod_has_its_identity,
+            SET,
+            MEMBER,
+            evolve(MEMBER, spec=WEB.spec.template.spec),
+            "its host is not called db-0",
+        ),
+        (
+            a_daemon_is_made_for_a_node,
+            LOG,
+            DAEMON,
+            evolve(DAEMON, spec=WEB.spec.template.spec),
+            "not for one node",
+        ),
+        (
+            a_job_pod_has_work_of_its_own,
+            JOB,
+            WORKER,
+            new_worker(JOB, 3, None),
+            "3 is no number of its",
+        ),
+    ],
+)
+def test_what_is_made_is_as_its_owner_says(
+    monitor: Any, owner: Any, right: Any, wrong: Any, complaint: str
+) -> None:
+    assert said_of(monitor, Create(right), owner) == []
+    assert complaint in said_of(monitor, Create(wrong), owner)[0]
+
+
+def test_two_pods_never_work_on_one_number() -> None:
+    monitor = a_job_pod_has_work_of_its_own
+    busy = running(WORKER, JOB, "work-1-a")
+    assert "work-1-a has number 1" in said_of(monitor, Create(WORKER), JOB, busy)[0]
+
+
+def test_a_claim_goes_with_whom_its_policy_names() -> None:
+    monitor = a_claim_goes_with_whom_its_policy_names
+    policy = ClaimRetention(when_scaled="Delete")
+    it = evolve(SET, spec=evolve(SET.spec, persistent_volume_claim_retention_policy=policy))
+    kept, pods = PersistentVolumeClaim(ObjectMeta("data-db-0")), (owner_of(MEMBER),)
+    assert said_of(monitor, Update(kept), it) == []
+    assert said_of(monitor, Update(named(kept, name="data-db-2", owner_references=pods)), it) == []
+    (sentence,) = said_of(monitor, Update(named(kept, owner_references=pods)), it)
+    assert "it is given to ['Pod'], its policy says []" in sentence
+
+
+def test_what_has_happened_is_not_waited_for() -> None:
+    plane = KUBE.start(KubeConfig())
+    assert list(nobody_waits_for_what_has_happened(plane, frozenset())) == []
+    name = ProcessName("replicaset-controller")
+    waits = changed(plane.processes[name], memory=FrozenMap({"uid": Expectations(1, ("pod",))}))
+    plane = changed(plane, processes=plane.processes.set(name, waits))
+    (sentence,) = nobody_waits_for_what_has_happened(plane, frozenset())
+    assert "waits for 1 pods of uid to appear and 1 to go" in sentence
+
+
+def test_an_address_that_no_service_has_is_lost() -> None:
+    config = KubeConfig(nodes=(), objects=(), controllers=("address-repair",), gives_addresses=True)
+    plane = KUBE.start(config)
+    assert list(no_address_is_lost(plane)) == []
+    given = RangeAllocation(ObjectMeta(ADDRESSES["IPv4"], ""), (5,))
+    plane = changed(plane, store=plane.store.put(store_key_of(given), given))
+    assert list(no_address_is_lost(plane)) == ["1 addresses are given away, and Services have 0"]
+
+
+def test_a_status_tells_what_there_is() -> None:
+    pods = [running(MEMBER, SET, "db-0"), running(MEMBER, SET, "db-1")]
+    right = StatefulSetStatus(2, 2, 2, 2, 2, "db-v2", "db-v2")
+    monitor: Any = a_stateful_set_tells_what_there_is
+    assert said_of(monitor, telling(SET, right), SET, *pods) == []
+    wrong = evolve(right, ready_replicas=1)
+    assert "ready_replicas is 1, it sees 2" in said_of(monitor, telling(SET, wrong), SET, *pods)[0]
+
+    nodes, daemon = [example_node(f"n{n}", "a") for n in (1, 2)], running(DAEMON, LOG, "log-1")
+    some = DaemonSetStatus(1, 0, 2, 1, 1, 1)
+    monitor = a_daemon_set_tells_what_there_is
+    assert said_of(monitor, telling(LOG, some), LOG, daemon, *nodes) == []
+    found = said_of(monitor, telling(LOG, evolve(some, number_unavailable=0)), LOG, daemon, *nodes)
+    assert "number_unavailable is 0, it sees 1" in found[0]
+
+    available = Condition("Available", "False")
+    monitor = a_deployment_tells_what_there_is
+    assert said_of(monitor, telling(WEB, DeploymentStatus(conditions=(available,))), WEB) == []
+    enough = DeploymentStatus(conditions=(Condition("Available", "True"),))
+    assert "0 pods are available" in said_of(monitor, telling(WEB, enough), WEB)[0]
+
+
+def test_versions_in_use_are_kept() -> None:
+    monitor = versions_in_use_are_kept
+    old = ReplicaSet(ObjectMeta("web-1", uid="web-1", owner_references=(owner_of(WEB),)))
+    keeps_none = evolve(WEB, spec=evolve(WEB.spec, revision_history_limit=0, paused=True))
+    gone = Delete(old.kind, key_of(old))
+    assert said_of(monitor, gone, keeps_none, evolve(old, spec=evolve(old.spec, replicas=0))) == []
+    assert (
+        "only 1 are as young"
+        in said_of(monitor, gone, WEB, evolve(old, spec=evolve(old.spec, replicas=0)))[0]
+    )
+    rolling = evolve(keeps_none, spec=evolve(keeps_none.spec, paused=False))
+    empty = evolve(old, spec=evolve(old.spec, replicas=0))
+    assert "under way" in said_of(monitor, gone, rolling, empty)[0]
+    busy = evolve(old, spec=evolve(old.spec, replicas=1))
+    assert "has pods" in said_of(monitor, gone, keeps_none, busy)[0]
+    revision = ControllerRevision(ObjectMeta("db-v2", owner_references=(owner_of(SET),)))
+    pod = running(MEMBER, SET, "db-0")
+    gone = Delete(revision.kind, key_of(revision))
+    assert said_of(monitor, gone, SET, revision) == []
+    assert "pod default/db-0 is of that version" in said_of(monitor, gone, SET, revision, pod)[0]
+
+
+def test_what_is_due_is_missed_until_it_is_done() -> None:
+    """In a world that has just begun nothing is done yet, and all is after some rounds."""
+    asked = JobSpec(backoff_limit=0)
+    fails = batch_job(asked, "fails")
+    template = evolve(
+        fails.spec.template, metadata=ObjectMeta(annotations=FrozenMap({EXIT_CODES: "1"}))
+    )
+    world = KubeConfig(
+        nodes=(example_node("n1", "a"),),
+        objects=(
+            FAST,
+            evolve(CLAIM, spec=evolve(CLAIM.spec, storage_class_name="fast", rest=MODES)),
+            cron("* * * * *"),
+            evolve(fails, spec=evolve(fails.spec, template=template)),
+            LOG,
+        ),
+        begins="2026-03-29T01:05:00Z",
+    )
+    plane = KUBE.start(world)
+    asks = (
+        volumes_find_their_places,
+        no_time_of_a_schedule_is_missed,
+        a_job_that_cannot_end_well_fails,
+    )
+    later = evolve(plane, clock=plane.clock + 100)
+    assert [len(list(ask(later))) for ask in asks] == [1, 1, 1]
+    for _ in range(8):
+        plane = fair_round(KUBE, plane)
+    assert [list(ask(plane)) for ask in asks] == [[], [], []]
+    ask = the_newest_version_has_the_highest_number
+    assert list(ask(plane)) == []
+    log = plane.object("DaemonSet", "default/log")
+    rolled = evolve(log, spec=evolve(log.spec, template=fails.spec.template))
+    rolled_out = changed(plane, store=plane.store.put(store_key_of(rolled), rolled))
+    assert "is the newest version of default/log, and is not its template" in next(ask(rolled_out))

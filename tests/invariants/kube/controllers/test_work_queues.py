@@ -1,0 +1,36 @@
+"""A controller retries after a server error, and only then."""
+
+import pytest
+
+from wavetank.invariants.kube.controllers.work_queues import SyncErrors, who_was_refused_tries_again
+from wavetank.model.apiserver.requests import Get, Response
+from wavetank.model.client.observed import Answered, ReconcileRan
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+
+ME = ProcessName("job-controller")
+ASK = Get("Job", "default/work")
+DONE, CONFLICT, DOWN = Response(), Response(409, "Conflict"), Response(503, "ServiceUnavailable")
+
+
+@pytest.mark.parametrize(
+    ("answers", "again", "complaint"),
+    [
+        ((DONE,), None, ""),
+        ((CONFLICT,), None, ""),
+        ((DOWN,), 0, ""),
+        ((DOWN, DONE), None, ""),
+        ((DOWN,), None, "done with default/work, and never looks again"),
+        ((DONE,), 0, "it looks again at once, and nothing was refused"),
+    ],
+)
+def test_who_looks_again(answers: tuple[Response, ...], again: int | None, complaint: str) -> None:
+    syncs: FrozenMap[ProcessName, SyncErrors] = FrozenMap()
+    for answer in answers:
+        heard = who_was_refused_tries_again(syncs, Answered(ME, ASK, answer))
+        with pytest.raises(StopIteration) as end:
+            next(heard)
+        syncs = end.value.value
+    ran = ReconcileRan(ME, "default/work", "", again)
+    said = list(who_was_refused_tries_again(syncs, ran))
+    assert said == [] if not complaint else complaint in said[0]

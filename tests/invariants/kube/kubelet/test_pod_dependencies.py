@@ -1,0 +1,45 @@
+"""The invariants of mounted ConfigMaps report a stale version."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from tests.invariants.kube.storage.test_attachments import PLANE
+from tests.invariants.kube.test_convergence import with_object
+from tests.model.controllers.test_volumes import pod
+from wavetank.defects.kube.h14_mixed_configuration import settings
+from wavetank.invariants.kube.kubelet.pod_dependencies import (
+    mounted_configuration_is_followed,
+    replicas_have_one_configuration,
+)
+from wavetank.model.api.meta import OwnerReference
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.machine import Sandbox
+from wavetank.model.sorts import Uid
+
+
+def mounting(plane: ControlPlane, node: str, name: str, version: int) -> ControlPlane:
+    """A pod of the ReplicaSet ``web`` runs there, with the ConfigMap as of this version."""
+    owner = OwnerReference("ReplicaSet", "web", Uid("rs"))
+    made = pod(name, node)
+    metadata = evolve(made.metadata, uid=Uid(name), owner_references=(owner,))
+    plane = with_object(plane, evolve(made, metadata=metadata))
+    runs = (ContainerRun("db", state="running", started_at=0),)
+    versions = FrozenMap({"ConfigMap default/web": version})
+    sandbox = Sandbox(f"default/{name}", Uid(name), containers=runs, mounted=versions)
+    machine = plane.machines[node].with_pod(sandbox)
+    return evolve(plane, machines=plane.machines.set(node, machine))
+
+
+def test_a_configuration_that_is_not_followed() -> None:
+    plane = with_object(PLANE, settings("blue"))
+    newest = plane.store.revision
+    plane = mounting(plane, "n1", "one", newest)
+    assert list(mounted_configuration_is_followed(plane)) == []
+    assert list(replicas_have_one_configuration(plane)) == []
+    plane = mounting(plane, "n2", "two", newest - 1)
+    (old,) = mounted_configuration_is_followed(plane)
+    assert old.startswith(f"pod default/two on n2 has ConfigMap default/web as of {newest - 1}")
+    assert len(list(replicas_have_one_configuration(plane))) == 1

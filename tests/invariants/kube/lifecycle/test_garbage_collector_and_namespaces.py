@@ -1,0 +1,221 @@
+"""The invariants of garbage collection and namespace deletion, on valid and invalid input."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import evolve
+
+from tests.invariants.kube.running_pod import KEY, UID
+from tests.model.controllers.conftest import Driven
+from wavetank.invariants.kube.controllers.dependents import orphans_find_their_owner
+from wavetank.invariants.kube.lifecycle.garbage_collector import (
+    OrphanedDependents,
+    deletions_come_to_their_end,
+    foreground_waits_for_what_blocks,
+    left_behind,
+    nothing_outlives_all_its_owners,
+    orphans_stay,
+    the_collector_deletes_whom_it_saw,
+    what_an_owner_holds_is_not_collected,
+)
+from wavetank.invariants.kube.lifecycle.namespaces import (
+    a_deleted_namespace_goes,
+    a_namespace_goes_last,
+    nothing_new_in_a_terminating_namespace,
+    what_guards_pods_outlives_them,
+)
+from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTOR, GARBAGE_COLLECTORS
+from wavetank.invariants.kube.storage.attachments import BINDER
+from wavetank.invariants.kube.storage.persistent_volumes import a_volume_has_one_claim
+from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.kinds import owner_of, store_key_of
+from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
+from wavetank.model.api.namespace import Namespace, NamespaceSpec
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec
+from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
+from wavetank.model.apiserver.requests import Delete, Update
+from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached, fill
+from wavetank.model.client.index import Cache
+from wavetank.model.client.observed import Asked
+from wavetank.model.client.view import View
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig, web_deployment
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.processes import crash, start_process
+from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL
+from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.evolve import evolve as changed
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.worlds.served import served_layer
+
+TICK = PassTime(10)
+EMPTY = served_layer().start(KubeConfig(objects=()))
+
+
+def config_map(name: str, *owned_by: ConfigMap, **metadata: Any) -> ConfigMap:
+    """A ConfigMap, which others own."""
+    references = tuple(
+        OwnerReference("ConfigMap", owner.metadata.name, owner.metadata.uid, api_version="v1")
+        for owner in owned_by
+    )
+    uid = f"uid of {name}"
+    return ConfigMap(ObjectMeta(name, uid=uid, owner_references=references, **metadata))
+
+
+def plane_with(*objects: Any) -> ControlPlane:
+    """The empty cluster with these objects, which its API servers have seen."""
+    store = EMPTY.store
+    for obj in objects:
+        store = store.put(store_key_of(obj), obj)
+    cache = fill(store.revision, store.keys.values())
+    servers = {name: evolve(each, cache=cache) for name, each in EMPTY.servers.items()}
+    return changed(EMPTY, store=store, servers=FrozenMap(servers))
+
+
+def event(verb: str, obj: Any, before: Any = None, by: str = GARBAGE_COLLECTORS[0]) -> ApiEvent:
+    """What can be seen of a write."""
+    request = Delete(obj.kind, key_of(obj))
+    return ApiEvent(verb, obj.kind, key_of(obj), obj.metadata.uid, 9, by, obj, before, request, 0)
+
+
+OWNER = config_map("owner")
+CHILD = config_map("child", OWNER)
+COLLECTED = event("deleted", CHILD, CHILD)
+
+
+def test_an_object_is_collected_whose_owner_is_there() -> None:
+    def said(*objects: Any) -> list[str]:
+        before = plane_with(*objects)
+        return list(what_an_owner_holds_is_not_collected(before, TICK, before, (COLLECTED,)))
+
+    (sentence,) = said(OWNER, CHILD)
+    assert "though its owner ConfigMap default/owner" in sentence
+    assert said(CHILD) == []
+    waiting = config_map("owner", deletion_timestamp=5, finalizers=("foregroundDeletion",))
+    assert said(waiting, CHILD) == []
+
+
+def test_an_object_outlives_its_owner() -> None:
+    (sentence,) = nothing_outlives_all_its_owners(plane_with(CHILD))
+    assert "ConfigMap default/child is still there, and its owner is gone" in sentence
+    assert not list(nothing_outlives_all_its_owners(plane_with(OWNER, CHILD)))
+    both = config_map("child", OWNER, config_map("other"))
+    assert not list(nothing_outlives_all_its_owners(plane_with(OWNER, both)))
+
+
+def test_an_owner_is_let_go_before_what_blocks_it() -> None:
+    waiting = config_map("owner", deletion_timestamp=5, finalizers=("foregroundDeletion",))
+
+    def said(*objects: Any) -> list[str]:
+        found = {f"ConfigMap {key_of(obj)}": Cached(obj, 1) for obj in objects}
+        view = View((EVERYTHING,), (Cache.of(FrozenMap(found)),))
+        asked = Asked(GARBAGE_COLLECTORS[0], "owner", Update(OWNER, 1), True, view, None)
+        return list(foreground_waits_for_what_blocks(None, asked))
+
+    (sentence,) = said(waiting, CHILD)
+    assert "ConfigMap default/child is still there" in sentence
+    assert said(waiting) == []
+
+
+def test_what_was_to_stay_is_collected() -> None:
+    orphaning = config_map("owner", deletion_timestamp=5, finalizers=("orphan",))
+    plane = plane_with(orphaning, CHILD)
+    asked = event("updated", orphaning, OWNER, by="kubectl")
+    assert left_behind(OrphanedDependents(), plane, asked, plane) == OrphanedDependents(), (
+        "not heard of"
+    )
+    plane = start_process(crash(plane, COLLECTOR_OF_ALL), COLLECTOR_OF_ALL)
+    left = left_behind(OrphanedDependents(), plane, asked, plane)
+    (sentence,) = orphans_stay(plane, TICK, plane, (COLLECTED,), left)
+    assert "was to leave it" in sentence
+    let_go = event("deleted", CHILD, config_map("child"))
+    assert not list(orphans_stay(plane, TICK, plane, (let_go,), left))
+
+
+TERMINATING = Namespace(ObjectMeta("x", "", uid="uid of x", deletion_timestamp=5))
+INSIDE = config_map("inside", namespace="x")
+
+
+def test_a_namespace_stays_for_ever() -> None:
+    (sentence,) = a_deleted_namespace_goes(plane_with(TERMINATING, INSIDE))
+    assert sentence == "the namespace x is still there, with 1 object"
+    held = config_map("inside", namespace="x", finalizers=("example.com/held",))
+    assert not list(a_deleted_namespace_goes(plane_with(TERMINATING, held)))
+    others = evolve(TERMINATING, spec=NamespaceSpec(("kubernetes", "example.com/cleaner")))
+    assert not list(a_deleted_namespace_goes(plane_with(others)))
+
+
+def test_a_namespace_goes_before_what_is_in_it() -> None:
+    gone = event("deleted", TERMINATING, TERMINATING)
+    (sentence,) = a_namespace_goes_last(EMPTY, TICK, plane_with(INSIDE), (gone,))
+    assert sentence == "the namespace x is gone, and ConfigMap x/inside is in it"
+    assert not list(a_namespace_goes_last(EMPTY, TICK, plane_with(OWNER), (gone,)))
+
+
+def test_what_guards_pods_goes_before_they_have_ended() -> None:
+    removed = event("deleted", INSIDE, by="namespace-controller")
+    pod = Pod(ObjectMeta("web", "x", uid="uid of web", deletion_timestamp=30))
+    (sentence,) = what_guards_pods_outlives_them(plane_with(pod), TICK, EMPTY, (removed,))
+    assert sentence.endswith("while the pod x/web has not ended")
+    assert not list(what_guards_pods_outlives_them(EMPTY, TICK, EMPTY, (removed,)))
+
+
+def test_something_new_in_a_namespace_on_its_way_out() -> None:
+    made = event("created", INSIDE, by="kubectl")
+
+    def said(namespace: Namespace) -> list[str]:
+        plane = plane_with(namespace)
+        return list(nothing_new_in_a_terminating_namespace(plane, TICK, plane, (made,)))
+
+    (sentence,) = said(TERMINATING)
+    assert "though the namespace x is on its way out" in sentence
+    assert said(Namespace(ObjectMeta("x", ""))) == []
+
+
+def test_an_orphan_is_taken_in_and_a_stranger_let_go() -> None:
+    web = web_deployment(1)
+    template = web.spec.template
+    rs = ReplicaSet(
+        ObjectMeta("web-1", uid="uid-rs"), ReplicaSetSpec(1, web.spec.selector, template)
+    )
+    owned = (owner_of(rs),)
+    labels = template.labels
+    right = Pod(ObjectMeta("a", labels=labels, owner_references=owned), template.spec)
+    orphan = Pod(ObjectMeta("b", labels=labels), template.spec)
+    stranger = Pod(ObjectMeta("c", owner_references=owned), template.spec)
+    assert list(orphans_find_their_owner(plane_with(rs, right))) == []
+    assert list(orphans_find_their_owner(plane_with(rs, orphan, stranger))) == [
+        "Pod default/b is an orphan that ReplicaSet default/web-1 selects",
+        "Pod default/c is of ReplicaSet default/web-1, which selects others",
+    ]
+
+
+def test_a_deletion_that_nothing_holds_up_ends() -> None:
+    gone = config_map("gone", finalizers=("orphan",), deletion_timestamp=1)
+    held = config_map("held", finalizers=("orphan", "example.com/backup"), deletion_timestamp=1)
+    plane = plane_with(gone, held)
+    streams = {"ConfigMap": FrozenMap({GARBAGE_COLLECTORS[0]: None})}
+    plane = changed(plane, informers=plane.informers.update(streams))
+    (sentence,) = deletions_come_to_their_end(plane)
+    assert "ConfigMap default/gone is still there, and nothing holds it" in sentence
+
+
+def test_a_volume_stays_with_its_claim() -> None:
+    def disk(uid: str) -> PersistentVolume:
+        rest = FrozenMap({"claimRef": FrozenMap({"uid": uid})})
+        return PersistentVolume(ObjectMeta("disk", ""), PersistentVolumeSpec(rest=rest))
+
+    for uid, count in (("one", 0), ("two", 1)):
+        seen = event("updated", disk(uid), disk("one"), by=BINDER)
+        found = list(a_volume_has_one_claim(EMPTY, TICK, EMPTY, (seen,)))
+        assert len(found) == count
+
+
+def test_the_garbage_collector_deletes_by_uid() -> None:
+    view = Driven(REPLICA_SET).around.view
+    for uid, is_right in ((UID, True), (None, False)):
+        asked = Asked(GARBAGE_COLLECTOR, KEY, Delete("Pod", KEY, uid=uid), True, view, None)
+        assert (not list(the_collector_deletes_whom_it_saw(None, asked))) == is_right

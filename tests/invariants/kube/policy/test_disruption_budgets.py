@@ -1,0 +1,77 @@
+"""The invariants of PodDisruptionBudgets and evictions, each on a state that violates it."""
+
+from typing import Any
+
+from attrs import evolve
+
+from tests.invariants.kube.running_pod import KEY, POD, STEP, event
+from tests.invariants.kube.test_convergence import PLANE, with_object
+from wavetank.invariants.kube.policy.disruption_budgets import (
+    an_eviction_is_paid_for,
+    budgets_are_counted,
+    evictions_are_not_forgotten,
+    paid_for,
+)
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.policy import (
+    PodDisruptionBudget,
+    PodDisruptionBudgetSpec,
+    PodDisruptionBudgetStatus,
+)
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.apiserver.requests import Evict, Response, UpdateStatus
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.frozen_map import FrozenMap
+
+COUNTED = PodDisruptionBudgetStatus(1, 3, 2, 3, 1)
+BUDGET = PodDisruptionBudget(
+    ObjectMeta("web", generation=1),
+    PodDisruptionBudgetSpec(LabelSelector(FrozenMap({"app": "web"})), min_available=2),
+    COUNTED,
+)
+GUARDED = with_object(PLANE, BUDGET)
+
+
+def status(**changes: Any) -> PodDisruptionBudget:
+    return evolve(BUDGET, status=evolve(COUNTED, **changes))
+
+
+def test_a_budget_at_rest_tells_how_its_pods_are() -> None:
+    assert list(budgets_are_counted(GUARDED)) == []
+    for wrong in (status(current_healthy=2), status(disruptions_allowed=2), status()):
+        metadata = evolve(wrong.metadata, generation=2 if wrong == BUDGET else 1)
+        plane = with_object(PLANE, evolve(wrong, metadata=metadata))
+        assert len(list(budgets_are_counted(plane))) == 1
+
+
+def test_an_evicted_pod_is_remembered_until_it_goes() -> None:
+    name, by = POD.metadata.name, "disruption-controller"
+    evicted = status(disrupted_pods=FrozenMap({name: 90}))
+    wrote = event("updated", evicted, BUDGET, by, UpdateStatus(BUDGET))
+    paid = frozenset({f"default/{name}"})
+    (said,) = evictions_are_not_forgotten(PLANE, STEP, PLANE, (wrote,), paid)
+    assert f"forgets that {name} was evicted 10 s ago" in said
+    going = with_object(PLANE, evolve(POD, metadata=evolve(POD.metadata, deletion_timestamp=130)))
+    assert list(evictions_are_not_forgotten(PLANE, STEP, going, (wrote,), paid)) == []
+
+
+def test_an_eviction_takes_one_disruption() -> None:
+    going = evolve(POD, metadata=evolve(POD.metadata, deletion_timestamp=130))
+    deleted = event("updated", POD, going, KUBECTL, Evict(KEY))
+    check = an_eviction_is_paid_for
+    assert list(check(GUARDED, STEP, GUARDED, (deleted,), frozenset({KEY}))) == []
+    (said,) = check(GUARDED, STEP, GUARDED, (deleted,), frozenset())
+    assert "default/web was not charged for it" in said
+    for left, is_right in ((0, True), (1, False)):
+        charged = event("updated", BUDGET, status(disruptions_allowed=left), KUBECTL, Evict(KEY))
+        assert (not list(check(GUARDED, STEP, GUARDED, (charged,), frozenset()))) == is_right
+        assert KEY in paid_for(frozenset(), GUARDED, charged, GUARDED)
+
+
+def test_a_pod_that_serves_nobody_goes_for_nothing() -> None:
+    unready = evolve(POD, status=evolve(POD.status, conditions=()))
+    plane = with_object(with_object(PLANE, status(current_healthy=2)), unready)
+    refused = Answered(KUBECTL, Evict(KEY), Response(429, "TooManyRequests"))
+    (said,) = an_eviction_is_paid_for(plane, STEP, plane, (refused,), frozenset())
+    assert said.endswith("though it is not ready, and enough others are")

@@ -1,0 +1,24 @@
+"""The binding invariants report two concurrent bindings of one pod."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from tests.invariants.kube.running_pod import KEY, UID
+from tests.invariants.kube.test_convergence import PLANE
+from wavetank.invariants.kube.scheduler.binding import one_binding_a_pod_is_under_way
+from wavetank.model.apiserver.requests import Bind
+from wavetank.model.client.process import Running
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.program import Waiting
+from wavetank.model.scheduler.scheduler import SCHEDULER
+
+
+def test_one_binding_at_a_time() -> None:
+    scheduler = PLANE.processes[SCHEDULER.name]
+    binds = [Running(KEY, Waiting("bind", (), (), Bind(KEY, n, UID)), True) for n in ("n1", "n2")]
+    twice = evolve(scheduler, running=FrozenMap(enumerate(binds)))
+    (said,) = one_binding_a_pod_is_under_way(SCHEDULER.name, twice)
+    assert said == f"scheduler binds {KEY} to n2 while it is already binding it"
+    once = evolve(scheduler, running=FrozenMap({0: binds[0]}))
+    assert list(one_binding_a_pod_is_under_way(SCHEDULER.name, once)) == []

@@ -1,0 +1,158 @@
+"""The preemption invariants, on actual decisions and on wrong variants of them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.model.controllers.conftest import Driven, granted
+from wavetank.invariants.asking import fold
+from wavetank.invariants.kube.scheduler.preemption import (
+    Cascade,
+    a_cascade_goes_down,
+    one_arrival_drives_out_once,
+    only_less_important_pods_make_room,
+    preemption_keeps_within_budgets,
+    room_is_made_where_it_costs_least,
+    room_that_is_made_is_kept,
+    victims_are_what_it_takes,
+)
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRequirements
+from wavetank.model.api.policy import (
+    PodDisruptionBudget,
+    PodDisruptionBudgetSpec,
+    PodDisruptionBudgetStatus,
+)
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.apiserver.requests import Get, Request, Response
+from wavetank.model.client.observed import Asked, MakesRoom, ReconcileBegan
+from wavetank.model.cluster.config import example_node
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler import preempting
+from wavetank.model.scheduler.scheduler import SCHEDULER
+from wavetank.model.sorts import Uid
+
+
+def pod(name: str, node: str, priority: int, cpu: int, since: int = 0) -> Pod:
+    asked = ResourceRequirements(FrozenMap({"cpu": cpu}))
+    spec = PodSpec((Container("main", "web:1", asked),), node, priority=priority)
+    status = PodStatus("Running", start_time=since) if node else PodStatus()
+    return Pod(ObjectMeta(name, uid=Uid(name), labels=FrozenMap({"app": name})), spec, status)
+
+
+def works(scheduler: Driven) -> None:
+    """It does what there is to do; the API server has what it has."""
+
+    def answered(request: Request) -> Response:
+        if not isinstance(request, Get):
+            return granted(request)
+        found = scheduler.objects[request.kind].get(request.key)
+        return Response(404) if found is None else Response(obj=found)
+
+    scheduler.works(answered)
+
+
+def a_pod_makes_room() -> Driven:
+    """``late`` needs 1,200 of 2,000 millicores; ``guarded`` has a budget that can spare nobody."""
+    scheduler = Driven(SCHEDULER)
+    budget = PodDisruptionBudget(
+        ObjectMeta("guarded"),
+        PodDisruptionBudgetSpec(LabelSelector(FrozenMap({"app": "guarded"})), min_available=1),
+        PodDisruptionBudgetStatus(disruptions_allowed=0),
+    )
+    scheduler.sees(
+        *(example_node(name, "zone-a") for name in ("n1", "n2", "n3")),
+        budget,
+        pod("small", "n1", 1, 300, since=5),
+        pod("large", "n1", 1, 1200),
+        pod("guarded", "n2", 0, 1500),
+        pod("equal", "n3", 10, 1500),
+        pod("late", "", 10, 1200),
+    )
+    works(scheduler)
+    return scheduler
+
+
+STORY = a_pod_makes_room()
+(MADE,) = (seen for seen in STORY.observed if isinstance(seen, MakesRoom))
+
+
+def test_the_least_important_pods_go_and_no_budget_is_broken() -> None:
+    assert (MADE.node, MADE.victims) == ("n1", ("default/large",))
+
+
+WRONG: list[tuple[Any, dict[str, Any], str]] = [
+    (
+        only_less_important_pods_make_room,
+        {"node": "n3", "victims": ("default/equal",)},
+        "default/equal is no less important",
+    ),
+    (victims_are_what_it_takes, {"victims": ("default/small",)}, "no room left"),
+    (
+        victims_are_what_it_takes,
+        {"victims": ("default/large", "default/small")},
+        "fits beside default/small",
+    ),
+    (
+        room_is_made_where_it_costs_least,
+        {"node": "n2", "victims": ("default/guarded",)},
+        "on n1 it would cost less",
+    ),
+    (
+        preemption_keeps_within_budgets,
+        {"node": "n2", "victims": ("default/guarded",)},
+        "budget default/guarded can spare 0",
+    ),
+]
+
+
+@pytest.mark.parametrize(
+    ("monitor", "wrong", "words"), WRONG, ids=[f"{row[0].__name__}-{row[2]}" for row in WRONG]
+)
+def test_a_wrong_choice_is_seen(
+    monitor: Callable[..., Any], wrong: dict[str, Any], words: str
+) -> None:
+    sentences: list[str] = []
+    fold(monitor(None, MADE), sentences)
+    assert sentences == []
+    fold(monitor(None, evolve(MADE, **wrong)), sentences)
+    assert words in "; ".join(sentences)
+
+
+@pytest.mark.parametrize("remembers", [True, False])
+def test_nobody_is_bound_into_the_room_of_a_more_important_pod(
+    monkeypatch: pytest.MonkeyPatch, remembers: bool
+) -> None:
+    """Its victim has left, it is in back-off, and the victim's successor is tried first."""
+    if not remembers:
+        monkeypatch.setattr(preempting, "reserve", lambda memory, *room: memory)
+    scheduler = a_pod_makes_room()
+    scheduler.sees(pod("successor", "", 1, 1200))
+    scheduler.misses(pod("large", "n1", 1, 1200))
+    scheduler.process = evolve(scheduler.process, queue=("default/successor",))
+    works(scheduler)
+    sentences: list[str] = []
+    rooms: Any = FrozenMap()
+    for seen in scheduler.observed:
+        if isinstance(seen, MakesRoom | ReconcileBegan | Asked):
+            rooms = fold(room_that_is_made_is_kept(rooms, seen), sentences)
+    words = "bind Pod default/successor to n1, where room was made for default/late"
+    assert (words in "; ".join(sentences)) is not remembers
+
+
+def test_a_cascade_that_does_not_go_down_is_seen() -> None:
+    """Two pods of one priority that drive each other out would never come to an end."""
+    there = evolve(MADE, pod="default/small", victims=("default/large",))
+    back = evolve(MADE, pod="default/large", victims=("default/small",))
+    sentences: list[str] = []
+    so_far = fold(a_cascade_goes_down(Cascade(), there), sentences)
+    assert sentences == []
+    fold(a_cascade_goes_down(so_far, back), sentences)
+    assert "number 2 that follows from another" in "; ".join(sentences)
+    sentences = []
+    fold(one_arrival_drives_out_once(so_far, back), sentences)
+    assert "stands in for a pod that had to go itself" in "; ".join(sentences)

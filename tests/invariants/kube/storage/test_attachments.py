@@ -1,0 +1,75 @@
+"""The invariants of volume access modes and node affinity, on valid and invalid states."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from tests.invariants.kube.test_convergence import with_object
+from tests.model.controllers.conftest import Driven, granted
+from tests.model.controllers.test_volumes import claim, pod, storage
+from wavetank.invariants.asking import fold
+from wavetank.invariants.kube.scheduler.placement import pods_go_where_their_volumes_are
+from wavetank.invariants.kube.storage.attachments import a_volume_of_one_node_is_attached_once
+from wavetank.model.api.attachment import with_attached
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.node import Node
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec, VolumeStatus
+from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig, example_node
+from wavetank.model.scheduler import volumes
+from wavetank.model.scheduler.scheduler import SCHEDULER
+from wavetank.model.sorts import Uid
+from wavetank.model.worlds.kube import KUBE
+
+PLANE = KUBE.start(KubeConfig(objects=(storage(),)))
+IN_ZONE_B = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["zone-b"]}
+
+
+def disk(mode: str = "ReadWriteOnce") -> PersistentVolume:
+    """A volume of zone b."""
+    said = {
+        "accessModes": [mode],
+        "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [IN_ZONE_B]}]}},
+    }
+    return PersistentVolume(ObjectMeta("disk", ""), PersistentVolumeSpec(rest=Rest(freeze(said))))
+
+
+def attached(plane: ControlPlane, *names: str) -> ControlPlane:
+    for name in names:
+        plane = with_object(plane, with_attached(plane.object(Node.kind, name), ["disk"]))
+    return plane
+
+
+def test_a_volume_of_one_node_on_two() -> None:
+    check = a_volume_of_one_node_is_attached_once
+    plane = with_object(PLANE, disk())
+    assert list(check(attached(plane, "n1"))) == []
+    assert list(check(attached(plane, "n1", "n2"))) == ["volume disk is attached to n1 and n2"]
+    shared = with_object(PLANE, disk("ReadWriteMany"))
+    assert list(check(attached(shared, "n1", "n2"))) == []
+
+
+def test_a_pod_is_sent_away_from_its_volume(monkeypatch) -> None:
+    """The scheduler forgets what volumes say of nodes."""
+    bound = claim()
+    bound = evolve(
+        bound,
+        spec=evolve(bound.spec, rest=bound.spec.rest.set("volumeName", "disk")),
+        status=VolumeStatus("Bound"),
+    )
+    for forgets in (False, True):
+        if forgets:
+            monkeypatch.setattr(volumes, "can_be_on", lambda volume, node: True)
+        scheduler = Driven(SCHEDULER)
+        wanting = pod("one", "")
+        wanting = evolve(wanting, metadata=evolve(wanting.metadata, uid=Uid("one")))
+        nodes = (example_node("n1", "zone-a"), example_node("n2", "zone-b"))
+        scheduler.sees(*nodes, storage(), disk(), bound, wanting)
+        scheduler.works(granted)
+        sentences: list[str] = []
+        for seen in scheduler.observed:
+            if isinstance(seen, Asked):
+                fold(pods_go_where_their_volumes_are(None, seen), sentences)
+        assert ("which cannot have its volume disk" in "; ".join(sentences)) is forgets

@@ -1,0 +1,151 @@
+"""The liveness invariants, on the converged example cluster and on states that violate them."""
+
+import pytest
+from attrs import evolve
+
+from wavetank.invariants.asking import Finding
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import declared
+from wavetank.invariants.kube.apps.deployments import rollout_completes
+from wavetank.invariants.kube.apps.replica_sets import replicas_converge
+from wavetank.invariants.kube.controllers.informers import informers_catch_up
+from wavetank.invariants.kube.networking.endpoint_slices import endpoints_converge
+from wavetank.invariants.kube.scheduler.placement import (
+    a_pending_pod_has_no_placement,
+    placed_by_hand,
+    pods_are_bound_where_they_fit,
+    what_is_bound_is_a_placement,
+)
+from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.apiserver.api_server import start_api_server
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig, example_node
+from wavetank.model.cluster.observed import ApiEvent, Bound
+from wavetank.model.cluster.work import CatchUp
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Transition
+from wavetank.model.worlds.kube import KUBE
+
+
+def settled(rounds: int = 4) -> ControlPlane:
+    """The example world after a few fair rounds."""
+    plane = KUBE.start(KUBE.config())
+    for _ in range(rounds):
+        for action in KUBE.calm(plane):
+            if KUBE.why_not(plane, action) is None:
+                plane = KUBE.step(plane, action).world
+    return plane
+
+
+PLANE = settled()
+AT_REST = [
+    replicas_converge,
+    rollout_completes,
+    pods_are_bound_where_they_fit,
+    endpoints_converge,
+    informers_catch_up,
+    a_pending_pod_has_no_placement,
+    what_is_bound_is_a_placement,
+]
+
+
+def with_object(plane: ControlPlane, obj) -> ControlPlane:
+    key = store_key(obj.kind, f"{obj.metadata.namespace}/{obj.metadata.name}".lstrip("/"))
+    return evolve(plane, store=plane.store.put(key, obj))
+
+
+def without(plane: ControlPlane, kind: str, key: str) -> ControlPlane:
+    return evolve(plane, store=plane.store.delete(store_key(kind, key)))
+
+
+@pytest.mark.parametrize("check", AT_REST, ids=lambda check: check.__name__)
+def test_the_example_world_comes_to_rest(check) -> None:
+    assert list(check(PLANE)) == []
+
+
+def test_a_missing_pod_is_missed() -> None:
+    pod = PLANE.objects("Pod")[0]
+    short = without(PLANE, "Pod", f"default/{pod.metadata.name}")
+    assert "has 2 of 3 pods" in next(replicas_converge(short))
+    assert "has the endpoints" in next(endpoints_converge(short))
+    fresh = {name: start_api_server(each, short.store) for name, each in short.servers.items()}
+    lost = evolve(short, servers=FrozenMap(fresh))
+    assert "still shows" in next(informers_catch_up(lost))
+
+
+def test_a_pod_that_could_run_and_does_not() -> None:
+    pod = PLANE.objects("Pod")[0]
+    name = pod.metadata.name
+    pending = with_object(PLANE, evolve(pod, spec=evolve(pod.spec, node_name="")))
+    assert f"pod default/{name} is pending" in next(pods_are_bound_where_they_fit(pending))
+    assert "though it fits on" in next(a_pending_pod_has_no_placement(pending))
+
+
+@pytest.mark.parametrize("near", ["web", "nobody"])
+def test_a_pending_pod_has_no_placement_far_from_those_it_must_be_near_to(near: str) -> None:
+    term = PodAffinityTerm(LabelSelector(FrozenMap({"app": near})), "kubernetes.io/hostname")
+    spec = PodSpec(
+        (Container("main", "web:1"),), affinity=Affinity(pod_affinity=PodAffinity((term,)))
+    )
+    plane = with_object(PLANE, Pod(ObjectMeta("late"), spec))
+    for check in (
+        a_pending_pod_has_no_placement,
+        pods_are_bound_where_they_fit,
+    ):
+        assert bool(list(check(plane))) == (near == "web"), check.__name__
+
+
+def test_more_is_bound_than_any_placement_allows() -> None:
+    plane = PLANE
+    for node in PLANE.objects("Node"):
+        small = evolve(node.status, allocatable=node.status.allocatable.set("cpu", 100))
+        plane = with_object(plane, evolve(node, status=small))
+    said = next(what_is_bound_is_a_placement(plane))
+    assert "free cpu: 300m in all on 3 nodes" in said
+
+
+def test_an_old_replica_set_that_stays() -> None:
+    (rs,) = PLANE.objects("ReplicaSet")
+    container = evolve(rs.spec.template.spec.containers[0], image="web:0")
+    template = evolve(rs.spec.template, spec=evolve(rs.spec.template.spec, containers=(container,)))
+    old = with_object(PLANE, evolve(rs, spec=evolve(rs.spec, template=template)))
+    said = list(rollout_completes(old))
+    assert said == [
+        "Deployment default/web has no ReplicaSet for its template",
+        f"old ReplicaSet {key_of(rs)} still has 3 replicas",
+    ]
+
+
+def test_a_pod_with_a_node_set_by_hand_never_met_the_scheduler() -> None:
+    """It may not fit: the kubelet turns it away. What the scheduler binds is held to the room."""
+    asks = Container("main", "huge:1", ResourceRequirements(FrozenMap({"cpu": 9000})))
+    huge = Pod(ObjectMeta("huge"), PodSpec((asks,), node_name="n1"))
+    node = example_node("n1", "zone-a")
+    checker = Checker.of(KUBE, [i for i in declared() if i.name == "node_is_not_overcommitted"])
+    plane = KUBE.start(KubeConfig(nodes=(node,), objects=(huge,), edits=(huge,)))
+    bound = Transition(plane, (Bound("default/huge", "uid", "n1", "scheduler"),))
+    assert placed(checker, plane, bound) == ()
+
+    (broken,) = placed(checker, evolve(plane, config=KubeConfig(objects=())), bound)
+    assert broken.evidence == ("the pods bound to n1 request cpu 9000, it has 2000",)
+
+
+def test_a_pod_that_is_created_with_a_node_while_the_run_goes_on() -> None:
+    (pod,) = (pod for pod in PLANE.objects("Pod") if pod.spec.node_name == "n1")
+    created = ApiEvent(
+        "created", "Pod", key_of(pod), pod.metadata.uid, 9, "kubectl", pod, None, Create(pod), 0
+    )
+    assert placed_by_hand(frozenset(), PLANE, created, PLANE) == {pod.metadata.uid}
+    unbound = evolve(created, obj=evolve(pod, spec=evolve(pod.spec, node_name="")))
+    assert not placed_by_hand(frozenset(), PLANE, unbound, PLANE)
+
+
+def placed(checker: Checker, plane: ControlPlane, bound: Transition) -> tuple[Finding, ...]:
+    """What is found when a pod is bound in this world."""
+    readings, _ = checker.start(plane)
+    return checker.read(readings, plane, CatchUp("scheduler"), bound)[1]

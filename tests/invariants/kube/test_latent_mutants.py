@@ -1,0 +1,122 @@
+"""An invariant detects a faulty request even if the race that makes it harmful does not occur."""
+
+from random import Random
+
+import pytest
+
+from wavetank.drivers.failures import Failures
+from wavetank.drivers.paced_walk import PacedWalk
+from wavetank.drivers.pool import Pool
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.model.api.selectors import Taint
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.client.asks import Reconciled
+from wavetank.model.cluster.failures import BreakWatch, RefuseWrite
+from wavetank.model.cluster.rare_wishes import DeleteWith, TaintNode
+from wavetank.model.cluster.users import Apply, DeletePod, Drain
+from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
+from wavetank.model.evolve import evolve
+from wavetank.model.kubelet.references import Found
+from wavetank.model.worlds.kube import KUBE
+from wavetank.model.worlds.network import NETWORK
+from wavetank.runs.run import Run
+from wavetank.variants.kube_swarm import drawn
+from wavetank.variants.kubelet import object_of
+
+COLLECTOR, BUDGETS = "garbage-collector", "disruption-controller"
+
+
+def warm(subject: str, **said):
+    return evolve(drawn(Random(0), subject), **{"warm_up": 2, **said})
+
+
+def start_of(layer, config, name: str) -> Run:
+    return Run(layer, config, Checker.of(layer, (invariant_named(layer, name),)))
+
+
+MISTAKES = {
+    "what_has_ended_is_deleted_by_uid": (
+        warm("evictions"),
+        "kubelet.stopping.Delete",
+        lambda kind, key, uid, **how: Delete(kind, key, **how),
+        [DeletePod("default/a")],
+    ),
+    "an_owner_stays_until_its_orphans_are_free": (
+        warm("replacements"),
+        "controllers.garbage_collector.has_failed",
+        lambda answer: False,
+        [
+            DeleteWith("Deployment default/web", "Orphan"),
+            CatchUp("scheduler"),
+            Receive(f"{COLLECTOR}/Deployment"),
+            Reconcile(COLLECTOR),
+            RefuseWrite(COLLECTOR),
+        ],
+    ),
+    "min_ready_seconds_are_handed_down": (
+        warm("replacements"),
+        "controllers.deployment._resize",
+        lambda *_: [],
+        [Apply("Deployment default/web#2")],
+    ),
+    "a_daemon_that_may_stay_is_left_alone": (
+        warm("daemons", taints=(Taint("maintenance", "", "NoSchedule"),)),
+        "controllers.daemon_set.placing.should_run",
+        lambda owner, node: (not node.spec.taints,) * 2,
+        [TaintNode("n1"), DeletePod("default/web-2")],
+    ),
+    "an_eviction_is_not_awaited_for_ever": (
+        warm("evictions"),
+        "controllers.disruption.Reconciled",
+        lambda **_: Reconciled(),
+        [BreakWatch(f"{BUDGETS}/Pod"), Drain("n1"), CatchUp("kubectl"), CatchUp(BUDGETS)],
+    ),
+    "every_change_wakes_the_proxy": (
+        NETWORK.config(warm_up=0),
+        "services.proxy.service_of",
+        lambda each: "",
+        [CatchUp("kube-proxy-n1")],
+    ),
+}
+"""By invariant: the world, a name in the model, what it stands for instead, and what is done."""
+
+
+@pytest.mark.parametrize("name", MISTAKES)
+def test_a_mistake_is_told(name: str, monkeypatch) -> None:
+    config, place, wrong, actions = MISTAKES[name]
+    start = start_of(NETWORK if isinstance(config, NETWORK.config) else KUBE, config, name)
+
+    def broken() -> bool:
+        run = Run.resume(start)
+        rounds = (run.follow(run.layer.calm(run.world)) for _ in range(3))
+        if run.follow(actions) or any(rounds):
+            assert [each.invariant.name for each in run.findings] == [name]
+        return bool(run.findings)
+
+    assert not broken()
+    monkeypatch.setattr(f"wavetank.model.{place}", wrong)
+    assert broken()
+
+
+def test_a_read_that_is_made_once_fails_in_its_turn(monkeypatch) -> None:
+    container = {
+        "name": "c",
+        "image": "c",
+        "envFrom": [{"secretRef": {"name": "s", "optional": True}}],
+    }
+    pod = object_of("Pod", "a", spec={"nodeName": "n1", "containers": [container]})
+    name = "what_cannot_be_read_is_not_missing"
+    start = start_of(KUBE, warm("references", objects=(pod,), warm_up=0), name)
+    monkeypatch.setattr("wavetank.drivers.failures.SHARE", 100)
+
+    def broken() -> set[str]:
+        random = Random(0)
+        pool, failures = Pool(random), Failures(("refuse write",), random)
+        undisturbed = next(failures.noting(iter(PacedWalk(start, pool, random)), pool))
+        assert not undisturbed.findings
+        return {each.invariant.name for run in failures.due() for each in run.findings}
+
+    assert broken() == set()
+    monkeypatch.setattr("wavetank.model.kubelet.references.Found", lambda read, *why: Found(read))
+    assert broken() == {name}
