@@ -24,3 +24,11 @@ __all__ = [
     "sometimes",
     "transition",
 ]
+
+if __name__ == "invariants":  # in a clone: replace this second copy by an alias of wavetank.invariants
+    import sys
+    from importlib import import_module
+
+    del sys.modules[__name__]
+    import_module("wavetank")
+    import_module(__name__)

@@ -1,1 +1,9 @@
 """The system model: pure values and functions, with no I/O, clock or randomness."""
+
+if __name__ == "model":  # in a clone: replace this second copy by an alias of wavetank.model
+    import sys
+    from importlib import import_module
+
+    del sys.modules[__name__]
+    import_module("wavetank")
+    import_module(__name__)

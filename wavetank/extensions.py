@@ -10,7 +10,9 @@ from __future__ import annotations
 
 import importlib
 import importlib.util
+import re
 import sys
+import warnings
 from collections.abc import Iterable
 from functools import cache
 from hashlib import blake2b
@@ -21,7 +23,8 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.compat.imports import FORMER_TOP_LEVEL
+from wavetank.compat.first_release.invariant_names import RENAMED_INVARIANTS
+from wavetank.compat.imports import FORMER_TOP_LEVEL, warn_deprecated
 from wavetank.contracts.additions import check_invariants, place_of_error, short_name
 from wavetank.invariants.invariant import Invariant, declared
 from wavetank.model.program import NoProgram
@@ -206,6 +209,9 @@ def _import_file(path: Path) -> None:
     name = module_name_for(path)
     while name in sys.modules:
         name += "_"
+    if not sys.warnoptions and all(each[0] != "error" for each in warnings.filters):
+        # Python shows deprecation warnings only in the main script, which this file stands in for.
+        warnings.filterwarnings("default", category=DeprecationWarning, module=re.escape(name))
     spec = importlib.util.spec_from_file_location(name, path)
     assert spec is not None and spec.loader is not None
     module = importlib.util.module_from_spec(spec)
@@ -237,6 +243,9 @@ def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invaria
 def invariant_named(layer: Layer[Any], name: str) -> Invariant:
     """The invariant of this name. Raises ``BadInput`` with the nearest names."""
     known = {inv.name: inv for inv in (*invariants_for(layer, None), *OF_EVERY_WORLD)}
+    if name not in known and RENAMED_INVARIANTS.get(name) in known:
+        warn_deprecated(f"the invariant name {name}", RENAMED_INVARIANTS[name])
+        return known[RENAMED_INVARIANTS[name]]
     if name not in known:
         elsewhere = [world for world in world_names() if world != layer.name and has(world, name)]
         if elsewhere:

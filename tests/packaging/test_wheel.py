@@ -72,6 +72,7 @@ def test_it_installs_one_package_and_nothing_else(site: Path) -> None:
     assert names - {"bin"} == {"wavetank"}
     for typed in ("", "model", "invariants"):
         assert (site / "wavetank" / typed / "py.typed").exists()
+    assert (site / "wavetank" / "compat" / "aliases.txt").exists()
 
 
 def test_the_projects_own_tests_run_with_the_plugin_there(site: Path, project: Path) -> None:
@@ -98,7 +99,7 @@ def test_the_plugin_costs_a_foreign_run_nothing(site: Path, project: Path) -> No
     done = python(site, project, "-m", "pytest", "-s", *alone, "tests")
     assert "LOADED: []" in done.stdout, done.stdout
     plugin = ["wavetank.hunts", "wavetank.plugin", "wavetank.plugin.plugin"]
-    ours = ["wavetank", *plugin, "wavetank.version"]
+    ours = ["wavetank", "wavetank.compat", "wavetank.compat.imports", *plugin, "wavetank.version"]
     assert f"OURS: {ours}" in done.stdout, done.stdout
 
 

@@ -232,6 +232,7 @@ def _as_data(placement: Placement) -> dict[str, Any]:
         "pods": placement.pods,
         "nodes": len(placement.problem.nodes),
         "skipped_kinds": placement.manifests.skipped,
+        "ignored_fields": placement.manifests.ignored,
         "not_placed": placement.unseen,
         "not_looked_at": placement.unasked,
         "assumed": placement.assumed,

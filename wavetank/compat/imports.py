@@ -17,7 +17,7 @@ from functools import cache, partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from pathlib import Path
-from types import ModuleType
+from types import FrameType, ModuleType
 from typing import Any
 
 FORMER_TOP_LEVEL = ("model", "invariants")
@@ -43,9 +43,24 @@ def former_names(name: str) -> list[str]:
     return names[1:]
 
 
-def _warn(old: str, new: str) -> None:
-    old, new = old.replace(":", "."), new.replace(":", ".")
-    warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=3)
+def warn_deprecated(old: str, new: str | None) -> None:
+    """Warn that ``new`` replaces ``old``, at the line that called the calling function."""
+    advice = "it has no direct replacement" if new is None else f"use {new.replace(':', '.')}"
+    message = f"{old.replace(':', '.')} is deprecated; {advice}"
+    warnings.warn(message, DeprecationWarning, stacklevel=3)
+
+
+def _replacement(target: str) -> str | None:
+    """Return what to use instead of an alias of the imported ``module`` or ``module:name``.
+
+    That is the target itself, unless it is an adapter in this package. The module of an adapter
+    lists its replacements by name in ``REPLACEMENTS``, with a default under the key "".
+    """
+    module, _, name = target.partition(":")
+    if not module.startswith("wavetank.compat."):
+        return target
+    replacements: dict[str, str] = vars(sys.modules[module]).get("REPLACEMENTS", {})
+    return replacements.get(name, replacements.get(""))
 
 
 def _deprecated_attribute(module: str, name: str) -> Any:
@@ -53,9 +68,10 @@ def _deprecated_attribute(module: str, name: str) -> Any:
     if not name.startswith("_"):
         for old in (f"{module}:{name}", f"{module}.{name}"):
             if new := aliases().get(old):
-                _warn(old, new)
                 place, _, attribute = new.partition(":")
                 target = import_module(place)
+                shown = name if module.startswith("wavetank.compat.") else old
+                warn_deprecated(shown, _replacement(new))
                 return getattr(target, attribute) if attribute else target
     raise AttributeError(f"module {module!r} has no attribute {name!r}")
 
@@ -93,8 +109,21 @@ class _AliasLoader:
 
     def exec_module(self, module: ModuleType) -> None:
         target = import_module(self.target)
-        _warn(module.__name__, self.target)
+        if module.__name__ == "model":
+            import_module("wavetank.compat.first_release.constructors").install()
+        if not _is_importing_submodule_of(module.__name__):
+            warn_deprecated(module.__name__, _replacement(self.target))
         sys.modules[module.__name__] = target
+
+
+def _is_importing_submodule_of(package: str) -> bool:
+    """Return whether ``package`` is being imported only as a parent, which needs no warning."""
+    frame: FrameType | None = sys._getframe(2)
+    while frame is not None and frame.f_code.co_filename.startswith("<frozen importlib"):
+        if str(frame.f_locals.get("name")).startswith(f"{package}."):
+            return True
+        frame = frame.f_back
+    return False
 
 
 def _alias_spec(name: str, target: str) -> ModuleSpec:
@@ -140,7 +169,10 @@ class _AliasedPackageFinder:
 
     def _user_has(self, name: str) -> bool:
         """Return whether a regular import of ``name`` finds Python code that is not wavetank's."""
-        specs = (finder.find_spec(name, None) for finder in sys.meta_path if finder is not self)
+        finders = (
+            each for each in sys.meta_path if each is not self and hasattr(each, "find_spec")
+        )
+        specs = (finder.find_spec(name, None) for finder in finders)
         spec = next(filter(None, specs), None)
         if spec is None:
             return False

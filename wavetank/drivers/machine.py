@@ -28,6 +28,7 @@ from hypothesis import strategies as st
 from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_state_machine_as_test
 
+from wavetank.compat.imports import warn_deprecated
 from wavetank.drivers.corpus import actions_of, read_corpus, way_of, ways_in
 from wavetank.drivers.entry_point import BACKEND, register
 from wavetank.drivers.known_steps import KnownSteps
@@ -301,6 +302,10 @@ def machine_for(
     return machine
 
 
-def run_machine(machine: type[LayerMachine], wanted: settings | None = None) -> None:
-    """Run a state machine as a test, outside pytest."""
-    run_state_machine_as_test(machine, settings=wanted)
+def run_machine(
+    machine: type[LayerMachine], wanted: settings | None = None, *, settings: Any = None
+) -> None:
+    """Run a state machine as a test, outside pytest. ``settings`` is a deprecated ``wanted``."""
+    if settings is not None:
+        warn_deprecated("run_machine(settings)", "wanted")
+    run_state_machine_as_test(machine, settings=wanted or settings)

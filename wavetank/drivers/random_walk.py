@@ -13,6 +13,7 @@ from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
+from wavetank.compat.imports import warn_deprecated
 from wavetank.drivers.choice import Choice
 from wavetank.drivers.pool import Pool
 from wavetank.invariants.checker import Checker
@@ -103,13 +104,23 @@ def episode(
 
 
 def episodes(
-    layer: Layer[W], config: Any, checker: Checker[W], random: Random, pool: Pool[W] | None = None
+    layer: Layer[W],
+    config: Any,
+    checker: Checker[W],
+    random: Random | int = 0,
+    pool: Pool[W] | None = None,
+    *,
+    seed: int | None = None,
 ) -> Iterator[Run[W]]:
     """Yield runs forever, each stopped at its length or its first finding.
 
     Some start from the initial state. The others resume from ``pool``, where an earlier run reached
     a rare coverage target. ``run.actions`` always holds the full path from the initial state.
+    Passing a seed instead of ``random`` is deprecated.
     """
+    if not isinstance(random, Random):
+        warn_deprecated("episodes(seed)", "random=Random(seed)")
+        random = Random(random if seed is None else seed)
     pool = pool or Pool(random)
     start = Run(layer, config, checker)
     while True:

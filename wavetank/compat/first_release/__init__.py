@@ -1,4 +1,4 @@
 """Adapters for the traces and programs of the first release, 07ac9cd9.
 
-Nothing in this package is imported until such a trace is read or such a program is run.
+The adapters are not imported until such a trace is read or such a program is run.
 """

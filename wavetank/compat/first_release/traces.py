@@ -5,6 +5,7 @@
 - Renamed actions and invariants get their present names.
 - The API server had no watch cache. Where an informer needs an event that the cache lacks, the
   steps that deliver it to the cache are inserted.
+- A crashed container restarted at once. Where an action needs it running, its kubelet catches up.
 - A ``catch_up`` of a process that now has nothing to do is dropped.
 - Actions that selected their subject by position now name it. The position refers to the state in
   which the action is taken, so the trace is run to resolve it:
@@ -26,7 +27,8 @@ from wavetank.compat.first_release.invariant_names import RENAMED_INVARIANTS
 from wavetank.compat.first_release.recognition import OBJECT_LISTS, RAFT_ACTIONS_OF_FULL
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.cluster.servers import follow_etcd
-from wavetank.model.cluster.work import Receive, Relist
+from wavetank.model.cluster.work import CatchUp, Receive, Relist
+from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.world import Action
 from wavetank.runs.failure import watched
 from wavetank.runs.run import after_all_of, refusal
@@ -56,16 +58,18 @@ def migrate_trace(parts: Fields, load: Callable[[Fields], Trace], where: str) ->
         config = config | {"kube": _migrate_config(config.get("kube", {}), where, "$.config.kube")}
     else:
         return load(parts)
-    actions, resolvers = [], {}
+    actions, resolvers, nodes = [], {}, {}
     for step, item in enumerate(parts["actions"]):
         is_action = isinstance(item, dict) and isinstance(item.get("do"), str)
         action = _renamed(item, layer) if is_action else item
+        if is_action and action["do"] in _CONTAINER_ACTIONS:
+            nodes[step] = action.get("node")
         if is_action and (resolver := _take_position(action, f"{where}: $.actions[{step}]")):
             resolvers[step] = resolver
         actions.append(action)
     trace = load(parts | {"config": config, "actions": actions})
     with put_back(None if trace.defect is None else defect_named(trace.defect)), watched():
-        return evolve(trace, actions=tuple(_present_actions(trace, resolvers)))
+        return evolve(trace, actions=tuple(_present_actions(trace, resolvers, nodes)))
 
 
 def _migrate_config(config: Any, where: str, path: str) -> Any:
@@ -129,10 +133,14 @@ def _take_position(action: Fields, place: str) -> _Resolver | None:
     return resolve
 
 
-def _present_actions(trace: Trace, resolvers: dict[int, _Resolver]) -> Iterator[Action]:
+def _present_actions(
+    trace: Trace, resolvers: dict[int, _Resolver], nodes: dict[int, Any]
+) -> Iterator[Action]:
     """Run the trace and yield its actions for the present model.
 
-    An action that is not enabled is yielded without being run, so that a replay reports it.
+    ``resolvers`` and ``nodes`` give, by step, the subject of a positional action and the node of a
+    container action. An action that is not enabled is yielded without being run, so that a replay
+    reports it.
     """
     layer = layer_named(trace.layer)
     plane_of = next(part.of for part in layer.components if part.name == "kube")
@@ -151,6 +159,11 @@ def _present_actions(trace: Trace, resolvers: dict[int, _Resolver]) -> Iterator[
             yield delivery
             if state is before:  # the step has failed, which the replay will report
                 break
+        if node := nodes.get(step):
+            restart = CatchUp(kubelet_of(node))
+            if refusal(layer, state, action) and refusal(layer, state, restart) is None:
+                state = after_all_of(layer, state, restart)
+                yield restart
         if refusal(layer, state, action) is None:
             state = after_all_of(layer, state, action)
         elif layer.name_of(action) in _CATCHING_UP and plain(action)["process"] in plane.processes:

@@ -1,0 +1,63 @@
+"""Moving a module or renaming an extension file changes no digest and is not reported as drift."""
+
+import json
+import shutil
+import subprocess
+import sys
+
+from tests.compat.fixtures import SECOND
+from tests.paths import ROOT
+from wavetank.model.digest import digest
+from wavetank.model.program import Waiting
+
+REPLAY = """
+import json, sys
+from pathlib import Path
+from wavetank.model.program import Waiting
+from wavetank.traces.replay import replay, story
+from wavetank.traces.trace_file import read_trace
+
+traces = [read_trace(Path(name)) for name in sys.argv[1:]]
+processes = (p for moment in story(traces[0]) for p in moment.before.processes.values())
+programs = {each.waiting.program for p in processes for each in p.running.values()}
+print(json.dumps([sorted(programs), [[r.outcome, r.drifted] for r in map(replay, traces)]]))
+"""
+
+OLD, NEW = "wavetank.model.scheduler.binding", "wavetank.model.scheduler.moved"
+
+
+def test_a_digest_has_the_name_of_a_program_but_not_its_module():
+    here, there, other = (digest(Waiting(name, (), (), None)) for name in ("a:f", "b.c:f", "a:g"))
+    assert here == there != other
+
+
+def test_traces_of_both_formats_survive_the_move_of_a_model_module(tmp_path):
+    for name in ("wavetank", "model", "invariants"):  # with the compiled files, which saves time
+        shutil.copytree(ROOT / name, tmp_path / name)
+    scheduler = tmp_path / "model" / "scheduler"
+    (scheduler / "binding.py").rename(scheduler / "moved.py")
+    for path in tmp_path.rglob("*.py"):
+        if OLD in (text := path.read_text()):
+            path.write_text(text.replace(OLD, NEW))
+    with (tmp_path / "wavetank" / "compat" / "aliases.txt").open("a") as table:
+        table.write(f"{OLD} {NEW}\n")
+    traces = [str(next(base.glob("traces/kube-G3-*"))) for base in (SECOND, ROOT)]
+    command = [sys.executable, "-c", REPLAY, *traces]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    programs, outcomes = json.loads(done.stdout)
+    assert programs == [f"{NEW}:bind"]
+    assert outcomes == [["same", None]] * 2
+
+
+def test_traces_of_both_formats_survive_the_renaming_of_an_extension(wavetank, tmp_path):
+    (old,) = SECOND.glob("extension_traces/kube-*")
+    original = SECOND / "examples" / "own_controller.py"
+    shutil.copy(original, tmp_path / "renamed.py")
+    shutil.copy(old, tmp_path)
+    wavetank("replay", old.name, "--rebase", "--with", str(original))
+    (new,) = (p for p in tmp_path.glob("*.json") if json.loads(p.read_text())["version"] == 2)
+    for path in (old, new):
+        done = wavetank("replay", str(path), "--json", "--with", "renamed.py")
+        outcome = json.loads(done.stdout)
+        assert (outcome["outcome"], outcome["drifted"]) == ("same", None)

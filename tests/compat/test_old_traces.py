@@ -1,0 +1,115 @@
+"""Traces of earlier releases open without an edit and reproduce their violation."""
+
+import json
+
+import pytest
+from attrs import evolve
+
+from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, SECOND, frozen, label
+from tests.shipped_traces import shipped_traces
+from wavetank.model.api.pod import Container, ResourceRequirements
+from wavetank.model.cluster.users import DeletePod
+from wavetank.model.cluster.work import Reconcile
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.support.errors import BadInput
+from wavetank.traces.replay import rebase, replay
+from wavetank.traces.trace_file import dump_trace, load_trace, read_trace, trace_name
+
+SHIPPED = [path for release in RELEASES for path in sorted((release / "traces").iterdir())]
+HUNTED = sorted((FIRST / "hunted_traces").iterdir())
+MIGRATED = [path for path in SHIPPED + HUNTED if path.match("07ac9cd9/*/kube-*")]
+REPLAYED = SHIPPED + HUNTED if EXHAUSTIVE else sorted({*SHIPPED[::12], *HUNTED[:2], *MIGRATED[:8]})
+
+
+def only(release, pattern):
+    (path,) = (release / "traces").glob(pattern)
+    return path
+
+
+def test_every_shipped_trace_opens():
+    assert len(SHIPPED) == 35 + 161
+    named_alike = 0
+    for path in SHIPPED:
+        trace = read_trace(path)
+        if path.is_relative_to(SECOND):
+            assert len(trace.digests) == len(trace.actions) + 1, path
+            named_alike += trace_name(trace) == path.stem
+        else:  # recognized as one whose digests say nothing about the present model
+            assert not trace.digests, path
+    assert named_alike == 154  # as in c07ea808, which had kept seven names from earlier commits
+
+
+@pytest.mark.parametrize("path", REPLAYED, ids=label)
+def test_a_trace_reproduces_its_violation_without_drift(path):
+    outcome = replay(read_trace(path))
+    assert (outcome.outcome, outcome.drifted) == ("same", None), outcome.why
+
+
+@pytest.mark.parametrize("pattern", ["raft-R3-leader*", "etcd-E5-*", "kube-B7-*", "kube-G3-*"])
+def test_drift_in_a_trace_of_the_second_release_is_detected(pattern):
+    fields = json.loads(only(SECOND, pattern).read_text())
+    saved = fields["digests"]
+    for first in (0, len(saved) - 2):
+        fields["digests"] = saved[:first] + ["0" * 16] * (len(saved) - first)
+        assert replay(load_trace(json.dumps(fields), "x.json")).drifted == first
+
+
+def test_saving_an_old_trace_again_keeps_it_valid_and_rebasing_gives_format_2():
+    for release in RELEASES:
+        old = read_trace(only(release, "kube-G3-*"))
+        assert load_trace(dump_trace(old), "x.json") == old
+    new = rebase(read_trace(only(SECOND, "raft-R3-match*")))
+    assert json.loads(dump_trace(new))["version"] == 2
+
+
+def test_the_present_traces_are_format_2():
+    assert {json.loads(path.read_text())["version"] for path in shipped_traces()} == {2}
+
+
+def old_trace(**fields):
+    base = json.loads(only(FIRST, "kube-B1-*").read_text())
+    base |= {"defect": None, "invariant": "node_is_not_overcommitted"}
+    return load_trace(json.dumps(base | fields), "x.json")
+
+
+@pytest.mark.parametrize("run", frozen(FIRST, "random_runs"), ids=lambda run: run["layer"])
+def test_positions_select_what_they_selected_in_the_first_release(run):
+    trace = old_trace(**{name: value for name, value in run.items() if name != "selected"})
+    # The hash in the name of the ReplicaSet differs between the releases.
+    then = [name.replace("web-0", "web-1") for name in run["selected"] if name is not None]
+    named = [a for a in trace.actions if isinstance(a, Reconcile) or hasattr(a, "pod")]
+    now = [a.key if isinstance(a, Reconcile) else a.pod for a in named]
+    assert [name or old for name, old in zip(now, then, strict=True)] == then
+    positions = [a for a in run["actions"] if a["do"] == "reconcile" and a["position"]]
+    assert sum(isinstance(a, Reconcile) and a.key != "" for a in named) == len(positions)
+    outcome = replay(trace)
+    assert (outcome.outcome, outcome.drifted) == ("holds", None), outcome.why
+
+
+def test_a_position_that_selects_nothing_is_reported_at_its_step():
+    trace = old_trace(actions=[{"do": "delete_pod", "position": 4, "force": False}], digests=[])
+    assert trace.actions == (DeletePod("<position 4>"),)
+    assert (replay(trace).outcome, replay(trace).step) == ("not_enabled", 1)
+
+
+@pytest.mark.parametrize(
+    "fields, message",
+    [
+        ({"actions": [{"do": "delete_pod", "position": -1}]}, r"\$.actions\[0\].position: exp"),
+        ({"config": {"nodes": [{"metadata": {"nme": "n"}}]}}, r"nodes\[0\].metadata.nme: unknown"),
+        ({"config": {"objects": [{"kind": "Pods"}]}}, r"objects\[0\].kind: expected a kind"),
+        ({"config": {"objects": [{"kind": "Pod"}]}}, r"objects\[0\].metadata: the field is miss"),
+    ],
+)
+def test_a_damaged_old_trace_gets_one_clear_error(fields, message):
+    with pytest.raises(BadInput, match=message):
+        old_trace(digests=[], **fields)
+
+
+def test_old_objects_keep_their_values():
+    config = read_trace(only(FIRST, "kube-A9-*")).config
+    assert config.nodes[0].status.allocatable["cpu"] == 2000
+    assert config.nodes[0].status.ready == "True"
+    (container,) = config.objects[0].spec.containers
+    requests = ResourceRequirements(FrozenMap({"cpu": 500}))
+    assert evolve(container, rest=FrozenMap()) == Container("db", "db:1", requests)

@@ -1,0 +1,25 @@
+"""``wavetank.check`` of release 07ac9cd9, whose ``check`` printed a report."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from wavetank.cli import parser
+
+REPLACEMENTS = {"": "wavetank.checks"}
+
+
+def check(
+    paths: Sequence[str],
+    *,
+    budget: str = "20s",
+    seed: int = 0,
+    folder: Path | None = Path("traces"),
+    as_json: bool = False,
+) -> int:
+    """Run ``wavetank check`` and return its exit code. Raises ``BadInput``."""
+    flags = [f"--budget={budget}", f"--seed={seed}", *["--json"] * as_json]
+    flags.append("--no-save" if folder is None else f"--save={folder}")
+    options = parser("check").parse_args(["check", *flags, "--", *map(str, paths)])
+    return int(options.run(options))
