@@ -180,3 +180,9 @@ def test_a_file_system_without_links_does_as_well(
     first.write_text("somebody's notes")
     assert save_trace(TRACE, tmp_path).name == f"{trace_name(TRACE)}-2.json"
     assert len(list(tmp_path.iterdir())) == 2
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_file_saved_by_a_windows_tool_is_read(encoding: str, tmp_path: Path) -> None:
+    (tmp_path / "x.json").write_text(dump_trace(TRACE), encoding=encoding, newline="\r\n")
+    assert read_trace(tmp_path / "x.json") == TRACE

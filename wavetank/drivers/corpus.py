@@ -77,7 +77,7 @@ def read_corpus(folder: Path, layer: str) -> Corpus:
 
 def _read(path: Path) -> dict[str, list[Way]]:
     try:
-        data = json.loads(path.read_text(encoding="utf-8"))
+        data = json.loads(path.read_bytes())
         shelf: dict[str, list[Way]] = data["ways"]
         items = (item for ways in shelf.values() for way in ways for item in way)
         if data["format"] == FORMAT and all(isinstance(item, dict) for item in items):

@@ -254,7 +254,8 @@ def _check_fields(parts: dict[str, Any], where: str) -> None:
 def read_trace(path: Path) -> Trace:
     """The trace in the file at ``path``."""
     try:
-        text = shipped(path).read_text(encoding="utf-8-sig")
+        content = shipped(path).read_bytes()
+        text = content.decode(json.detect_encoding(content))  # allows a BOM and UTF-16
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
     except UnicodeDecodeError:
