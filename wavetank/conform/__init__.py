@@ -1,1 +1,1 @@
-"""Holding the model against recordings and peers' own test suites, case by case."""
+"""Conformance suites: compare the model with real components and their recordings."""

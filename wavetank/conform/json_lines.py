@@ -1,4 +1,4 @@
-"""Recordings: files of JSON lines, plain or gzipped."""
+"""Reading and writing recordings as JSON Lines files, plain or gzipped."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ SUFFIXES = (".jsonl", ".jsonl.gz")
 
 
 def json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
-    """(number of the line, its data) of each that is not empty.
+    """Yield the line number and the parsed data of each non-empty line.
 
-    ``a_line``: what is expected of one, for the message. Raises :class:`BadInput` with the line
-    that is none.
+    ``a_line`` describes what a line should contain, for the error message. Raises :class:`BadInput`
+    with the file and line.
     """
     try:
         data = path.read_bytes()
@@ -42,9 +42,10 @@ def json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
 
 @contextmanager
 def new_recording(path: Path | None) -> Iterator[list[Any]]:
-    """A list whose items become the lines of a new file, also after an interrupt; None: of none.
+    """Yield a list whose items are written as the lines of a new file, even after an interrupt.
 
-    Raises :class:`BadInput` before the block where the file is there, or cannot be made.
+    Nothing is written if ``path`` is None or the list stays empty. Raises :class:`BadInput` before
+    the block runs if the file exists or cannot be created.
     """
     lines: list[Any] = []
     if path is None:

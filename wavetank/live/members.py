@@ -1,4 +1,4 @@
-"""Three real members of an etcd cluster, each a process that can be killed and paused."""
+"""Runs the three members of a real etcd cluster, as processes that can be killed and paused."""
 
 from __future__ import annotations
 
@@ -16,9 +16,10 @@ NAMES = ("m1", "m2", "m3")
 
 
 class Member:
-    """One member.
+    """One etcd member.
 
-    ``address``: where clients reach it, through the links. ``starts``: how often it was started.
+    ``address`` is where clients reach it, through the links. ``starts`` counts how often it was
+    started.
     """
 
     def __init__(self, name: str, command: list[str], address: str, log: Path) -> None:
@@ -29,7 +30,7 @@ class Member:
         self._process = Process(f"etcd member {name}", command, log)
 
     def start(self) -> None:
-        """Start it, unless it runs."""
+        """Start the member, unless it is running."""
         if self._process.pid is None:
             self.starts += 1
             self._process.start()
@@ -41,36 +42,36 @@ class Member:
         self._process.wait_until(lambda: status_of(self.address) is not None, START_MOST, 0.05)
 
     def kill(self) -> None:
-        """It ends at once, wherever it is (SIGKILL); its files stay."""
+        """Kill the member with SIGKILL. Its data directory is kept."""
         self._process.kill()
 
     def pause(self) -> None:
-        """It stands still, and does not know it (SIGSTOP)."""
+        """Pause the member with SIGSTOP."""
         self._process.send_signal(signal.SIGSTOP)
 
     def go_on(self) -> None:
-        """It goes on (SIGCONT)."""
+        """Resume the member with SIGCONT."""
         self._process.send_signal(signal.SIGCONT)
 
     @property
     def has_ended(self) -> bool:
-        """Whether it has ended by itself."""
+        """Whether the member has exited by itself."""
         return self._process.exit_code is not None
 
 
 @contextmanager
 def three_members(binary: Path, links: Links) -> Iterator[tuple[Member, ...]]:
-    """Three members that know each other through the ``links``; none is left after the block."""
+    """Run three members that are connected through ``links``, until the end of the block."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wavetank-live-")))
         ports = free_ports(4 * len(NAMES))
         rows = [tuple(ports[at : at + 4]) for at in range(0, len(ports), 4)]
         urls = {name: f"http://127.0.0.1:{row[1]}" for name, row in zip(NAMES, rows, strict=True)}
-        everybody = ",".join(f"{name}={url}" for name, url in urls.items())
-        carried: dict[int, tuple[str, int]] = {}
+        initial_cluster = ",".join(f"{name}={url}" for name, url in urls.items())
+        routes: dict[int, tuple[str, int]] = {}
         members = []
         for name, (peer, peer_link, client, client_link) in zip(NAMES, rows, strict=True):
-            carried[peer_link], carried[client_link] = (name, peer), (name, client)
+            routes[peer_link], routes[client_link] = (name, peer), (name, client)
             command = [
                 str(binary),
                 f"--name={name}",
@@ -79,7 +80,7 @@ def three_members(binary: Path, links: Links) -> Iterator[tuple[Member, ...]]:
                 f"--initial-advertise-peer-urls={urls[name]}",
                 f"--listen-client-urls=http://127.0.0.1:{client}",
                 f"--advertise-client-urls=http://127.0.0.1:{client_link}",
-                f"--initial-cluster={everybody}",
+                f"--initial-cluster={initial_cluster}",
                 "--heartbeat-interval=50",
                 "--election-timeout=500",
                 "--snapshot-count=500",
@@ -88,7 +89,7 @@ def three_members(binary: Path, links: Links) -> Iterator[tuple[Member, ...]]:
             ]
             member = Member(name, command, f"127.0.0.1:{client_link}", folder / f"{name}.log")
             members.append(member)
-        stack.enter_context(links.open(carried))
+        stack.enter_context(links.open(routes))
         for member in members:
             stack.callback(member.kill)
             member.start()

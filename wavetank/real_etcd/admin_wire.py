@@ -1,4 +1,4 @@
-"""What operators ask and are told as etcd's messages, and back: auth, members, maintenance."""
+"""Converts auth, membership and maintenance requests and replies to and from etcd's protobufs."""
 
 from __future__ import annotations
 
@@ -39,17 +39,17 @@ _RENAMED = {
     "RoleDelete.name": "role",
     "RoleGet.name": "role",
 }
-"""Fields that the message calls otherwise than the request, in all requests or in one."""
+"""Fields that have another name in the protobuf message, in all requests or in one."""
 
 
 def admin_message(request: Any) -> Any:
-    """The message that asks this."""
+    """Return the protobuf message for a request."""
     match request:
         case RoleGrantPermission(name, Permission(kind, key, end)):
-            told = auth_pb.Permission(
+            permission = auth_pb.Permission(
                 permType=_PERMISSIONS.index(kind), key=key.encode(), range_end=end.encode()
             )
-            return pb.AuthRoleGrantPermissionRequest(name=name, perm=told)
+            return pb.AuthRoleGrantPermissionRequest(name=name, perm=permission)
         case RoleRevokePermission(name, key, end):
             return pb.AuthRoleRevokePermissionRequest(
                 role=name, key=key.encode(), range_end=end.encode()
@@ -69,7 +69,7 @@ def admin_message(request: Any) -> Any:
 
 
 def admin_reply(message: Any) -> Reply:
-    """What a response says, as the model's reply."""
+    """Convert a protobuf response to the model's reply."""
     revision = message.header.revision
     match message:
         case pb.HashKVResponse():
@@ -79,12 +79,12 @@ def admin_reply(message: Any) -> Reply:
                 revision, tuple((a.memberID, _ALARMS[a.alarm]) for a in message.alarms)
             )
         case pb.StatusResponse():
-            told = re.findall(r"memberID:(\d+)\s+alarm:(\w+)", " ".join(message.errors))
-            alarms = tuple((MemberId(int(member)), kind) for member, kind in told)
-            of_raft = (message.raftTerm, message.raftIndex, message.raftAppliedIndex)
+            pairs = re.findall(r"memberID:(\d+)\s+alarm:(\w+)", " ".join(message.errors))
+            alarms = tuple((MemberId(int(member)), kind) for member, kind in pairs)
+            raft_status = (message.raftTerm, message.raftIndex, message.raftAppliedIndex)
             sizes = (message.dbSize, message.dbSizeInUse)
             return StatusReply(
-                revision, message.leader, message.isLearner, alarms, *of_raft, *sizes
+                revision, message.leader, message.isLearner, alarms, *raft_status, *sizes
             )
         case pb.DefragmentResponse() | pb.MoveLeaderResponse():
             return EmptyReply(revision)

@@ -1,4 +1,4 @@
-"""A client of a real etcd that speaks the model's requests and replies."""
+"""gRPC client for a real etcd that takes the model's requests and returns the model's replies."""
 
 from __future__ import annotations
 
@@ -39,15 +39,15 @@ _OPTIONS = [
 ]
 
 TIMEOUT = 10.0
-"""Seconds that an answer may take, unless others are asked for."""
+"""Default request timeout in seconds."""
 
 
 class ServerGone(Exception):
-    """The server answers no more; with what gRPC says about it."""
+    """The server is unreachable. The message is gRPC's error detail."""
 
 
 class Watches:
-    """A stream of watches, read by a thread of its own."""
+    """A watch stream, read by a background thread."""
 
     def __init__(self, watch: Callable[..., Any]) -> None:
         self._said: SimpleQueue[Any] = SimpleQueue()
@@ -56,29 +56,29 @@ class Watches:
         Thread(target=self._listen, daemon=True).start()
 
     def _listen(self) -> None:
-        with suppress(grpc.RpcError):  # that is how it ends when it is closed
+        with suppress(grpc.RpcError):  # raised when the stream is closed
             for message in self._stream:
                 self._heard.put(watch_response(message))
 
     def say(self, request: WatchRequest) -> None:
-        """Send a request; what there is to say to it is heard."""
+        """Send a request. Its responses are returned by :meth:`hear`."""
         self._said.put(watch_message(request))
 
     def hear(self, timeout: float) -> WatchResponse | None:
-        """The next response; None when none comes for so many seconds."""
+        """Return the next response, or None if none arrives within ``timeout`` seconds."""
         try:
             return self._heard.get(timeout=timeout)
         except Empty:
             return None
 
     def close(self) -> None:
-        """End the stream, and all watches on it."""
+        """Close the stream and all its watches."""
         self._said.put(None)
         self._stream.cancel()
 
 
 class Client:
-    """One connection. ``token``: what it shows, from its last ``Authenticate``; "" for nothing."""
+    """One connection. ``token`` is the auth token from the latest ``Authenticate``, or ""."""
 
     def __init__(self, address: str, timeout: float = TIMEOUT) -> None:
         self.timeout = timeout
@@ -100,14 +100,16 @@ class Client:
         return partial(self._calls[name], metadata=[("token", self.token)] if self.token else None)
 
     def ask(self, request: Request) -> tuple[Reply, str]:
-        """The answer, and the status code of gRPC that comes with it. Raises ``ServerGone``."""
+        """Send a request. Return the reply and its gRPC status code. Raises :class:`ServerGone`."""
         if isinstance(request, Authenticate):
             self.token = ""
         call = partial(self._method(type(request).__name__), timeout=self.timeout)
-        asked = request_message(request)
+        encoded = request_message(request)
         try:
             message = (
-                next(call(iter([asked]))) if isinstance(request, LeaseKeepAlive) else call(asked)
+                next(call(iter([encoded])))
+                if isinstance(request, LeaseKeepAlive)
+                else call(encoded)
             )
         except grpc.RpcError as error:
             if error.code() is grpc.StatusCode.UNAVAILABLE and error.details() not in GRPC_CODES:
@@ -118,7 +120,7 @@ class Client:
         return reply_of(message), "OK"
 
     def watches(self) -> Watches:
-        """A new stream for watches."""
+        """Open a new watch stream."""
         return Watches(self._method("Watch"))
 
     def close(self) -> None:

@@ -1,7 +1,7 @@
-"""The model's requests and replies as etcd's messages (``api/etcdserverpb/rpc.proto``), and back.
+"""Converts the model's requests and replies to and from etcd's ``api/etcdserverpb/rpc.proto``.
 
-Rules of this file: every field of a message has its place in the model's reply, so that equal
-replies are equal messages. Only the names of members and terms in headers are left out.
+Every field of a message has a counterpart in the model's reply, so equal replies mean equal
+messages. Only member names and the terms in headers are dropped.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ _TARGETS = {"version": 0, "create_revision": 1, "mod_revision": 2, "value": 3, "
 
 
 def request_message(request: Request) -> Any:
-    """The message that asks this."""
+    """Return the protobuf message for a request."""
     match request:
         case Range():
             return pb.RangeRequest(
@@ -135,7 +135,7 @@ def _operation(operation: Operation) -> Any:
 
 
 def reply_of(message: Any) -> Reply:
-    """What a response says, as the model's reply."""
+    """Convert a protobuf response to the model's reply."""
     revision = message.header.revision
     match message:
         case pb.RangeResponse():
@@ -171,7 +171,7 @@ _KINDS = ("put", "delete")
 
 
 def watch_message(request: WatchRequest) -> Any:
-    """The message that says this on a stream of watches."""
+    """Return the protobuf message for a request on a watch stream."""
     match request:
         case WatchCreate():
             return pb.WatchRequest(
@@ -193,7 +193,9 @@ def watch_message(request: WatchRequest) -> Any:
 
 
 def watch_response(message: Any) -> WatchResponse:
-    """What a response on the stream says; with events its revision says nothing of them."""
+    """Convert a watch response. Its header revision is dropped if it has events, which it does not
+    describe.
+    """
     events = tuple(
         [
             WatchedEvent(_KINDS[event.type], key_value(event.kv), _previous(event))
@@ -217,7 +219,7 @@ def _previous(message: Any) -> KeyValue | None:
 
 
 def key_value(message: Any) -> KeyValue:
-    """A key as it is stored."""
+    """Convert a protobuf key-value pair."""
     return KeyValue(
         message.key.decode(),
         message.value.decode(),

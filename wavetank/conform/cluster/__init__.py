@@ -1,1 +1,1 @@
-"""Stories that a real control plane has lived through, and what its controllers made of them."""
+"""Conformance of the controllers and the scheduler, with scenarios recorded on a control plane."""

@@ -1,7 +1,8 @@
-"""What stands between the controllers and their API server in one story, real or modelled.
+"""Fault injection between the controllers and the API server, for one scenario.
 
-Rules of this file: a request is told by a verb (``create``, ``change``, ``delete``, ``get``) and a
-kind with its part, ``change Job/status``; PUT and PATCH are one. The story's own are not concerned.
+The recorder and the model use the same gate. A request is identified by a verb (``create``,
+``change``, ``delete``, ``get``) and a kind with its subresource, as in ``change Job/status``. PUT
+and PATCH are both ``change``. The scenario's own requests bypass the gate.
 """
 
 from __future__ import annotations
@@ -12,15 +13,16 @@ from collections.abc import Sequence
 from typing import Any
 
 ORDERS = ("HOLD", "FREE", "REFUSE", "ALLOW")
-"""The moves that are for the gate."""
+"""The moves that configure the gate."""
 
 VERBS = {"POST": "create", "PUT": "change", "PATCH": "change", "DELETE": "delete", "GET": "get"}
 
 
 class Gate:
-    """``held``: the kinds whose events do not reach the informers for now.
+    """Holds back watch events, rejects requests and counts requests.
 
-    ``counts``: the requests of which pictures tell.
+    ``held`` has the kinds whose events do not currently reach the informers. ``counts`` has the
+    requests that are reported in snapshots.
     """
 
     def __init__(self, counts: Sequence[str] = ()) -> None:
@@ -31,11 +33,15 @@ class Gate:
 
     @property
     def is_idle(self) -> bool:
-        """True while it need not be asked."""
+        """Whether the gate has nothing to hold, reject or count."""
         return not (self.held or self._refused or self._counts)
 
     def obey(self, order: str, what: str, verb: str, how: Any) -> None:
-        """One of ``ORDERS``. ``how`` to refuse: ``after`` so many more, so many ``times``."""
+        """Apply one of :data:`ORDERS`.
+
+        For ``REFUSE``, ``how`` may give the number of requests to let through first (``after``) and
+        the number to reject (``times``).
+        """
         request = f"{verb} {what}"
         if order == "HOLD":
             self.held.add(what)
@@ -48,14 +54,18 @@ class Gate:
             self._refused.pop(request, None)
 
     def lets_pass(self, request: str) -> bool:
-        """Whether the API server gets it; if not, the answer is 503."""
+        """Return whether the request reaches the API server. If not, the response is 503."""
         self._asked[request] += 1
         passes = self._asked[request] not in self._refused.get(request, ())
         self._passed[request] += passes
         return passes
 
     def look(self) -> list[Any]:
-        """What has passed since the last look. How often one reads or changes is up to chance."""
+        """Return the counted requests that have passed since the previous call.
+
+        Only creates and deletes have a number: how often a controller reads or updates depends on
+        timing.
+        """
         passed, self._passed = self._passed, Counter()
         return [
             {"kind": "Request", "metadata.name": each}

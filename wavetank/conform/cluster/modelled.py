@@ -1,4 +1,4 @@
-"""A recorded story, lived through by the model: is each picture the same?"""
+"""Replays a recorded control plane scenario on the model and compares the snapshots."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ FLAGS = FrozenMap(
         "terminated-pod-gc-threshold": 2,
     }
 )
-"""Of kube-controller-manager, on both sides."""
+"""The kube-controller-manager flags, used by both the recorder and the model."""
 
 BESIDES = {
     "node-lifecycle-controller": (NODE_LIFECYCLE, CORDON_TAINT),
@@ -56,7 +56,7 @@ BESIDES = {
     "pod-garbage-collector-controller": (POD_GARBAGE_COLLECTOR,),
     "serviceaccount-controller": (SERVICE_ACCOUNTS,),
 }
-"""The real controllers that run only for stories that ask for them, and what they are here."""
+"""Real controllers that run only if a scenario lists them, with their counterparts in the model."""
 
 _OFF = tuple(each for some in BESIDES.values() for each in some)
 PLAYING = tuple(JOB_1_34 if each is JOB else each for each in FOR_CLIENTS if each not in _OFF)
@@ -64,19 +64,21 @@ PLAYING = tuple(JOB_1_34 if each is JOB else each for each in FOR_CLIENTS if eac
 _STAYS_NEAR = Service(
     ObjectMeta("near"), ServiceSpec(rest=Rest({"trafficDistribution": "PreferClose"}))
 )
-"""Endpoints tell their zones in worlds where there can be such a Service."""
+"""A Service with ``trafficDistribution``. The model reports endpoint zones only if one can
+exist.
+"""
 
 REFUSED = 0.3
-"""The share of requests that fail, where any do."""
+"""Share of the controllers' requests that fail when faults are injected."""
 
 ABOUT_FAILURES = ("who_was_refused_tries_again", "pods_are_made_slowly_at_first")
-"""Invariants that hold without kubelets, too."""
+"""The invariants about failed requests that also hold without kubelets."""
 
 RETRIES = 5
-"""So many turns in a row may bring nothing but refusals."""
+"""Number of consecutive passes that may consist only of rejected requests."""
 
 TURNS = 60
-"""After so many turns of all controllers within a second, time goes on."""
+"""Maximum number of passes over all controllers within one second."""
 
 _REQUESTS = {
     "Create": "create {}",
@@ -100,9 +102,10 @@ def _checker() -> Checker[ControlPlane]:
 
 
 class _Cluster:
-    """A control plane without kubelets, in which all controllers catch up after each write.
+    """A modelled control plane without kubelets, whose controllers catch up after each write.
 
-    ``refused``: the share of their requests that fail. ``broken``: what invariants say of that.
+    ``refused`` is the share of the controllers' requests that fail. ``broken`` collects the
+    invariant violations.
     """
 
     def __init__(self, story: Any, refused: float = 0) -> None:
@@ -170,7 +173,7 @@ class _Cluster:
                 self._go(small, _layer().step(self.plane, small))
 
     def _small_steps(self, name: ProcessName) -> Iterator[Action]:
-        """Those of catching up, but for the events that are held."""
+        """Yield the small steps by which a process catches up, except for held events."""
 
         def while_enabled(action: Action) -> Iterator[Action]:
             while _layer().why_not(self.plane, action) is None:
@@ -185,7 +188,8 @@ class _Cluster:
             process, _, stream = informer.rpartition("/")
             while process == name and (change := self.plane.next_change(name, stream)):
                 if change.obj.kind in self._gate.held:
-                    break  # the collector has one stream of all kinds, which waits as a whole
+                    # the garbage collector has one stream for all kinds, which blocks as a whole
+                    break
                 yield Receive(informer)
         for _ in free_keys(self.plane.processes[name]):
             yield from islice(while_enabled(Reconcile(name)), 1)
@@ -210,16 +214,19 @@ class _Cluster:
 
 
 def first_difference(story: Any) -> dict[str, Any]:
-    """The first ``round`` after which the model shows something else, its ``moves``, and the
-    objects that only the ``recorded`` picture has and only the ``model``'s; empty if none does."""
+    """Return the first round in which the model's snapshot differs, or an empty dict.
+
+    The result has the ``round``, its ``moves``, and the objects that are only in the ``recorded``
+    snapshot or only in that of the ``model``.
+    """
     return _lived(story, _Cluster(story))
 
 
 def broken_by_refusals(story: Any) -> list[str]:
-    """What the invariants about failures say when many requests of the controllers fail.
+    """Replay the scenario with many failing requests and return the invariant violations.
 
-    The story serves as a way to rare code. Where the other order of things leads to another
-    picture, which it may, it ends.
+    The scenario only serves to reach rarely run code. The failures may legitimately lead to another
+    snapshot, and the replay ends there.
     """
     cluster = _Cluster(story, REFUSED)
     _lived(story, cluster)
@@ -227,7 +234,7 @@ def broken_by_refusals(story: Any) -> list[str]:
 
 
 def rehearsed(plot: Plot) -> Iterator[tuple[list[str], list[Any]]]:
-    """For each round of the model alone: why moves were refused, and the picture."""
+    """Run a scenario on the model alone. Yield each round's rejected moves and snapshot."""
     cluster = _Cluster(plot.story(plot.name, "1.34", 1_800_000_000))
     for number in range(plot.rounds):
         refused = list(filter(None, map(cluster.move, plot.moves(cluster.stage, number))))
@@ -243,9 +250,9 @@ def _lived(story: Any, cluster: _Cluster) -> dict[str, Any]:
             cluster.move(move)
         cluster.wait(ROUND - 1)
         recorded = [recorded[seen] if isinstance(seen, int) else seen for seen in each["seen"]]
-        ours = cluster.stage.look()
-        if ours != recorded:
-            only = {"recorded": _without(recorded, ours), "model": _without(ours, recorded)}
+        actual = cluster.stage.look()
+        if actual != recorded:
+            only = {"recorded": _without(recorded, actual), "model": _without(actual, recorded)}
             return {"round": number, "moves": each["moves"], **only}
         cluster.wait(1)
     return {}

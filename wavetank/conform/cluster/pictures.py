@@ -1,8 +1,8 @@
-"""What is compared of the objects of a story: each as its fields by their paths.
+"""Snapshots of a scenario's objects, normalised for comparison: each as its fields by path.
 
-Rules of this file: all counts but what is named here. What chance decides is put into other words:
-a generated name is its prefix, a hash the image that it stands for, a uid whether it is still
-there, a time within the story its round.
+Every field is compared unless this file excludes it. Nondeterministic values are replaced: a
+generated name by its prefix, a template hash by its image, a UID by whether the object still
+exists, and a time within the scenario by its round.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from functools import lru_cache
 from typing import Any
 
 ROUND = 10
-"""Seconds from one move to the next. The timers of stories end between two."""
+"""Seconds from one round to the next. The timers in scenarios expire between two rounds."""
 
 BY_CHANCE = (
     r"\w+\.(apiVersion|metadata\.(uid|namespace|managedFields|generation))",
@@ -23,8 +23,9 @@ BY_CHANCE = (
     r"EndpointSlice\.metadata\.creationTimestamp",
     r"Pod\..*(Time|creationTimestamp|At)",
 )
-"""What depends on the order of writes within a round or on which of two like pods is taken, and
-texts for people."""
+"""Human-readable messages, and fields that depend on the order of writes within a round or on which
+of two equivalent pods is chosen.
+"""
 
 OF_THE_API_SERVER = (
     r".*[tT]emplate\.spec\.(?!containers\.0\.image$).*",
@@ -35,7 +36,7 @@ OF_THE_API_SERVER = (
     r"StatefulSet\.spec\.updateStrategy",
     r"Node\.status",
 )
-"""What no controller decides."""
+"""Fields that no controller sets."""
 
 NOT_MODELLED = (
     r"Pod\.status\.conditions\.(PodScheduled|\w+\.observedGeneration)",
@@ -49,7 +50,7 @@ NOT_MODELLED = (
     r".*/(last-change-trigger-time|bound-by-controller|bind-completed|selected-node)",
     r"PersistentVolumeClaim\.metadata\.ownerReferences\.\d\.(controller|blockOwnerDeletion)",
 )
-"""What real controllers write, and those of the model do not or otherwise."""
+"""Fields that real controllers write, and the model's write differently or not at all."""
 
 _LEFT_OUT = re.compile(rf"({'|'.join(BY_CHANCE + OF_THE_API_SERVER + NOT_MODELLED)})(\.|$)")
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT")
@@ -60,42 +61,42 @@ _UNORDERED = ("endpoints", "subsets", "addresses", "notReadyAddresses", "ports",
 def picture_of(
     objects: list[Any], begins: int, hashes: dict[str, str], also: tuple[str, ...]
 ) -> list[tuple[Any, Any]]:
-    """(what is shown, the object) of each, in an order that follows from what is shown.
+    """Return (normalised fields, object) for each object, sorted by the normalised fields.
 
-    ``hashes``: what each stands for; those that are new are added. ``also``: patterns of the
-    paths that count though they are named above.
+    ``hashes`` maps hashed names to their replacements; new ones are added to it. ``also`` has
+    patterns of paths that are compared although this file excludes them.
     """
-    words = {}
+    replacements = {}
     for obj in objects:
-        about = obj["metadata"]
-        words[about["uid"]] = "there"
-        if about.get("generateName") and "statefulset" not in str(about.get("labels")):
-            words[about["name"]] = about["generateName"] + "*"
-        if obj["kind"] in _HASHED and _HASHED[obj["kind"]] in str(about.get("labels")):
+        metadata = obj["metadata"]
+        replacements[metadata["uid"]] = "there"
+        if metadata.get("generateName") and "statefulset" not in str(metadata.get("labels")):
+            replacements[metadata["name"]] = metadata["generateName"] + "*"
+        if obj["kind"] in _HASHED and _HASHED[obj["kind"]] in str(metadata.get("labels")):
             template = obj.get("data", obj)["spec"]["template"]
             image = template["spec"]["containers"][0]["image"]
-            hashes[about["name"]] = f"<{image}>"
+            hashes[metadata["name"]] = f"<{image}>"
 
     def said(value: Any, key: str) -> Any:
         if not isinstance(value, str):
             return value
         if key.endswith("uid"):
-            return words.get(value, "gone")
+            return replacements.get(value, "gone")
         if _TIME.match(value):
             since = int(datetime.fromisoformat(value).timestamp()) - begins
             return since if since < 0 else "yes" if "deletion" in key else f"round {since // ROUND}"
         if "hash" in key:
             return next((hashes[name] for name in hashes if name.endswith(value)), value)
-        name = words.get(value, value).removesuffix("-*").removesuffix("-")
+        name = replacements.get(value, value).removesuffix("-*").removesuffix("-")
         return hashes.get(name, name)
 
     def fields(value: Any, path: str, key: str) -> Iterator[tuple[str, Any]]:
         if _is_left_out(path, also) or value is None:
             return
         if isinstance(value, list):
-            if key == "tolerations":  # the model's own pods have these without saying so
+            if key == "tolerations":  # the model's pods have these tolerations implicitly
                 value = [each for each in value if each.get("tolerationSeconds") != 300]
-            if key == "taints":  # those of the control plane come from workers side by side
+            if key == "taints":  # concurrent workers add the control plane's taints in any order
                 value = sorted(
                     value, key=lambda t: t["key"] + t["effect"] if "timeAdded" in t else ""
                 )
@@ -105,13 +106,13 @@ def picture_of(
             value = {each["type"] if by_type else str(n): each for n, each in enumerate(value)}
         if isinstance(value, dict):
             for name, item in value.items():
-                yield from fields(item, f"{path}.{words.get(name, name)}", name)
+                yield from fields(item, f"{path}.{replacements.get(name, name)}", name)
         else:
             yield path.partition(".")[2], said(value, key)
 
     def shown(obj: Any) -> dict[str, Any]:
         now = obj["metadata"].get("generation")
-        if obj.get("spec", {}).get("nodeName"):  # kept until 1.34, and of no meaning any more
+        if obj.get("spec", {}).get("nodeName"):  # kept until 1.34, but meaningless once bound
             obj = obj | {"status": obj["status"] | {"nominatedNodeName": None}}
         return {
             path: value == now if path.endswith(".observedGeneration") else value

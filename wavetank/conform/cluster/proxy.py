@@ -1,7 +1,7 @@
-"""The gates of stories, in front of a real API server.
+"""HTTP proxy that applies each scenario's fault gate in front of a real API server.
 
-Rules of this file: bytes are passed on as they are, JSON or protobuf. A request or an event belongs
-to the story whose name is in it. Only who knows the secret at the start of the path is served.
+Bodies are forwarded unchanged, as JSON or protobuf. A request or event belongs to the scenario
+whose name it contains. Only requests whose path starts with the proxy's secret are served.
 """
 
 from __future__ import annotations
@@ -26,7 +26,9 @@ _PATH = re.compile(
 
 
 class Proxy(ThreadingHTTPServer):
-    """Passes on to ``behind`` what comes to ``address``. ``gates``: by the name of the story."""
+    """Forwards requests from ``address`` to the server ``behind``. ``gates`` is by scenario
+    name.
+    """
 
     request_queue_size = 512
 
@@ -39,12 +41,12 @@ class Proxy(ThreadingHTTPServer):
         self._held: dict[tuple[Gate, str], list[tuple[Any, bytes]]] = {}
 
     def lets_pass(self, request: str, text: bytes) -> bool:
-        """What the gate says that ``text`` belongs to."""
+        """Return whether the gate of the scenario named in ``text`` lets the request through."""
         with self._lock:
             return self._gate_of(text).lets_pass(request)
 
     def tell(self, stream: Any, kind: str, event: bytes) -> None:
-        """Write the event to a watch, now or when its kind is freed."""
+        """Write the event to a watch stream, now or when its kind is no longer held."""
         with self._lock:
             gate = self._gate_of(event)
             if kind in gate.held or (gate, kind) in self._held:
@@ -53,7 +55,7 @@ class Proxy(ThreadingHTTPServer):
                 stream.write(event)
 
     def release(self) -> None:
-        """Write the events that are held no more."""
+        """Write the events whose kind is no longer held."""
         with self._lock:
             for key in [(gate, kind) for gate, kind in self._held if kind not in gate.held]:
                 for stream, event in self._held.pop(key):
@@ -66,7 +68,7 @@ class Proxy(ThreadingHTTPServer):
 
 @contextmanager
 def proxy_of(server: RealApiServer) -> Iterator[Proxy]:
-    """One that works until the end of the block."""
+    """Run a proxy to the server until the end of the block."""
     with Proxy(server) as proxy:
         Thread(target=proxy.serve_forever, daemon=True).start()
         try:
@@ -96,26 +98,28 @@ class _Handler(BaseHTTPRequestHandler):
         path = path.removeprefix(self.server.secret)
         named = _PATH.match(path)
         what = _KIND_OF.get(named[1], "") + (named[2] or "") if named else ""
-        # Nobody looks at events, and they are many.
+        # Event objects are numerous and are not compared.
         if named and named[1] == "events" and self.command in ("POST", "PATCH"):
             return self._answer(403)
         if not self.server.lets_pass(f"{VERBS[self.command]} {what}", path.encode() + body):
             return self._answer(503)
-        said = {key: self.headers[key] for key in ("Accept", "Content-Type") if key in self.headers}
-        self._behind.request(self.command, path, body, self.server.behind.headers | said)
+        headers = {
+            key: self.headers[key] for key in ("Accept", "Content-Type") if key in self.headers
+        }
+        self._behind.request(self.command, path, body, self.server.behind.headers | headers)
         response = self._behind.getresponse()
-        form = response.getheader("Content-Type", "")
+        content_type = response.getheader("Content-Type", "")
         if "watch=true" not in path or response.status != 200:
-            return self._answer(response.status, form, response.read())
-        self._answer(200, form, None)
-        while event := _next_event(response, form):
+            return self._answer(response.status, content_type, response.read())
+        self._answer(200, content_type, None)
+        while event := _next_event(response, content_type):
             self.server.tell(self.wfile, what, event)
         return None
 
     do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _pass_on  # noqa: N815
 
     def _answer(self, code: int, form: str = "text/plain", body: bytes | None = b"") -> None:
-        """Without a body it is the head of a stream."""
+        """Send a response. If ``body`` is None, send only the headers of a stream."""
         self.send_response_only(code)
         self.send_header("Content-Type", form)
         if body is None:

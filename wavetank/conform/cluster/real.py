@@ -1,7 +1,7 @@
-"""Stories lived through by a real kube-controller-manager and kube-scheduler, many side by side.
+"""Records scenarios on a real kube-controller-manager and kube-scheduler, many concurrently.
 
-Rules of this file: there is no kubelet; stories say what pods do. Each has its own second of the
-round for its moves, and is looked at just before the next.
+There is no kubelet; the scenarios set pod statuses. Each scenario makes its moves in its own second
+of the round, and its snapshot is taken just before the next round.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ CONTROLLERS = (
     "resourcequota statefulset ttl-after-finished"
 )
 GATES = "--feature-gates=MaxUnavailableStatefulSet=true"
-"""What the model has, and 1.34 only on request."""
+"""Feature gates for what the model always has and 1.34 has only on request."""
 
 PROGRAMS = {
     "kube-controller-manager": (
@@ -46,23 +46,25 @@ PROGRAMS = {
     ),
     "kube-scheduler": (),
 }
-"""What runs beside the API server, with its own options."""
+"""The programs that run beside the API server, with their flags."""
 
 APART = 0.2
-"""Seconds between two moves of a round, for controllers to answer; less if they are over ten."""
+"""Seconds between two moves of a round, so that controllers can react. Shorter if a round has more
+than ten moves.
+"""
 
 STARTS = 2
-"""So many stories begin in a second: the first round is the most work."""
+"""Number of scenarios that start per second. The first round causes the most load."""
 
 LATEST = 2
-"""Seconds: a story whose turn comes later than that, on a busy machine, ends there."""
+"""Maximum delay in seconds. On a busy machine, a scenario whose turn comes later ends there."""
 
 _OF_BOTH = ("--leader-elect=false", "--secure-port=0", "--kube-api-qps=500", "--kube-api-burst=500")
 
 
 @contextmanager
 def control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[Proxy]:
-    """The programs of this folder at work, until the end of the block. Raises ``BadInput``."""
+    """Run the programs in this folder until the end of the block. Raises ``BadInput``."""
     require_programs(folder, "kube-apiserver", *PROGRAMS)
     with running(str(folder / "kube-apiserver"), None, GATES) as server, ExitStack() as started:
         proxy = started.enter_context(proxy_of(server))
@@ -87,9 +89,9 @@ def _wait_for_garbage_collector(server: RealApiServer, manager: Process) -> None
 
 
 def recorded(proxy: Proxy, plots: Sequence[Plot]) -> Iterator[list[Any]]:
-    """A story for each plot: all as far as they are, after each move and look.
+    """Record a scenario for each plot. Yield all recordings so far after each move and snapshot.
 
-    An object that is as it was is written as its place in the picture before.
+    An unchanged object is stored as its index in the previous snapshot.
     """
     server, start = proxy.behind, int(time.time()) + 2
     send = Tape(server, f"from-{start}", managed=False).unrecorded
@@ -115,7 +117,7 @@ def recorded(proxy: Proxy, plots: Sequence[Plot]) -> Iterator[list[Any]]:
 
 
 def _cleared(send: Send) -> Iterator[float]:
-    """The nodes and pods of the stories so far go."""
+    """Delete the nodes and pods of all scenarios so far."""
     pods = send("GET", "/api/v1/pods", None, JSON)[1]["items"]
     for space in {each["metadata"]["namespace"] for each in pods}:
         send("DELETE", f"/api/v1/namespaces/{space}/pods?gracePeriodSeconds=0", None, JSON)
@@ -124,7 +126,7 @@ def _cleared(send: Send) -> Iterator[float]:
 
 
 def _life(stage: Stage, plot: Plot, rounds: list[Any]) -> Iterator[float]:
-    """Moves and looks by turns, which are added to ``rounds``; yields when it is to go on."""
+    """Alternate moves and snapshots, appending to ``rounds``. Yield the time at which to resume."""
     before = list[Any]()
     for number in range(plot.rounds):
         made, refused = plot.moves(stage, number), []

@@ -1,6 +1,6 @@
-"""Stories that are written down, move for move; docs/stories.md has the language.
+"""Parser for hand-written control plane scenarios. docs/stories.md describes the language.
 
-Rules of this file: a script says what is done, never what comes of it.
+A script contains only moves, never expected results.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from wavetank.model.api.rows import KINDS
 from wavetank.support.errors import BadInput, shortened
 
 DEEPEST = 20
-"""Of words that stand for words."""
+"""Maximum nesting depth of macro (``words``) expansion."""
 
 _WORD = re.compile(r"([\w-]+)(?:\((.*)\))?", re.DOTALL)
 _FIELD = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
 
 
 def read_script(path: Path) -> list[Plot]:
-    """The stories of a file. Raises :class:`BadInput` with the story and the move that is none."""
+    """Return the scenarios of a file. Raises :class:`BadInput` with the scenario and the move."""
     script = _loaded(path)
     match script:
         case {"kinds": [*_], "words": dict(words), "stories": {**stories}}:
@@ -42,9 +42,9 @@ def read_script(path: Path) -> list[Plot]:
             case _:
                 raise BadInput(f"{path}: uses: expected a file with a mapping of words")
     for name, story in stories.items():
-        said = script | (story if isinstance(story, dict) else {"rounds": story})
+        settings = script | (story if isinstance(story, dict) else {"rounds": story})
         try:
-            plots.append(_plot(f"{path.stem}-{name}", said, words))
+            plots.append(_plot(f"{path.stem}-{name}", settings, words))
         except (ValueError, TypeError, yaml.YAMLError) as error:
             raise BadInput(f"{path}: story {name}: {error}") from error
     return plots
@@ -57,30 +57,30 @@ def _loaded(path: Path) -> Any:
         raise BadInput(f"{path}: {error}") from error
 
 
-def _plot(name: str, said: Any, words: Any) -> Plot:
+def _plot(name: str, settings: Any, words: Any) -> Plot:
     if not re.fullmatch(r"[a-z0-9-]{,54}", name):
         raise ValueError(f"expected at most 54 of a-z, 0-9 and - in {name}")
-    if not isinstance(said.get("rounds"), str) or not set(said["kinds"]) <= set(KINDS):
+    if not isinstance(settings.get("rounds"), str) or not set(settings["kinds"]) <= set(KINDS):
         raise ValueError("expected rounds as text, and built-in kinds")
-    text = " ".join(_spelled(said["rounds"], words, DEEPEST))
+    text = " ".join(_spelled(settings["rounds"], words, DEEPEST))
     rounds = [
         [_line(move) for move in _split(each, ";") if move.strip()] for each in _split(text, "|")
     ]
     rounds[0].insert(0, NAMESPACE)
     counts, also, besides = [
-        list(map(str, said.get(each, []))) for each in ("counts", "also", "besides")
+        list(map(str, settings.get(each, []))) for each in ("counts", "also", "besides")
     ]
     if not set(besides) <= set(BESIDES):
         raise ValueError(f"besides: expected some of {', '.join(BESIDES)}")
     return Plot(
         name,
-        said["kinds"],
+        settings["kinds"],
         len(rounds),
         partial(_moves, rounds),
         counts,
         also,
         besides,
-        bool(said.get("alone")),
+        bool(settings.get("alone")),
     )
 
 
@@ -89,7 +89,7 @@ def _moves(rounds: list[Any], stage: Stage, number: int) -> list[Any]:
 
 
 def _split(text: str, at: str) -> list[str]:
-    """At these characters, but not within brackets or double quotes."""
+    """Split at any of the characters ``at``, except inside brackets or double quotes."""
     parts, depth, is_quoted = [""], 0, False
     for each in text:
         is_quoted ^= each == '"'
@@ -102,7 +102,7 @@ def _split(text: str, at: str) -> list[str]:
 
 
 def _spelled(text: str, words: Any, depth: int) -> Iterator[str]:
-    """The pieces of the text, with what each word stands for in its place."""
+    """Yield the tokens of the text with all macros expanded."""
     if not depth:
         raise ValueError(f"a word stands for itself in {shortened(text)}")
     for mark in ";|":
@@ -112,10 +112,10 @@ def _spelled(text: str, words: Any, depth: int) -> Iterator[str]:
         if word is None or word[1] not in words:
             yield piece
             continue
-        meant = str(words[word[1]])
-        for number, given in enumerate(_split(word[2] or "", ","), 1):
-            meant = meant.replace(f"${number}", given.strip())
-        yield from _spelled(re.sub(r"\$\d", "", meant), words, depth - 1)
+        expansion = str(words[word[1]])
+        for number, argument in enumerate(_split(word[2] or "", ","), 1):
+            expansion = expansion.replace(f"${number}", argument.strip())
+        yield from _spelled(re.sub(r"\$\d", "", expansion), words, depth - 1)
 
 
 def _line(move: str) -> list[Any]:
@@ -146,7 +146,7 @@ def _line(move: str) -> list[Any]:
 
 
 def _merged(old: Any, new: Any) -> Any:
-    """A number in a path is a place in a list that is there."""
+    """Merge ``new`` into ``old``. A numeric key is an index into an existing list."""
     if isinstance(old, list) and isinstance(new, dict):
         return [_merged(x, new[str(n)]) if str(n) in new else x for n, x in enumerate(old)]
     if isinstance(old, dict) and isinstance(new, dict):

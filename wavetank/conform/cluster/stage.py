@@ -1,7 +1,7 @@
-"""A story's part of a cluster, real or modelled: the moves that are made, and what can be seen.
+"""A scenario's client of a real or modelled cluster: makes its moves and takes its snapshots.
 
-Rules of this file: a story has a namespace, and of the cluster's objects those with its label. A
-move names an object by its place in the last picture, for generated names differ.
+A scenario owns one namespace, and the cluster-scoped objects that carry its label. A move refers to
+an object by its index in the latest snapshot, because generated names differ between runs.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
 
 Send = Callable[[str, str, Any, str], tuple[int, Any]]
-"""From method, path, body and content type to the code and body of the answer."""
+"""Sends a request (method, path, body, content type) and returns the status code and body."""
 
 JSON = "application/json"
 LABEL = "story"
@@ -27,9 +27,11 @@ _UID_OF = re.compile(r"uid of (\w+) ([\w-]+)")
 
 
 class Stage:
-    """Of a story: its ``name``, when it ``begins`` (seconds since 1970), the ``kinds`` looked at.
+    """The client of one scenario.
 
-    ``objects``: as they were at the last look, in the order of its picture.
+    - ``name``, ``kinds``: the scenario's name and the kinds in its snapshots.
+    - ``begins``: its start time, in seconds since 1970.
+    - ``objects``: the objects of the latest snapshot, in its order.
     """
 
     def __init__(self, send: Send, story: Any) -> None:
@@ -42,7 +44,7 @@ class Stage:
         self._hashes: dict[str, str] = {}
 
     def look(self) -> list[Any]:
-        """The picture of what there is now; an empty one in a round in which the story waits."""
+        """Take a snapshot. It is empty in a round in which the scenario waits."""
         if self._waits:
             self._waits, self.objects = False, []
             return []
@@ -57,10 +59,11 @@ class Stage:
         return [shown for shown, _ in seen] + self.gate.look()
 
     def move(self, method: str, what: str, which: int | str, body: Any) -> str:
-        """Send a request. ``what``: a kind, or ``Pod/status``; ``which``: a place, or a name.
+        """Make one move. Return the reason if the request was rejected, otherwise "".
 
-        In the body ``uid of Job work`` stands for that of the last one which the story has made,
-        or seen. Returns why the request was refused, "" if it was not.
+        ``what`` is a kind, or a subresource such as ``Pod/status``. ``which`` is an index or a
+        name. In the body, ``uid of Job work`` stands for the UID of the latest such object that the
+        scenario has created or seen.
         """
         if method == "WAIT":
             self._waits = True
@@ -68,21 +71,23 @@ class Stage:
         if method in ORDERS:
             self.gate.obey(method, what, str(which), body)
             return ""
-        kind, _, part = what.partition("/")
+        kind, _, subresource = what.partition("/")
         name = which if isinstance(which, str) else self.objects[which]["metadata"]["name"]
         text = _UID_OF.sub(lambda of: self._uids.get((of[1], of[2]), "nobody"), json.dumps(body))
         body = json.loads(text.replace('Z"', '.000000Z"') if kind == "Lease" else text)
         if method == "POST":
-            about = body.setdefault("metadata", {})
-            about["name"] = name
+            metadata = body.setdefault("metadata", {})
+            metadata["name"] = name
             if not KINDS[kind].namespaced:
-                about["labels"] = about.get("labels", {}) | {LABEL: self.name}
-        is_new = method == "POST" and not part
-        path = self._path(kind) if is_new else f"{self._path(kind)}/{name}/{part}".rstrip("/")
-        code, answer = self.send(method, path, body, MERGE_PATCH if method == "PATCH" else JSON)
+                metadata["labels"] = metadata.get("labels", {}) | {LABEL: self.name}
+        is_new = method == "POST" and not subresource
+        path = (
+            self._path(kind) if is_new else f"{self._path(kind)}/{name}/{subresource}".rstrip("/")
+        )
+        code, response = self.send(method, path, body, MERGE_PATCH if method == "PATCH" else JSON)
         if is_new and code == 201:
-            self._uids[kind, name] = answer["metadata"]["uid"]
-        return f"{method} {what} {name}: {(answer or {}).get('message')}" if code >= 400 else ""
+            self._uids[kind, name] = response["metadata"]["uid"]
+        return f"{method} {what} {name}: {(response or {}).get('message')}" if code >= 400 else ""
 
     def _path(self, kind: str) -> str:
         space = NODE_LEASES if kind == "Lease" else self.name

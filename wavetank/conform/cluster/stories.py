@@ -1,7 +1,8 @@
-"""Files of recorded stories, a story a line; and how far the model goes along with one.
+"""The recording format of control plane scenarios, and the description of a difference.
 
-A story has a ``name``, the ``release`` that has lived through it, when it ``begins``, the ``kinds``
-that were looked at, and ``rounds``, each with its ``moves`` and what was ``seen`` after them.
+Each line is a scenario (a story). It has a ``name``, the ``release`` that it was recorded on, the
+time at which it ``begins``, the ``kinds`` in its snapshots, and ``rounds``. A round has its
+``moves`` and the objects ``seen`` after them.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from wavetank.support.errors import BadInput
 
 
 def read_stories(path: Path) -> Iterator[Any]:
-    """The stories of a file. Raises :class:`BadInput` with the line that is none."""
+    """Yield the scenarios of a file. Raises :class:`BadInput` with the file and line."""
     for number, story in json_lines(path, "one recorded story"):
         match story:
             case {"name": str(), "release": str(), "begins": int(), "kinds": [*_], "rounds": [*_]}:
@@ -40,29 +41,29 @@ def _why_no_story(story: Any) -> str:
     besides = story.get("besides", [])
     if not isinstance(besides, list) or not all(str(each) in BESIDES for each in besides):
         return f"besides: expected some of {', '.join(BESIDES)}"
-    there = range(0)
+    indexes = range(0)
     for number, each in enumerate(story["rounds"]):
         match each:
             case {"moves": [*moves], "seen": [*seen]} if all(
-                isinstance(obj, dict) or obj in there for obj in seen
-            ) and all(_is_move(move, there) for move in moves):
-                there = range(len(seen))
+                isinstance(obj, dict) or obj in indexes for obj in seen
+            ) and all(_is_move(move, indexes) for move in moves):
+                indexes = range(len(seen))
             case _:
                 return f"rounds[{number}]: expected moves and seen, about objects that were seen"
     return ""
 
 
-def _is_move(move: Any, there: range) -> bool:
+def _is_move(move: Any, indexes: range) -> bool:
     match move:
         case [str(), str(what), str() | int() as which, {}]:
-            return what.partition("/")[0] in KINDS and (isinstance(which, str) or which in there)
+            return what.partition("/")[0] in KINDS and (isinstance(which, str) or which in indexes)
         case _:
             return False
 
 
 def in_words(name: str, difference: dict[str, Any]) -> str:
-    """The moves of the round that differs, and a diff from the recorded objects to the model's."""
-    recorded, ours = (
+    """Format the differing round's moves and a diff from the recorded objects to the model's."""
+    recorded, modelled = (
         [
             f"{obj.get('kind')} {obj.get('metadata.name')}: {path} = {value}\n"
             for obj in difference[side]
@@ -71,4 +72,4 @@ def in_words(name: str, difference: dict[str, Any]) -> str:
         for side in ("recorded", "model")
     )
     head = f"{name}, round {difference['round']}: {json.dumps(difference['moves'])}\n"
-    return head + "".join(unified_diff(recorded, ours, "recorded", "model", n=0))
+    return head + "".join(unified_diff(recorded, modelled, "recorded", "model", n=0))

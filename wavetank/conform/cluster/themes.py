@@ -1,4 +1,4 @@
-"""The moves of a story, drawn from what ``themes.yaml`` says of its theme."""
+"""Generates random control plane scenarios from the themes in ``themes.yaml``."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from wavetank.model.api.times import format_time
 from wavetank.variants.random_yaml import chosen, with_choices
 
 DRAWS = 50
-"""Of moves that concern nothing, before a round is left without any."""
+"""Maximum number of attempts to draw an applicable move. After that the round has none."""
 
 NAMESPACE = ["POST Namespace STORY", {}]
 STATES = ("deleting", "staying", "ended", "live", "ready", "unready", "bound", "unbound")
@@ -26,11 +26,15 @@ STATES = ("deleting", "staying", "ended", "live", "ready", "unready", "bound", "
 
 @frozen
 class Plot:
-    """A story before it is lived: its ``name``, the ``kinds`` and the requests (``counts``) that
-    are looked at, how many ``rounds``, and the ``moves`` of the round of a number.
+    """The definition of a scenario, before it is run.
 
-    ``also``: patterns of fields that are compared here, though not as a rule. ``besides``: further
-    controllers that run. ``alone``: no other story has nodes or pods meanwhile.
+    - ``name``: the scenario's name.
+    - ``kinds``, ``counts``: the kinds and the requests in its snapshots.
+    - ``rounds``: the number of rounds.
+    - ``moves``: returns the moves of the round with a given number.
+    - ``also``: patterns of fields that are compared although they are normally excluded.
+    - ``besides``: additional controllers to run.
+    - ``alone``: whether no other scenario may have nodes or pods while it runs.
     """
 
     name: str
@@ -43,7 +47,7 @@ class Plot:
     alone: bool = False
 
     def story(self, name: str, release: str, begins: int) -> dict[str, Any]:
-        """As it is recorded, before its first round."""
+        """Return the scenario's recording, with no rounds yet."""
         looks = {"kinds": self.kinds, "counts": self.counts, "also": self.also}
         looks |= {"besides": self.besides} if self.besides else {}
         return {"name": name, "release": release, "begins": begins, **looks, "rounds": []}
@@ -51,18 +55,18 @@ class Plot:
 
 @cache
 def themes() -> dict[str, Any]:
-    """By name: the ``kinds`` that are looked at, the ``first`` moves, and further ``moves``."""
+    """Return the themes by name. Each has ``kinds``, its ``first`` moves, and further ``moves``."""
     data = with_choices(Path(__file__).with_name("themes.yaml"))
     return {name: theme for name, theme in data.items() if name != "parts"}
 
 
 def drawn(theme: str, seed: int, place: int, rounds: int) -> Plot:
-    """The story at this place among those of a seed."""
+    """Return the scenario with this index (``place``) for a theme and a seed."""
     said, random = themes()[theme], Random(f"{theme}-{seed}-{place}")
     return Plot(f"{theme}-{seed}", said["kinds"], rounds, partial(_drawn, said, random))
 
 
-def _drawn(said: Any, random: Random, stage: Stage, number: int) -> list[Any]:
+def _drawn(theme: Any, random: Random, stage: Stage, number: int) -> list[Any]:
     def made(line: Any, is_sure: bool = False) -> Iterator[Any]:
         line = chosen(line, random)
         if isinstance(line[0], list):
@@ -75,15 +79,15 @@ def _drawn(said: Any, random: Random, stage: Stage, number: int) -> list[Any]:
                 yield [method, what, which, body]
 
     if not number:
-        return list(made([NAMESPACE, *said["first"]]))
-    draws = (list(made(random.choice(said["moves"]))) for _ in range(DRAWS))
+        return list(made([NAMESPACE, *theme["first"]]))
+    draws = (list(made(random.choice(theme["moves"]))) for _ in range(DRAWS))
     return next(filter(None, draws), [])
 
 
 def moves_of(line: Any, stage: Stage, number: int, random: Random | None = None) -> list[Any]:
-    """What ``[head, body]`` means in the round of this number, as ``Stage.move`` takes it.
+    """Expand ``[head, body]`` into arguments for ``Stage.move`` in the round with this number.
 
-    Without ``random``, ``one`` is the first that there is.
+    Without ``random``, ``one`` selects the first matching object.
     """
     now, text = stage.begins + ROUND * number, json.dumps(line)
     for word, meant in {"STORY": stage.name, "SOON": "NOW+3", "ROUND": str(number)}.items():
@@ -112,12 +116,12 @@ def _is(obj: Any, state: str) -> bool:
 
 
 def _states(obj: Any) -> set[str]:
-    """The words by which a move can ask for an object."""
-    status, about = obj.get("status", {}), obj["metadata"]
+    """Return the words by which a move can select the object."""
+    status, metadata = obj.get("status", {}), obj["metadata"]
     true = {each["type"] for each in status.get("conditions") or () if each["status"] == "True"}
     return {
-        about["name"],
-        "deleting" if "deletionTimestamp" in about else "staying",
+        metadata["name"],
+        "deleting" if "deletionTimestamp" in metadata else "staying",
         "ended" if status.get("phase") in ("Succeeded", "Failed") else "live",
         "ready" if "Ready" in true else "unready",
         "bound" if obj.get("spec", {}).get("nodeName") else "unbound",

@@ -1,1 +1,1 @@
-"""Recorded decisions of Kubernetes' controllers, asked of the model's: one module a recording."""
+"""Conformance of single controller decisions. There is one module per kind of recording."""

@@ -1,9 +1,9 @@
-"""One sync of a Deployment: which of its ReplicaSets are resized, and to what?
+"""Recorded Deployment syncs: which ReplicaSets are scaled, and to what size.
 
-In the mode ``rolling`` the recorder has called the rolling update by itself, in the mode ``scale``
-the change of size. A whole sync comes to the second for a Deployment that is paused, and to the
-first where no ReplicaSet was annotated for another size; so the annotations, which a rolling
-update does not read, are left out there.
+The recorder called the rolling update directly in mode ``rolling``, and the scaling code in mode
+``scale``. A full sync reaches the scaling code if the Deployment is paused. It reaches the rolling
+update if no ReplicaSet is annotated with another size, so that mode omits the annotations, which a
+rolling update does not read.
 """
 
 from __future__ import annotations
@@ -41,14 +41,14 @@ _ANNOTATIONS = {
 
 
 def decided(given: Any) -> dict[str, Any]:
-    """The ReplicaSets that are resized, by name, and whether the new one or an old one is."""
+    """Return the scaled ReplicaSets by name, and whether the new one or an old one was scaled."""
     rolling = given["mode"] == "rolling"
     deployment = _deployment(given, paused=not rolling)
     sets = [_replica_set(each, deployment, annotated=not rolling) for each in given["replicaSets"]]
     before = {rs.metadata.name: rs.spec.replicas for rs in sets}
     after = dict(before)
-    asked = requests_of(controllers.DEPLOYMENT, (deployment, *sets), key_of(deployment))
-    for request in asked:
+    requests = requests_of(controllers.DEPLOYMENT, (deployment, *sets), key_of(deployment))
+    for request in requests:
         if isinstance(request, Update) and isinstance(request.obj, ReplicaSet):
             after[request.obj.metadata.name] = request.obj.spec.replicas
     changed = {name: count for name, count in after.items() if count != before[name]}
@@ -60,7 +60,7 @@ def decided(given: Any) -> dict[str, Any]:
 
 
 def expected(recorded: Any) -> dict[str, Any]:
-    """Without the bounds as counts: no request has them, but all sizes follow from them."""
+    """Drop maxSurge and maxUnavailable: no request contains them, but all sizes depend on them."""
     bounds = ("maxSurge", "maxUnavailable")
     return {key: value for key, value in recorded.items() if key not in bounds}
 

@@ -1,4 +1,4 @@
-"""One sync of a PodDisruptionBudget on Kubernetes 1.20: what its status says then."""
+"""Recorded PodDisruptionBudget syncs of Kubernetes 1.20: the resulting status."""
 
 from __future__ import annotations
 
@@ -25,7 +25,9 @@ _LABELS = FrozenMap({"app": "web"})
 
 
 def decided(given: Any) -> dict[str, Any]:
-    """The numbers of the status that is written; unchanged where none is, all being 0."""
+    """Return the counts in the written status, or ``unchanged`` if all are 0 and none is
+    written.
+    """
     template = pod_template(_LABELS, Pod(ObjectMeta()).spec)
     sets = {
         name: ReplicaSet(
@@ -44,16 +46,16 @@ def decided(given: Any) -> dict[str, Any]:
     )
     status = PodDisruptionBudgetStatus(disrupted_pods=FrozenMap(evicted))
     budget = PodDisruptionBudget(ObjectMeta("web", uid=Uid("budget")), spec, status)
-    asked = requests_of(DISRUPTION_1_20, (budget, *sets.values(), *pods), key_of(budget))
-    said = [each.obj.status for each in asked if isinstance(each, UpdateStatus)]
-    if not said:
+    requests = requests_of(DISRUPTION_1_20, (budget, *sets.values(), *pods), key_of(budget))
+    statuses = [each.obj.status for each in requests if isinstance(each, UpdateStatus)]
+    if not statuses:
         return {"unchanged": True}
     return {
-        "currentHealthy": said[-1].current_healthy,
-        "desiredHealthy": said[-1].desired_healthy,
-        "expectedPods": said[-1].expected_pods,
-        "disruptionsAllowed": said[-1].disruptions_allowed,
-        "disruptedPods": len(said[-1].disrupted_pods),
+        "currentHealthy": statuses[-1].current_healthy,
+        "desiredHealthy": statuses[-1].desired_healthy,
+        "expectedPods": statuses[-1].expected_pods,
+        "disruptionsAllowed": statuses[-1].disruptions_allowed,
+        "disruptedPods": len(statuses[-1].disrupted_pods),
     }
 
 

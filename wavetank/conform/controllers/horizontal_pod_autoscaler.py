@@ -1,8 +1,8 @@
-"""How many replicas an autoscaler of Kubernetes 1.20 asks for: by metrics, and by its rules.
+"""Recorded HorizontalPodAutoscaler decisions of Kubernetes 1.20: by metric, and by behavior.
 
-The recorder called the functions of the controller one by one. Here a whole autoscaler decides, in
-a world that leaves all other rules out of play: for ``pods`` and ``resource`` it may go anywhere at
-once, for ``limits`` the load would have it go very far up, or down to nothing.
+The recorder called the controller's functions individually. Here the whole autoscaler runs,
+configured so that no other rule applies. For ``pods`` and ``resource`` it may scale to any size at
+once. For ``limits`` the load calls for a very large size, or for zero.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ _FREELY = {"scaleUp": _AT_ONCE, "scaleDown": _AT_ONCE}
 
 
 def by_metric(given: Any) -> dict[str, Any]:
-    """Replicas, and what was measured; or why there is no telling."""
+    """Return the desired replicas and the measured value, or the error."""
     if given["function"] == "pods":
         name, kind, unit = "some", "pods", "m"
         goal = {"averageValue": f"{given['targetAverageValue']}m"}
@@ -85,7 +85,7 @@ def _pod(each: Any, usage: str, unit: str) -> Pod:
 
 
 def limits(given: Any) -> dict[str, Any]:
-    """How far it goes when it would go as far up, and as far down, as it may."""
+    """Return the sizes reached when the load calls for scaling up, and down, as far as allowed."""
     current = given["currentReplicas"]
     events = tuple((each["change"], NOW - each["secondsAgo"]) for each in given["events"] or ())
     rules = {key: {**given[key], "stabilizationWindowSeconds": 0} for key in _FREELY}
@@ -98,7 +98,7 @@ def limits(given: Any) -> dict[str, Any]:
 
 
 def limits_in_use(given: Any, recorded: Any) -> dict[str, Any]:
-    """A limit behind where one stands is no limit, and there are never fewer pods than none."""
+    """Clamp the recorded limits: scaling never goes in the opposite direction, nor below zero."""
     current = given["currentReplicas"]
     down = max(0, min(recorded["scaleDownLimit"], current))
     return {"scaleUpLimit": max(recorded["scaleUpLimit"], current), "scaleDownLimit": down}
@@ -113,22 +113,24 @@ def _scaled(
     load: int | None = None,
     history: History | None = None,
 ) -> tuple[int, Any]:
-    """(replicas that it asks for, the status that it writes)."""
+    """Run the autoscaler once. Return the replicas that it requests and the status that it
+    writes.
+    """
     target = ReplicaSet(
         ObjectMeta("web", uid=Uid("target")), ReplicaSetSpec(current, LabelSelector(_LABELS))
     )
     spec = HorizontalPodAutoscalerSpec(
         ScaleTarget(target.kind, "web"), 0, 2 * _MOST, freeze([metric]), freeze(behavior)
     )
-    notes = FrozenMap({} if load is None else {f"{LOAD}queue": str(load)})
-    metadata = ObjectMeta("web", uid=Uid("scaler"), annotations=notes)
+    annotations = FrozenMap({} if load is None else {f"{LOAD}queue": str(load)})
+    metadata = ObjectMeta("web", uid=Uid("scaler"), annotations=annotations)
     scaler = HorizontalPodAutoscaler(metadata, spec)
     memory = FrozenMap({metadata.uid: history or History()})
-    there: tuple[KubeObject, ...] = (scaler, target, *(pods or ()))
-    asked = work(AUTOSCALER_1_20, there, key_of(scaler), memory=memory).asked
-    sizes = [each.obj.spec.replicas for each in asked if isinstance(each, Update)]
-    told = [each.obj.status for each in asked if isinstance(each, UpdateStatus)]
-    return (sizes or [current])[-1], told[-1]
+    objects: tuple[KubeObject, ...] = (scaler, target, *(pods or ()))
+    requests = work(AUTOSCALER_1_20, objects, key_of(scaler), memory=memory).asked
+    sizes = [each.obj.spec.replicas for each in requests if isinstance(each, Update)]
+    statuses = [each.obj.status for each in requests if isinstance(each, UpdateStatus)]
+    return (sizes or [current])[-1], statuses[-1]
 
 
 _ABOUT = frozenset({"function", "currentReplicas"})

@@ -1,6 +1,6 @@
-"""One sync of a Job on Kubernetes 1.20: pods made and deleted, what was counted, how it has ended.
+"""Recorded Job syncs of Kubernetes 1.20: pods created and deleted, counts and conditions.
 
-The recorder gave so many pods of each phase, and a Job whose status knew of some failures.
+The input has the number of pods in each phase, and the failures already in the Job's status.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _PHASES = ("pending", "running", "succeeded", "failed")
 
 
 def decided(given: Any) -> dict[str, Any]:
-    """Counts of requests, and of the status where one was written."""
+    """Return the numbers of creates and deletes, and the status counts if a status was written."""
     template = pod_template(_LABELS, PodSpec((Container(),), restart_policy="Never"))
     spec = JobSpec(
         given["parallelism"], given["completions"], given["backoffLimit"], template=template
@@ -35,18 +35,18 @@ def decided(given: Any) -> dict[str, Any]:
         for phase in _PHASES
         for number in range(given["pods"][phase])
     ]
-    worked = work(JOB_1_20, (job, *pods), key_of(job))
+    result = work(JOB_1_20, (job, *pods), key_of(job))
     counted: dict[str, Any] = {
-        "creations": sum(isinstance(each, Create) for each in worked.asked),
-        "deletions": sum(isinstance(each, Delete) for each in worked.asked),
+        "creations": sum(isinstance(each, Create) for each in result.asked),
+        "deletions": sum(isinstance(each, Delete) for each in result.asked),
     }
-    if worked.note:
-        counted["error"] = worked.note
-    for request in worked.asked:
+    if result.note:
+        counted["error"] = result.note
+    for request in result.asked:
         if isinstance(request, UpdateStatus):
-            said = request.obj.status
-            counted |= {name: getattr(said, name) for name in ("active", "succeeded", "failed")}
-            counted["conditions"] = [f"{c.type}={c.status} {c.reason}" for c in said.conditions]
+            written = request.obj.status
+            counted |= {name: getattr(written, name) for name in ("active", "succeeded", "failed")}
+            counted["conditions"] = [f"{c.type}={c.status} {c.reason}" for c in written.conditions]
     return counted
 
 

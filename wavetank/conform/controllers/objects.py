@@ -1,4 +1,4 @@
-"""API objects as recordings have them: as the Go code writes them, half empty."""
+"""Decodes the API objects in recordings, which Go wrote with many empty fields."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ T = TypeVar("T")
 
 
 def decoded(kind: type[T], data: Any) -> T:
-    """The object. Raises :class:`BadInput` with the field that is wrong."""
+    """Decode an object of this type. Raises :class:`BadInput` with the invalid field."""
     try:
         return decode(kind, data)
     except Undecodable as error:

@@ -1,4 +1,4 @@
-"""What phase a kubelet reports of a pod whose containers are in these states."""
+"""Recorded pod phases: the phase that the kubelet reports for given container states."""
 
 from __future__ import annotations
 
@@ -21,28 +21,29 @@ from wavetank.model.sorts import Uid
 
 
 def decided(given: Any) -> dict[str, Any]:
-    """The phase in the first status that the kubelet writes.
+    """Return the phase in the first status that the kubelet writes.
 
-    While anything runs an end is held back, here as there: then it is the phase that is held back.
+    Like the real kubelet, the model withholds a terminal phase while a container still runs. In
+    that case the withheld phase is returned.
     """
     spec = decoded(PodSpec, given["spec"] | {"nodeName": "n1"})
     pod = Pod(ObjectMeta("web", uid=Uid("uid-1")), spec)
     stages = {c.name: stage_of(c, is_init=True) for c in spec.init_containers}
-    told = [decoded(ContainerStatus, each) for each in given["containerStatuses"] or ()]
-    containers = tuple(_run(each, stages.get(each.name, "main")) for each in told)
+    statuses = [decoded(ContainerStatus, each) for each in given["containerStatuses"] or ()]
+    containers = tuple(_run(each, stages.get(each.name, "main")) for each in statuses)
     sandbox = Sandbox(key_of(pod), pod.metadata.uid, containers=containers)
     phase = phase_of(spec, {run.name: run for run in containers})
     if phase in TERMINAL and still_runs(sandbox):
         return {"phase": phase}
     machine = Machine(Node(ObjectMeta("n1", ""))).with_pod(sandbox)
     admitted = Memory(has_begun=True)
-    worked = work(kubelet("n1"), (pod,), key_of(pod), machine=machine, memory=admitted)
-    phases = [each.obj.status.phase for each in worked.asked if isinstance(each, UpdateStatus)]
+    result = work(kubelet("n1"), (pod,), key_of(pod), machine=machine, memory=admitted)
+    phases = [each.obj.status.phase for each in result.asked if isinstance(each, UpdateStatus)]
     return {"phase": phases[0]}
 
 
 def _run(status: ContainerStatus, stage: str) -> ContainerRun:
-    """The container on its machine, as its status tells it."""
+    """Return the container's runtime state that corresponds to its status."""
     now, last = status.state, status.last_state.terminated
     ended = last if now.terminated is None else now.terminated
     state = "running" if now.running else "ended" if now.terminated else "waiting"

@@ -1,4 +1,4 @@
-"""A kind of recorded decision, and what came of asking the model for one."""
+"""Types for recorded decisions: a kind of decision, one case, and its result."""
 
 from __future__ import annotations
 
@@ -17,13 +17,15 @@ def _as_recorded(expected: Any) -> Any:
 
 @frozen
 class Recording:
-    """How the cases of one kind are asked of a controller.
+    """A kind of recorded decision, and how to obtain it from the model.
 
-    ``name``: as the table has it. ``fields``: of a case's input, by which the kind is known.
-    ``decided(input)``: makes a world of the input, runs the controller over it and says what it
-    has asked the API for, in the recording's words. ``expected(recorded)``: what such requests can
-    show of the recorded decision. ``bounded(input, expected)``: the same where the rest of the
-    controller bounds it, None where it does not.
+    - ``name``: the kind's name in the table.
+    - ``fields``: the input fields that identify the kind.
+    - ``decided(input)``: builds the objects, runs the controller, and returns its API requests in
+      the recording's format.
+    - ``expected(recorded)``: reduces the recorded decision to what API requests can show.
+    - ``bounded(input, expected)``: applies the limits that the rest of the controller imposes, or
+      None if there are none.
     """
 
     name: str
@@ -35,8 +37,13 @@ class Recording:
 
 @frozen
 class Case:
-    """A recorded decision: ``recording``, its kind; ``name``, its id in the file; ``at``, file and
-    line; ``given``, the input; ``recorded``, what the real controller has decided."""
+    """One recorded decision.
+
+    - ``recording``: its kind.
+    - ``name``, ``at``: its ID, and its file and line.
+    - ``given``: the input.
+    - ``recorded``: the real controller's decision.
+    """
 
     recording: Recording
     name: str
@@ -47,9 +54,9 @@ class Case:
 
 @frozen
 class Outcome(Result):
-    """A ``case``, with what was ``expected`` and what the model has ``decided``, as JSON data.
+    """The result of a ``case``: what was ``expected`` and what the model ``decided``, as JSON data.
 
-    ``crash``: the exception when the model has failed, "" otherwise.
+    ``crash`` is the exception if the model failed, otherwise "".
     """
 
     case: Case
@@ -59,12 +66,12 @@ class Outcome(Result):
 
     @property
     def agrees(self) -> bool:
-        """Whether the model decides what the real controller did."""
+        """Whether the model makes the same decision as the real controller."""
         return not self.crash and bool(self.expected == self.decided)
 
     @property
     def differing(self) -> tuple[str, ...]:
-        """What differs: the fields of the decision, ``crash`` when the model has failed."""
+        """The fields of the decision that differ, or ``crash`` if the model failed."""
         if self.crash:
             return ("crash",)
         expected, decided = self.expected, self.decided
@@ -74,7 +81,7 @@ class Outcome(Result):
         return tuple(name for name in names if expected.get(name) != decided.get(name))
 
     def difference(self) -> str:
-        """The input, and a unified diff from the recorded decision to the model's."""
+        """Return the input and a unified diff from the recorded decision to the model's."""
         where = f"{self.case.at}: {self.location}"
         given = f"{where}\n  given {json.dumps(self.case.given, sort_keys=True)}\n"
         if self.crash:

@@ -1,4 +1,4 @@
-"""All kinds of recorded decisions, by what their cases have; files of such cases, asked."""
+"""Reads files of recorded controller decisions and runs their cases on the model."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ RECORDINGS: tuple[Recording, ...] = (
     REPLICASET_SCALE_DOWN,
     STATEFULSET,
 )
-"""A row a recording."""
+"""All kinds of recorded controller decision."""
 
 
 def find_recordings(path: Path) -> tuple[Path, ...]:
-    """The file itself, or those of a directory by name. Raises :class:`BadInput`."""
+    """Return the file itself, or a directory's recordings by name. Raises :class:`BadInput`."""
     if not path.is_dir():
         return (path,)
     found = tuple(sorted(each for each in path.iterdir() if each.name.endswith(SUFFIXES)))
@@ -41,7 +41,7 @@ def find_recordings(path: Path) -> tuple[Path, ...]:
 
 
 def read_cases(path: Path, known: tuple[Recording, ...] = RECORDINGS) -> Iterator[Case]:
-    """The cases of a file. Raises :class:`BadInput` with the line that is none."""
+    """Yield the cases of a file. Raises :class:`BadInput` with the file and line."""
     for number, data in json_lines(path, "one recorded decision"):
         yield parse_case(data, f"{path}:{number}", number, known)
 
@@ -61,9 +61,9 @@ def parse_case(data: Any, at: str, number: int, recordings: tuple[Recording, ...
 
 
 def ask(case: Case) -> Outcome:
-    """Let the model decide the case. Raises :class:`BadInput` for an input that is no such case.
+    """Run the case on the model. Raises :class:`BadInput` if its input is malformed.
 
-    An exception of the model's is the case's difference.
+    An exception in the model's controller is reported as the case's difference.
     """
     try:
         expected = case.recording.expected(case.recorded)

@@ -1,8 +1,8 @@
-"""Which pods a ReplicaSet deletes first, on Kubernetes 1.20.
+"""Recorded ReplicaSet scale-downs of Kubernetes 1.20: the order in which pods are deleted.
 
-A pod is deleted before another where there is a size at which only the first goes, whatever the
-pods are called: equals go by their place in the cache, so each case is asked with the names
-ascending and descending. ``related`` are pods of another ReplicaSet of the same Deployment.
+One pod ranks before another if at some size only the first is deleted, regardless of their names.
+Ties are broken by position in the cache, so each case runs with the names in ascending and in
+descending order. ``related`` has the pods of another ReplicaSet of the same Deployment.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from wavetank.model.sorts import Uid
 
 
 def decided(given: Any) -> dict[str, Any]:
-    """For each pod those that go after it, by name, where there are any."""
+    """Return, for each pod, the names of the pods that are deleted after it, if there are any."""
     names = [pod["metadata"]["name"] for pod in given["pods"] or ()]
     before = [set(_pairs(given, order)) for order in (names, names[::-1])]
     always = before[0] & before[1]
@@ -36,22 +36,28 @@ def decided(given: Any) -> dict[str, Any]:
 
 
 def _pairs(given: Any, order: list[str]) -> Iterator[tuple[str, str]]:
-    """(who goes, who stays) at each size, with the pods in this order in the cache."""
+    """Yield (deleted pod, remaining pod) for each size, with the pods in this order in the
+    cache.
+    """
     deployment = Deployment(ObjectMeta(name="web", uid=Uid("web")))
-    called = {f"pod-{place}": name for place, name in enumerate(order)}
+    original_names = {f"pod-{place}": name for place, name in enumerate(order)}
     rs, other = (_replica_set(name, deployment) for name in ("ours", "other"))
     by_name = {pod["metadata"]["name"]: pod for pod in given["pods"] or ()}
-    pods = [_pod(by_name[name], called_now, rs) for called_now, name in called.items()]
+    pods = [_pod(by_name[name], called_now, rs) for called_now, name in original_names.items()]
     related = [
         _pod(pod, f"related-{place}", other) for place, pod in enumerate(given["related"] or ())
     ]
     for size in range(1, len(pods)):
         smaller = evolve(rs, spec=evolve(rs.spec, replicas=size))
-        asked = requests_of(REPLICA_SET_1_20, (smaller, other, *pods, *related), key_of(rs))
+        requests = requests_of(REPLICA_SET_1_20, (smaller, other, *pods, *related), key_of(rs))
         gone = {
-            called[request.key.partition("/")[2]] for request in asked if type(request) is Delete
+            original_names[request.key.partition("/")[2]]
+            for request in requests
+            if type(request) is Delete
         }
-        yield from ((one, two) for one in gone for two in order if two not in gone)
+        yield from (
+            (deleted, remaining) for deleted in gone for remaining in order if remaining not in gone
+        )
 
 
 def _replica_set(name: str, deployment: Deployment) -> ReplicaSet:

@@ -1,8 +1,8 @@
-"""One sync of a StatefulSet on Kubernetes 1.20: which pods are made and deleted, in order?
+"""Recorded StatefulSet syncs of Kubernetes 1.20: the pods created and deleted, in order.
 
-The recorder has labelled its pods ``current`` and ``update``, which no version of its StatefulSet
-was called. So all of them are outdated, whether it says ``updating`` or not; and of a pod that the
-controller makes it says ``current``, for it has no other word for what is not ``update``.
+The recorder labelled its pods ``current`` and ``update``, which are not the names of any revision
+of its StatefulSet. All pods are therefore outdated, whether or not the input says ``updating``. It
+reports a newly created pod as ``current``, its name for any revision other than ``update``.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ _LABELS = FrozenMap({"app": "web"})
 
 
 def decided(given: Any) -> dict[str, Any]:
-    """The operations on pods: ``create web-0 current``, ``delete web-1``."""
+    """Return the operations on pods, such as ``create web-0 current`` and ``delete web-1``."""
     owner = _stateful_set(given)
     pods = [_pod(each, owner) for each in given["pods"]]
-    asked = requests_of(STATEFUL_SET_1_20, (owner, *pods), key_of(owner))
-    return {"operations": [words for request in asked for words in _operation(request)]}
+    requests = requests_of(STATEFUL_SET_1_20, (owner, *pods), key_of(owner))
+    return {"operations": [words for request in requests for words in _operation(request)]}
 
 
 def _operation(request: Request) -> Iterator[str]:

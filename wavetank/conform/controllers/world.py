@@ -1,7 +1,7 @@
-"""A controller over objects that are given, alone: what does it ask the API for?
+"""Runs one reconcile of a single controller on given objects, and collects its API requests.
 
-Rules of this file: its informers show these objects and nothing later, and each request is granted
-as it stands; so what is asked is what the controller has decided from them.
+The informers contain exactly these objects, and every request succeeds unchanged. The requests
+therefore show what the controller decided from those objects alone.
 """
 
 from __future__ import annotations
@@ -23,16 +23,16 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.machine import Machine
 
 NOW = 1_800_000_000
-"""When the controller looks, unless a case says otherwise: seconds since 1970."""
+"""The default time of the reconcile, in seconds since 1970."""
 
 Answers = Callable[[Request], Response]
 
 
 @frozen
 class Worked:
-    """What has come of working on a key once.
+    """The result of one reconcile.
 
-    ``asked``: what the API was asked for, in order. ``note``: what the controller says of it.
+    ``asked`` has the API requests, in order. ``note`` is the controller's note on the reconcile.
     """
 
     asked: tuple[Request, ...]
@@ -46,9 +46,10 @@ def requests_of(
     now: int = NOW,
     answers: Answers | None = None,
 ) -> tuple[Request, ...]:
-    """What the controller asks the API for when it works on this key once, in order.
+    """Return the API requests that the controller makes in one reconcile of this key, in order.
 
-    ``now``: its clock, in seconds. ``answers``: what it is told, instead of that all is done.
+    ``now`` is its clock, in seconds. ``answers`` supplies the responses; by default every request
+    succeeds.
     """
     return work(controller, objects, key, now, answers).asked
 
@@ -63,34 +64,35 @@ def work(
     memory: Any = None,
     machine: Machine | None = None,
 ) -> Worked:
-    """The same with all that comes of it.
+    """Run one reconcile as :func:`requests_of` does, and return the full result.
 
-    ``memory``: what the process remembers, None for nothing yet. ``machine``: what it runs on.
+    ``memory`` is the process's in-memory state, or None for the initial state. ``machine`` is the
+    machine that it runs on.
     """
-    there = {(obj.kind, key_of(obj)): obj for obj in objects}
-    around = Around(view_of(controller, there.values(), now), machine)
+    by_key = {(obj.kind, key_of(obj)): obj for obj in objects}
+    around = Around(view_of(controller, by_key.values(), now), machine)
 
     def granted(request: Request) -> Response:
         if isinstance(request, Get):
-            found = there.get((request.kind, request.key))
+            found = by_key.get((request.kind, request.key))
             return Response(404, "NotFound") if found is None else Response(obj=found)
         return Response(obj=getattr(request, "obj", None))
 
     start = controller.start if memory is None else memory
     process = evolve(Process(controller.name, start), queue=(key,))
     stepped = reconcile(controller, process, around)
-    asked: list[Request] = []
+    requests: list[Request] = []
     while stepped.process.running:
         number, running = next(iter(stepped.process.running.items()))
-        asked.append(running.request)
+        requests.append(running.request)
         around = evolve(around, machine=stepped.machine)
         stepped = hear(stepped.process, around, number, (answers or granted)(running.request))
     ran = [each for each in stepped.observed if isinstance(each, ReconcileRan)]
-    return Worked(tuple(asked), ran[-1].note)
+    return Worked(tuple(requests), ran[-1].note)
 
 
 def view_of(controller: Controller, objects: Iterable[KubeObject], now: int = NOW) -> View:
-    """What the controller sees when its informers have received these objects."""
+    """Return the controller's view after its informers have received these objects."""
     found: dict[str, dict[str, Cached]] = {kind: {} for kind in controller.kinds}
     for obj in objects:
         if obj.kind in found:

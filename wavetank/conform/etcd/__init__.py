@@ -1,1 +1,1 @@
-"""The model's store against a real etcd: the same requests to both, answer by answer."""
+"""Conformance of the model's etcd: the same requests go to a real etcd and to the model."""

@@ -1,4 +1,4 @@
-"""Random requests of operators: about users and roles, members, alarms, the server itself."""
+"""Hypothesis strategies for etcd's administrative requests: auth, members, alarms, maintenance."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ from wavetank.model.sorts import MemberId
 PASSWORDS = ("secret", "other")
 
 QUOTA = 2_000_000
-"""Bytes that the server's database may have: fewer than gRPC lets a request have."""
+"""The server's backend quota in bytes. It is below gRPC's maximum request size."""
 
 _USERS, _ROLES = ("alice", "bob", ROOT), ("reader", "writer", ROOT)
 _RANGES = (("a", ""), ("a", "c"), ("b", "\0"), ("a", "b"), ("c", ""))
@@ -105,7 +105,7 @@ SECURING: st.SearchStrategy[list[Step]] = st.lists(_grants, min_size=2, max_size
         *(AuthEnable(), Authenticate("alice")),
     ]
 )
-"""What enables authentication, with a user who may do a part."""
+"""Requests that enable authentication and log in a user with partial permissions."""
 
 _URLS = ((FREE_URL,), (FREE_URL, "http://127.0.0.1:1"), (FREE_URL, OWN_URL))
 _NO_URLS = ((), ("127.0.0.1",), ("http://127.0.0.1",), ("ftp://127.0.0.1:1",))
@@ -117,7 +117,9 @@ ABOUT_MEMBERS = st.sampled_from(
         *(MemberUpdate(each, urls) for each in _MEMBERS for urls in _URLS[1:]),
     ]
 )
-"""Only learners are added, for a voter that does not run would take the quorum away."""
+"""Membership requests. They add only learners, because a voter that is not running would cost the
+quorum.
+"""
 
 ABOUT_THE_SERVER = st.sampled_from(
     [
@@ -130,11 +132,14 @@ ABOUT_THE_SERVER = st.sampled_from(
 
 
 def about_alarms(kind: str) -> st.SearchStrategy[Step]:
-    """Requests that raise, end and list alarms of one kind; for NOSPACE a put beyond the quota."""
+    """Return requests that activate, deactivate and list alarms of one kind.
+
+    For NOSPACE they include a put that exceeds the quota.
+    """
     members = (FIRST, FIRST, _MEMBERS[-1])
-    asked: list[Step | None] = [Alarm("get", each) for each in ("", NOSPACE, CORRUPT)]
-    asked += [
+    requests: list[Step | None] = [Alarm("get", each) for each in ("", NOSPACE, CORRUPT)]
+    requests += [
         Alarm(action, kind, each) for action in ("activate", "deactivate") for each in members
     ]
-    asked += [None] * (kind == NOSPACE)
-    return st.sampled_from(asked).map(lambda each: each or Put("a", "x" * QUOTA))
+    requests += [None] * (kind == NOSPACE)
+    return st.sampled_from(requests).map(lambda each: each or Put("a", "x" * QUOTA))

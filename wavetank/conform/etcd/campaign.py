@@ -1,8 +1,8 @@
-"""Random sequences of requests to a real etcd and to the model, until so many were asked.
+"""Differential testing of a real etcd and the model with random sequences of requests.
 
-Rules of this file: Hypothesis draws the sequences; the first that makes a difference is shrunk. A
-sequence counts as different when it is so each time: a real server has a clock, and on a busy
-machine a lease may end, or a watch be late.
+Hypothesis generates the sequences, and the first one that shows a difference is shrunk. A sequence
+counts as different only if it differs on every attempt: a real server has a clock, and on a busy
+machine a lease may expire or a watch event may be late.
 """
 
 from __future__ import annotations
@@ -28,18 +28,18 @@ from wavetank.real_etcd.client import Client, ServerGone
 from wavetank.real_etcd.server import RealEtcd, running
 
 WITH_QUOTA = f"--quota-backend-bytes={QUOTA}"
-"""What the server of random sequences is started with."""
+"""The flag with which the server for random sequences is started."""
 
 DRAWN_BYTES = 8192
-"""Random bytes that one sequence is drawn from."""
+"""Number of random bytes from which one sequence is generated."""
 
 TRIES = 3
-"""How often a sequence must differ to count."""
+"""Number of attempts in which a sequence must differ to count as a difference."""
 
 
 @frozen
 class Found:
-    """A sequence that makes a difference, and the difference."""
+    """A sequence of requests, and the difference that it shows."""
 
     steps: tuple[Step, ...]
     difference: Difference
@@ -47,11 +47,14 @@ class Found:
 
 @frozen
 class Outcome:
-    """What came of it.
+    """The result of a differential test run.
 
-    ``asked``: requests by kind, without those of shrinking. ``once``: sequences that differed, and
-    then did not. ``found``: a difference, or None. ``refusals``: how often each error was told.
-    ``tours``: those on which the two have agreed.
+    - ``seconds``: the duration of the random sequences.
+    - ``asked``: the number of requests by kind, excluding those made while shrinking.
+    - ``once``: the sequences that differed, but not when they were repeated.
+    - ``found``: the repeatable difference, or None.
+    - ``refusals``: the number of occurrences of each error.
+    - ``tours``: the scripted sequences on which both sides agreed.
     """
 
     seconds: float
@@ -63,11 +66,11 @@ class Outcome:
 
 
 Keep = Callable[[SideBySide], None]
-"""Hears of each sequence that has come to its end."""
+"""A callback that receives each sequence that ran to its end."""
 
 
 class _Differs(Exception):
-    """The two have answered differently."""
+    """Raised when the real etcd and the model respond differently."""
 
 
 class _Campaign:
@@ -83,7 +86,7 @@ class _Campaign:
         self.found: Found | None = None
 
     def look(self, steps: Sequence[Step]) -> None:
-        """Ask both the same; raise when they differ."""
+        """Run the sequence on both sides. Raises :class:`_Differs` if they differ."""
         if self.is_gone:
             return
         difference: Difference | None = None
@@ -109,7 +112,7 @@ class _Campaign:
         raise _Differs
 
     def shrink(self) -> None:
-        """Make what was found smaller until nothing of it can be left out."""
+        """Shrink the differing sequence until nothing more can be removed."""
         while self.found is not None and not self.is_gone:
             with suppress(_Differs):
                 for steps in smaller(self.found.steps):
@@ -119,7 +122,7 @@ class _Campaign:
 
 @contextmanager
 def connected(binary: Path, *options: str) -> Iterator[tuple[RealEtcd, Client]]:
-    """A server that is quick rather than safe, and a client of it."""
+    """Run an etcd that is tuned for speed rather than durability, with a client."""
     with running(binary, "--unsafe-no-fsync", "--bcrypt-cost=4", *options) as server:
         client = Client(server.address)
         try:
@@ -131,7 +134,9 @@ def connected(binary: Path, *options: str) -> Iterator[tuple[RealEtcd, Client]]:
 def toured(
     outcome: Outcome, binary: Path, tell: Callable[[str], None], keep: Keep = lambda _: None
 ) -> Outcome:
-    """The outcome after all tours, each on a server of its own, or after the first that differs."""
+    """Run each scripted sequence on a new server, up to the first difference. Return the updated
+    result.
+    """
     for name, steps in TOURS.items():
         tell(name)
         earlier: tuple[Found, ...] = ()
@@ -166,15 +171,16 @@ def compare(
     tell: Callable[[int], None] = lambda _: None,
     keep: Keep = lambda _: None,
 ) -> Outcome:
-    """Ask both at least so many requests, or until they differ.
+    """Send at least ``requests`` requests to both sides, or stop at the first difference.
 
-    The server was started ``WITH_QUOTA``. ``tell`` hears how many it were so far.
+    The server must have been started with :data:`WITH_QUOTA`. ``tell`` receives the number of
+    requests so far.
     """
     began = time.monotonic()
     campaign = _Campaign(server, client, tell, keep)
     drawn: Any = settings(database=None, deadline=None)(given(sequences())(campaign.look))
     random = Random(first_seed)
-    with suppress(_Differs):  # from plain random bytes, for Hypothesis's own repeat themselves
+    with suppress(_Differs):  # plain random bytes, because Hypothesis's own examples repeat
         while campaign.asked.total() < requests:
             drawn.hypothesis.fuzz_one_input(random.randbytes(DRAWN_BYTES))
     campaign.shrink()

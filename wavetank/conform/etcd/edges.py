@@ -1,4 +1,7 @@
-"""Sequences to the edges that random requests seldom come to: limits, permissions, old hashes."""
+"""Scripted etcd sequences for edge cases that random requests rarely reach.
+
+They cover transaction limits, permissions, watches and hashes of old revisions.
+"""
 
 from __future__ import annotations
 
@@ -78,8 +81,8 @@ def _permissions() -> Iterator[Step]:
     yield from (auth.AuthEnable(), Range("a"), auth.Authenticate("alice"))
     yield from map(auth.UserGet, ("alice", "root"))
     yield from map(auth.RoleGet, ("some", "more"))
-    for key, told in product("abcd", (False, True)):
-        yield from (Range(key), Put(key, "1", prev_kv=told), DeleteRange(key, prev_kv=told))
+    for key, prev_kv in product("abcd", (False, True)):
+        yield from (Range(key), Put(key, "1", prev_kv=prev_kv), DeleteRange(key, prev_kv=prev_kv))
         yield Txn((Compare(key, "version", 0),))
     yield from (Range("a", "c"), Range("a", "d"), DeleteRange("b", "c\0"), DeleteRange("b", "d"))
     for lease in (1, 2):
@@ -132,4 +135,4 @@ EDGES: Mapping[str, tuple[Step, ...]] = {
     "the first revision, the last, and those around a compaction": tuple(_pasts()),
     "watches are numbered, refused and compacted": tuple(_watches()),
 }
-"""By what they show."""
+"""The sequences, by a description of what each shows."""

@@ -1,7 +1,7 @@
-"""What a real etcd's watches say, against what the model's would have said by then.
+"""Compares the responses on a real etcd's watch stream with those that the model predicts.
 
-Rules of this file: a real watch may take its time, and may tell several revisions in one response;
-what counts is what each watch has told in the end, and in which order.
+A real watch may be slow, and may batch several revisions in one response. Only the final content
+and order of each watch's output are compared.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ if TYPE_CHECKING:
     from wavetank.real_etcd.client import Client, Watches
 
 LATE = 1.0
-"""Seconds without a response that is expected, after which it will not come."""
+"""Seconds to wait for an expected response before it counts as missing."""
 
 CATCHING_UP = 0.15
-"""Seconds in which a watch that begins in the past has caught up (``syncWatchersLoop``: 0.1)."""
+"""Seconds within which a watch from a past revision catches up (``syncWatchersLoop``: 0.1)."""
 
 Told = WatchedEvent | WatchResponse
-"""A change, or what else is said of a watch: that it has begun, that it has ended."""
+"""One item of a watch's output: an event, or a response such as created or cancelled."""
 
 
 class Expected:
-    """The model's watches; ``told``: all that each has said."""
+    """The model's watch stream. ``told`` has each watch's output so far."""
 
     def __init__(self) -> None:
         self._stream: WatchStream | None = None
@@ -46,28 +46,28 @@ class Expected:
 
     @property
     def keys(self) -> tuple[str, ...]:
-        """The first key of each watch that is open."""
+        """The first key of each open watch."""
         watches = () if self._stream is None else self._stream.watches.values()
         return tuple([opened.watch.key for opened in watches])
 
     def ask(self, request: WatchRequest, store: Store, user: str) -> None:
-        """Say something on the stream, which is that of the first user who does."""
+        """Send a request on the stream. The stream belongs to the first user who sends one."""
         self._stream, response = (self._stream or WatchStream(user=user)).ask(request, store)
         self._note(() if response is None else (response,))
         self.moved_on(store)
 
     def moved_on(self, store: Store) -> None:
-        """The store has changed: the watches say so."""
+        """Collect the watches' responses after the store has changed."""
         if self._stream is not None:
-            self._stream, told = self._stream.tell(store)
-            self._note(told)
+            self._stream, responses = self._stream.tell(store)
+            self._note(responses)
 
     def waited(self, store: Store) -> None:
-        """Intervals of progress notifications have passed."""
+        """Collect the watches' responses after progress notification intervals have passed."""
         self.moved_on(store)
         if self._stream is not None:
-            self._stream, told = self._stream.after_interval(store)
-            self._note(told)
+            self._stream, responses = self._stream.after_interval(store)
+            self._note(responses)
 
     def _note(self, responses: Iterable[WatchResponse]) -> None:
         for response in responses:
@@ -75,7 +75,7 @@ class Expected:
 
 
 class Listening:
-    """The watches of one sequence of requests, the ``expected`` and what was really ``heard``."""
+    """The watches of one sequence: the model's (``expected``) and the real output (``heard``)."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -87,23 +87,27 @@ class Listening:
 
     @property
     def has_another_token(self) -> bool:
-        """Whether the stream was opened with a token that the client shows no longer."""
+        """Whether the stream was opened with a token that the client no longer uses."""
         return self._real is not None and self._token != self._client.token
 
     def waited(self, store: Store) -> str:
-        """Intervals of progress notifications have passed; how the two differ, as in ``say``."""
+        """Compare after progress notification intervals have passed. Returns as :meth:`say`
+        does.
+        """
         self.expected.waited(store)
         return self.settled()
 
     def _note(self, response: WatchResponse) -> None:
-        """How often an idle watch is told the same depends on clocks; once counts."""
+        """Record a real response. Repeated progress notifications depend on timing and count
+        once.
+        """
         heard = self.heard[response.watch_id]
         is_progress = response == WatchResponse(response.watch_id, revision=response.revision)
         if not (is_progress and response.watch_id != NO_WATCH and heard[-1:] == [response]):
             heard.extend(_parts(response))
 
     def say(self, request: WatchRequest, store: Store, user: str) -> str:
-        """Say something on both streams; how they differ, "" where they do not."""
+        """Send a request on both streams. Return a description of the difference, or ""."""
         if self._real is None:
             self._real = self._client.watches()
             self._token = self._client.token
@@ -116,7 +120,7 @@ class Listening:
         return self.settled()
 
     def settled(self, before_compaction: bool = False) -> str:
-        """Wait for what the model expects; how what was heard differs, "" where it does not."""
+        """Wait for the responses that the model predicts. Return the difference, or ""."""
         if self._real is None:
             return ""
         if before_compaction:
@@ -135,7 +139,7 @@ class Listening:
         return ""
 
     def close(self) -> None:
-        """End the real stream."""
+        """Close the real stream."""
         if self._real is not None:
             self._real.close()
 
@@ -149,11 +153,11 @@ def _parts(response: WatchResponse) -> Iterable[Told]:
 
 
 def _difference(number: int, heard: list[Told], expected: list[Told]) -> str:
-    place = next(
+    index = next(
         (n for n, pair in enumerate(zip(heard, expected, strict=False)) if pair[0] != pair[1]),
         min(len(heard), len(expected)),
     )
-    said = heard[place] if place < len(heard) else "nothing more"
-    wanted = expected[place] if place < len(expected) else "nothing more"
-    where = f"watch {number}, number {place + 1} of what it says"
-    return f"{where}: {said!s:.400}; the model: {wanted!s:.400}"
+    real = heard[index] if index < len(heard) else "nothing more"
+    modelled = expected[index] if index < len(expected) else "nothing more"
+    where = f"watch {number}, number {index + 1} of what it says"
+    return f"{where}: {real!s:.400}; the model: {modelled!s:.400}"

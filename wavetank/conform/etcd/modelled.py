@@ -1,4 +1,4 @@
-"""The model's side: the ``etcd`` world itself, in which every call is let run to its end."""
+"""The model's side of the etcd comparison: the ``etcd`` model, with each call run to completion."""
 
 from __future__ import annotations
 
@@ -26,17 +26,18 @@ from wavetank.model.world import Action, NotEnabled
 from wavetank.model.worlds.etcd import ETCD
 
 SPARES = 3
-"""Members that a sequence can add."""
+"""Number of members that a sequence can add."""
 
 MAX_REQUEST_BYTES = 3 * 512 * 1024
-"""What a real server takes at most unless it is told otherwise."""
+"""A real server's default maximum request size."""
 
 
 @frozen
 class Beginning:
-    """A member whose last key was deleted at ``revision``, where it is compacted.
+    """The initial state of a member: its last key was deleted at ``revision``, where it is
+    compacted.
 
-    ``quota``: bytes, 0 for the usual.
+    ``quota`` is in bytes; 0 means the default.
     """
 
     revision: int
@@ -45,16 +46,16 @@ class Beginning:
     quota: int = 0
 
     def store(self) -> Store:
-        """What it holds."""
+        """Return the member's initial store."""
         alone = Membership(FrozenMap({FIRST: Peer(FIRST, (self.peer_url,))}))
         store = Store(self.revision - 2, auth=Auth(revision=self.auth_revision), membership=alone)
         return store.put("a", "").delete("a").compact(self.revision)
 
 
 class Modelled:
-    """A cluster of one member; spares are down until they are turned to.
+    """A modelled one-member cluster. Spare members stay down until :meth:`turn_to` selects them.
 
-    ``world``: how it stands. ``member``: who is asked.
+    ``world`` is the current state. ``member`` is the member that receives the requests.
     """
 
     def __init__(self, beginning: Beginning) -> None:
@@ -69,30 +70,30 @@ class Modelled:
 
     @property
     def store(self) -> Store:
-        """That of the member that is asked."""
+        """The store of the member that receives the requests."""
         server = self.world.server(self.member)
         assert server is not None
         return server.store
 
     @property
     def agrees_with_raft(self) -> bool:
-        """Whether those are listed as voters who vote; a bug of some releases lists more."""
+        """Whether the member list has exactly Raft's voters. A bug in some releases lists more."""
         return self.store.membership.voters() == newest_configuration(self.world.group).voters
 
     def ask(self, request: Request, user: str) -> Reply | None:
-        """The answer; None where there is none."""
+        """Send a request and return the reply, or None if there is none."""
         call = Call(f"q{self.world.asked}", "client", request, user=user)
         self.world = send(self.world, call, self.member).world
         self._take(Replicate())
         return self.world.client(call.client).answers.get(call.id)
 
     def wait(self, seconds: int) -> None:
-        """Leases grow older, and those end whose time is up."""
+        """Advance the clock, so that leases age and expire."""
         for _ in range(seconds):
             self._take(PassSecond(), *map(RunLessor, self.world.group.ids), Replicate())
 
     def turn_to(self, member: MemberId) -> None:
-        """The member runs, has heard from the leader, and is asked from now on."""
+        """Start the member, let it hear from the leader, and send further requests to it."""
         self._take(Restart(member), Tick(self.world.group.running(self.member).leader), Replicate())
         self.member = member
 

@@ -1,6 +1,6 @@
-"""The real side: members known by the model's ids, a user's token, an empty store to begin with.
+"""The real side of the etcd comparison: an emptied cluster, addressed by the model's member IDs.
 
-Rules of this file: the first member goes on from sequence to sequence, and is emptied in between.
+The first member keeps running across sequences and is emptied before each.
 """
 
 from __future__ import annotations
@@ -51,13 +51,14 @@ from wavetank.real_etcd.server import RealEtcd, running
 _EVERYTHING = DeleteRange("\0", "\0")
 
 NO_TOKEN = "unknown.1"
-"""A token of the right form that no server has given out."""
+"""A well-formed token that no server has issued."""
 
 
 class RealCluster:
-    """``first``: the server that it begins with; ``client``: of the member that is asked.
+    """A real etcd cluster that starts with the server ``first``.
 
-    ``ids``: the real ones, by the model's. Who was started since is stopped by :meth:`close`.
+    ``client`` is connected to the member that receives the requests. ``ids`` maps the model's
+    member IDs to the real ones. :meth:`close` stops the members that were started later.
     """
 
     def __init__(self, first: RealEtcd, client: Client) -> None:
@@ -67,7 +68,7 @@ class RealCluster:
         self._started = ExitStack()
 
     def ask(self, request: Request) -> tuple[Reply, str]:
-        """The answer, and the status code of gRPC that comes with it."""
+        """Send a request. Return the reply and its gRPC status code."""
         reply, code = self._answer(_with_ids(request, self.ids))
         if isinstance(request, MemberAdd) and isinstance(reply, MembersReply):
             new = (peer.id for peer in reply.members if peer.id not in self.ids.values())
@@ -75,7 +76,7 @@ class RealCluster:
         return _with_ids(reply, {real: ours for ours, real in self.ids.items()}), code
 
     def turn_to(self, member: MemberId, membership: Membership) -> None:
-        """The member runs, and is asked from now on."""
+        """Start the member if necessary, and send further requests to it."""
         if member not in self._clients:
             urls = {int(number): peer.peer_urls[0] for number, peer in membership.peers.items()}
             joined = self._started.enter_context(running(self.first.binary, joins=(member, urls)))
@@ -84,11 +85,11 @@ class RealCluster:
         self.client = self._clients[member]
 
     def close(self) -> None:
-        """Only the first member is left."""
+        """Stop all members except the first."""
         self._started.close()
 
     def emptied(self, quota: int) -> Beginning:
-        """Empty the first member, which has this quota."""
+        """Empty the first member, whose quota is ``quota``, and return its state."""
         auth_revision = self._without_users()
         self._alone()
         for member, kind in self._told(Alarm()).alarms:
@@ -105,10 +106,11 @@ class RealCluster:
         return self._answer(request)[0]
 
     def _answer(self, request: Request) -> tuple[Reply, str]:
-        """A change of the members waits for a linearizable read, whatever comes of that.
+        """Send a request. A membership change is preceded by a read, whose result is ignored.
 
-        Etcd may answer one change before Raft knows it applied, and Raft then drops the next
-        without a word (etcd issue 15528). The read takes a further round of Raft's loop.
+        etcd may respond to one change before Raft knows that it is applied, and Raft then silently
+        drops the next (etcd issue 15528). The linearizable read takes one more iteration of Raft's
+        loop.
         """
         if isinstance(request, MemberChange):
             self.client.ask(Range("a"))
@@ -135,20 +137,22 @@ class RealCluster:
                 self._told(MemberUpdate(own, (self.first.peer_url,)))
 
 
-def _with_ids(said: Any, ids: Mapping[Any, Any]) -> Any:
-    """A request or a reply with other ids of members; one that is not known stays."""
-    match said:
+def _with_ids(message: Any, ids: Mapping[Any, Any]) -> Any:
+    """Return a request or reply with its member IDs mapped. Unknown IDs are unchanged."""
+    match message:
         case MemberRemove() | MemberPromote() | MemberUpdate() | Peer():
-            return evolve(said, id=ids.get(said.id, said.id))
+            return evolve(message, id=ids.get(message.id, message.id))
         case MoveLeader(target):
             return MoveLeader(ids.get(target, target))
         case Alarm():
-            return evolve(said, member=ids.get(said.member, said.member))
+            return evolve(message, member=ids.get(message.member, message.member))
         case MembersReply(members):
             peers = sorted((_with_ids(peer, ids) for peer in members), key=attrgetter("id"))
-            return evolve(said, members=tuple(peers))
+            return evolve(message, members=tuple(peers))
         case StatusReply():
-            said = evolve(said, leader=ids.get(said.leader, said.leader))
-    if isinstance(said, StatusReply | AlarmReply):
-        return evolve(said, alarms=tuple(sorted((ids.get(m, m), kind) for m, kind in said.alarms)))
-    return said
+            message = evolve(message, leader=ids.get(message.leader, message.leader))
+    if isinstance(message, StatusReply | AlarmReply):
+        return evolve(
+            message, alarms=tuple(sorted((ids.get(m, m), kind) for m, kind in message.alarms))
+        )
+    return message

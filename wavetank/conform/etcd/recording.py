@@ -1,7 +1,7 @@
-"""What a real etcd has answered, kept so that the model can be held against it without a server.
+"""Recordings of a real etcd, with which the model can be compared without a server.
 
-A line is one sequence: ``etcd`` (its version), ``beginning``, ``exchanges``, and ``watches``: all
-that each has said. Rules of this file: of a reply only what the model can know is compared.
+Each line is one sequence: ``etcd`` (the version), ``beginning``, ``exchanges``, and ``watches``
+(the output of each watch). Only the fields of a reply that the model can know are compared.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ OF_THE_MACHINE = {
     "LeaseTimeToLiveReply": ("ttl",),
     "StatusReply": ("raft_term", "raft_index", "raft_applied_index", "db_size", "db_size_in_use"),
 }
-"""Fields that depend on a clock, or on what the server did before."""
+"""Reply fields that depend on a clock or on the server's earlier history."""
 
 
 @frozen
 class Recorded:
-    """One sequence; ``at``: file and line. An exchange is a step, who asked, and the answer."""
+    """One recorded sequence. ``at`` is its file and line. An exchange is (step, user, response)."""
 
     at: str
     version: str
@@ -48,24 +48,24 @@ class Recorded:
 
 
 def exchange(step: Step, user: str, reply: Reply | None = None, code: str = "") -> dict[str, Any]:
-    """A step with its answer, where it has one, as JSON data."""
-    asked = {"ask": type(step).__name__, "with": plain(step, terse=True), "user": user}
-    return {**asked, "answer": reply and _answer(reply, code)}
+    """Return a step and its reply, if it has one, as JSON data."""
+    request = {"ask": type(step).__name__, "with": plain(step, terse=True), "user": user}
+    return {**request, "answer": reply and _answer(reply, code)}
 
 
 def _answer(reply: Reply, code: str) -> list[Any]:
-    name, said = type(reply).__name__, plain(reply, terse=True)
-    unknown = () if said.get("ttl") == -1 else OF_THE_MACHINE.get(name, ())
-    return [code, name, {field: value for field, value in said.items() if field not in unknown}]
+    name, fields = type(reply).__name__, plain(reply, terse=True)
+    unknown = () if fields.get("ttl") == -1 else OF_THE_MACHINE.get(name, ())
+    return [code, name, {field: value for field, value in fields.items() if field not in unknown}]
 
 
 def said_by(watches: Mapping[int, Sequence[Told]]) -> dict[str, Any]:
-    """All that watches have said, by their numbers, as JSON data."""
+    """Return the output of each watch, by watch ID, as JSON data."""
     return {str(number): plain(tuple(told), terse=True) for number, told in watches.items() if told}
 
 
 def read_sequences(path: Path) -> Iterator[Recorded]:
-    """Those of a file. Raises ``BadInput`` with the line that is none."""
+    """Yield the sequences of a file. Raises ``BadInput`` with the file and line."""
     for number, data in json_lines(path, "one sequence of requests to etcd"):
         at = f"{path}:{number}"
         try:
@@ -80,15 +80,17 @@ def read_sequences(path: Path) -> Iterator[Recorded]:
 
 
 def first_difference(recorded: Recorded) -> str:
-    """Where the model answers otherwise, "" for nowhere."""
+    """Describe the first response in which the model differs, or return ""."""
     with model_as(recorded.version):
         model, watches = Modelled(recorded.beginning), Expected()
         for number, (step, user, real) in enumerate(recorded.exchanges, 1):
-            if (own := _take(model, watches, step, user, recorded.version)) != real:
+            if (modelled := _take(model, watches, step, user, recorded.version)) != real:
                 where = f"{recorded.at}, step {number}, {step.sentence():.200}"
-                return f"{where}: etcd {real!s:.400}; the model {own!s:.400}"
-    if (own := said_by(watches.told)) != recorded.watches:
-        return f"{recorded.at}, watches: etcd {recorded.watches!s:.400}; the model {own!s:.400}"
+                return f"{where}: etcd {real!s:.400}; the model {modelled!s:.400}"
+    if (modelled := said_by(watches.told)) != recorded.watches:
+        return (
+            f"{recorded.at}, watches: etcd {recorded.watches!s:.400}; the model {modelled!s:.400}"
+        )
     return ""
 
 

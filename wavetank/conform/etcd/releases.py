@@ -1,8 +1,7 @@
-"""What releases of etcd do otherwise than the model, which does as the newest.
+"""Known differences between etcd releases and the model, which follows the newest release.
 
-Rules of this file: a difference is a real bug of a release, or something it came to do later; the
-model is given it for as long as it stands beside that release. One row a difference, with its
-source.
+A difference is a bug in a release, or behaviour that was added later. It is injected into the model
+while the model is compared with that release. Each entry cites its source.
 """
 
 from __future__ import annotations
@@ -51,11 +50,13 @@ Version = tuple[int, int, int]
 
 @frozen
 class Difference:
-    """What a release does otherwise.
+    """One way in which older releases behave differently.
 
-    ``what``: in a sentence. ``source``: of etcd, where it is told. ``since``: from which release on
-    the model is right, by minor version; later minor versions are, earlier ones are not.
-    ``replaces``: what the model is given for the releases before.
+    - ``what``: a one-sentence description.
+    - ``source``: where etcd documents it.
+    - ``since``: for each minor version, the first patch release that behaves like the model. Later
+      minor versions do so too; earlier ones do not.
+    - ``replaces``: the functions to replace in the model for older releases.
     """
 
     what: str
@@ -64,7 +65,7 @@ class Difference:
     replaces: tuple[Replacement, ...]
 
     def is_in(self, version: Version) -> bool:
-        """Whether a release has it."""
+        """Return whether this release has the difference."""
         major, minor, patch = version
         fixed = self.since.get((major, minor))
         return (major, minor) < max(self.since) if fixed is None else patch < fixed
@@ -185,10 +186,10 @@ DIFFERENCES = (
         _replace(alarm_reply, lambda revision, told: AlarmReply(0, told)),
     ),
 )
-"""All that is known."""
+"""All known differences."""
 
 NEWEST_RUN: Version = (3, 5, 1)
-"""The newest release that the model is asked everything beside; later ones are asked less."""
+"""The newest release that receives every kind of request. Later ones receive fewer."""
 
 _UNTRANSLATED = {
     PERMISSION_DENIED: "auth: permission denied",
@@ -198,9 +199,9 @@ _UNTRANSLATED = {
 
 
 def as_worded(version: Version, request: Request, error: str) -> tuple[str, str]:
-    """The message and the code with which a release refuses.
+    """Return the error message and gRPC code with which a release rejects the request.
 
-    Before 3.6 the maintenance service hands on what the auth store says, without a code.
+    Before 3.6 the maintenance service passes on the auth store's error without a code.
     """
     if version < (3, 6, 0) and isinstance(request, HashKV | Defragment) and error in _UNTRANSLATED:
         return _UNTRANSLATED[error], "UNKNOWN"
@@ -208,27 +209,34 @@ def as_worded(version: Version, request: Request, error: str) -> tuple[str, str]
 
 
 def is_left_out(version: Version, step: Step, store: Store, user: str) -> bool:
-    """Whether a release is not asked this by this user now; docs/conform.md tells why."""
+    """Return whether this user's step is not sent to this release. docs/conform.md gives the
+    reasons.
+    """
     auth = store.auth
     if isinstance(step, AuthStatus) and version < (3, 5, 0):
         return True
     is_compacted = isinstance(step, HashKV) and 0 < step.revision <= store.compact_revision
     if is_compacted and version > NEWEST_RUN:
-        return True  # a compaction leaves its hash behind, which the model does not keep
+        return True  # a compaction stores its hash, and the model does not
     is_root = not auth.enabled or (user in auth.sessions and ROOT in auth.users[user])
     is_unknown = version > NEWEST_RUN and not isinstance(step, Operation | AuthRequest)
     return not is_root and (is_unknown or _ends_before_it_begins(step))
 
 
 def _ends_before_it_begins(step: Any) -> bool:
-    """Whether such a range is permitted depends on the shape of etcd's tree of intervals."""
+    """Return whether the step has an inverted range.
+
+    Whether such a range is permitted depends on the shape of etcd's interval tree.
+    """
     if isinstance(step, Txn):
         return any(map(_ends_before_it_begins, (*step.compares, *step.success, *step.failure)))
     return getattr(step, "range_end", "") not in ("", TO_THE_END) and step.range_end <= step.key
 
 
 def version_from(text: str) -> Version:
-    """``3.5.1`` and ``3.6.0-rc.1`` as numbers. Raises ``BadInput`` for what is none."""
+    """Parse a version such as ``3.5.1`` or ``3.6.0-rc.1``. Raises ``BadInput`` if it is
+    malformed.
+    """
     numbers = text.split("-")[0].split(".")
     if len(numbers) != 3 or not all(each.isdecimal() for each in numbers):
         raise BadInput(f"etcd says that it is version {text!r}; expected one like 3.5.1")
@@ -238,7 +246,7 @@ def version_from(text: str) -> Version:
 
 @contextmanager
 def model_as(version: str) -> Iterator[tuple[Difference, ...]]:
-    """Within the block the model does as this release; given are the differences to the newest."""
+    """Make the model behave like this release within the block. Yields the differences applied."""
     found = tuple(each for each in DIFFERENCES if each.is_in(version_from(version)))
     replaces = tuple(one for each in found for one in each.replaces)
     release = Defect(

@@ -1,8 +1,8 @@
-"""Random requests to etcd, of every kind and with every option, bad ones among them.
+"""Hypothesis strategies for random etcd requests of every kind and option, including invalid ones.
 
-Rules of this file: few keys and few revisions, so that requests meet. Revisions are counted from
-the beginning of the sequence, where the store is at revision 1; ``moved_on`` puts them to where a
-real one is.
+There are few keys and few revisions, so that requests interact. Revisions are relative to the start
+of the sequence, when the store is at revision 1. :func:`moved_on` shifts them to those of a real
+store.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate, WatchProgress
 
 KEYS = ("a", "b", "ab", "c", "b\0", "é")
-"""What is written. Not more, for how a range orders equals is told of six keys at most."""
+"""The keys that are written. The order of ties in a sorted range is known for at most six keys."""
 
 ENDS = ("", "c", "\0", "b", "a", "d")
 VALUES = ("1", "2", "", "10")
@@ -85,7 +85,7 @@ _OF_WATCHES: Options = {
 
 
 def _some(options: Options, most: int) -> tuple[dict[str, Any], ...]:
-    """Every choice of at most so many of these options, fewer first."""
+    """Return every combination of at most ``most`` of these options, smaller combinations first."""
     names = (each for count in range(most + 1) for each in combinations(options, count))
     return tuple(
         dict(zip(chosen, values, strict=True))
@@ -95,7 +95,7 @@ def _some(options: Options, most: int) -> tuple[dict[str, Any], ...]:
 
 
 def _puts() -> Iterator[Put]:
-    """One that keeps the value of its key seldom brings another."""
+    """Yield the puts. With ``ignore_value``, only two of the values are used."""
     for options, key, value in product(_some(_OF_PUTS, 4), KEYS, VALUES):
         if not options.get("ignore_value") or value in ("", "10"):
             yield Put(key, value, **options)
@@ -168,7 +168,7 @@ _watch_requests = st.sampled_from(
 )
 
 LENGTH = 40
-"""Requests of a sequence at most, beside those that enable authentication."""
+"""Maximum number of requests in a sequence, besides those that enable authentication."""
 
 _KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
     "put": (5, _plain_puts),
@@ -189,7 +189,7 @@ _KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
     NOSPACE: (0, about_alarms(NOSPACE)),
     CORRUPT: (0, about_alarms(CORRUPT)),
 }
-"""What a sequence is made of, and how often of each."""
+"""The kinds of request in a sequence, each with its weight."""
 
 _THEMES: tuple[Mapping[str, int], ...] = (
     *({},) * 4,
@@ -198,8 +198,10 @@ _THEMES: tuple[Mapping[str, int], ...] = (
     {NOSPACE: 12},
     {CORRUPT: 12},
 )
-"""What a sequence has more of. Before 3.6 an alarm makes etcd forget permissions and alarms of the
-other kind (etcd pull request 22386), so no theme has two of these."""
+"""Weight overrides, of which a sequence uses one. Before 3.6 an alarm makes etcd skip permission
+checks and forget alarms of the other kind (etcd pull request 22386), so no theme combines two of
+these.
+"""
 
 _kinds = [
     st.sampled_from(
@@ -211,7 +213,7 @@ _kinds = [
 
 @st.composite
 def sequences(draw: st.DrawFn) -> list[Any]:
-    """Requests that are sent one after the other: nearly ``LENGTH``."""
+    """Generate a sequence of about :data:`LENGTH` requests."""
     theme = draw(st.sampled_from(range(len(_THEMES))))
     drawn: list[Any] = draw(SECURING) if "login" in _THEMES[theme] else []
     drawn += [draw(_KINDS[draw(_kinds[theme])][1]) for _ in range(LENGTH)]
@@ -219,7 +221,9 @@ def sequences(draw: st.DrawFn) -> list[Any]:
 
 
 def smaller(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
-    """The same without some steps, many first; then with one step made plainer."""
+    """Yield shrink candidates: without some steps, large chunks first; then with one step
+    simplified.
+    """
     size = len(steps)
     while size:
         yield from ((*steps[:at], *steps[at + size :]) for at in range(0, len(steps), size))
@@ -229,7 +233,9 @@ def smaller(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
 
 
 def _plainer(step: Any) -> Iterator[Any]:
-    """An operation in the place of its transaction; fewer operations; an option less."""
+    """Yield simpler steps: an operation instead of its transaction, fewer operations, or one option
+    less.
+    """
     if isinstance(step, Txn):
         yield from (*step.success, *step.failure)
     for each in fields(type(step)):
@@ -241,10 +247,11 @@ def _plainer(step: Any) -> Iterator[Any]:
 
 
 def ends_the_server(request: Any) -> bool:
-    """Whether a real etcd may panic when it applies this (etcd issues 22376 and 22445).
+    """Return whether a real etcd may panic when it applies this (etcd issues 22376 and 22445).
 
-    A put that keeps the value or the lease of its key does not expect that the same transaction
-    has deleted it. That is refused, but not where the deletion goes on to the end.
+    A put with ``ignore_value`` or ``ignore_lease`` does not expect the same transaction to have
+    deleted its key. etcd rejects such a transaction, except if the deletion extends to the end of
+    the key space.
     """
     done = list(_operations_of(request))
     to_the_end = any(isinstance(each, DeleteRange) and each.range_end == "\0" for each in done)
@@ -272,7 +279,9 @@ _OF_REVISIONS = (
 
 
 def moved_on(request: Any, steps: int) -> Any:
-    """The same, of a store that is so many revisions further; 0 and less say no revision."""
+    """Return the request with its revisions increased by ``steps``. Values of 0 or less are
+    unchanged.
+    """
     if isinstance(request, Txn):
         lists = (request.compares, request.success, request.failure)
         return Txn(*(tuple([moved_on(each, steps) for each in some]) for some in lists))
@@ -280,6 +289,6 @@ def moved_on(request: Any, steps: int) -> Any:
         if request.target.endswith("revision") and request.value > 0:
             return evolve(request, value=request.value + steps)
         return request
-    told = {name: getattr(request, name, 0) for name in _OF_REVISIONS}
-    changes = {name: revision + steps for name, revision in told.items() if revision > 0}
+    revisions = {name: getattr(request, name, 0) for name in _OF_REVISIONS}
+    changes = {name: revision + steps for name, revision in revisions.items() if revision > 0}
     return evolve(request, **changes) if changes else request

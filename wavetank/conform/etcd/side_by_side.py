@@ -1,7 +1,7 @@
-"""A real etcd and the modelled one, asked the same.
+"""Sends one sequence of requests to a real etcd and to the model, and compares each response.
 
-Rules of this file: what the model cannot know it is told: the id that a server has chosen for a
-lease or a member, the seconds that have passed, the length of its log and the pages of its file.
+What the model cannot know is taken from the real server: the ID chosen for a lease or a member, the
+elapsed time, the length of the log, and the size of the database file.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ from wavetank.traces.codec import plain
 
 @frozen
 class Answer:
-    """A reply, and the status code of gRPC that comes with it."""
+    """A reply and its gRPC status code."""
 
     reply: Reply
     code: str
@@ -52,9 +52,10 @@ class Answer:
 
 @frozen
 class Difference:
-    """Where the two differ: at which request, and what each has answered.
+    """The request at which the two sides differ, with each side's response.
 
-    ``words``: what it is, where it is no answer: what watches say, a server that is gone.
+    ``words`` describes a difference that is not in a response, such as watch output or a server
+    that has crashed.
     """
 
     request: Step
@@ -64,11 +65,12 @@ class Difference:
 
 
 class SideBySide:
-    """One sequence of requests to both; ``quota``: that which the real server was started with.
+    """One sequence of requests to both sides. ``quota`` is the real server's backend quota.
 
-    ``began``: the revision at the beginning. ``listening``: to the watches of both. ``asked``: what
-    was asked last. ``user``: who asks. ``compared``: the requests so far by kind, ``refusals``
-    their errors.
+    - ``began``: the revision at the start.
+    - ``listening``: the comparison of the watches.
+    - ``asked``, ``user``: the latest step, and the user who sends requests.
+    - ``compared``, ``refusals``: the number of requests by kind, and of errors by message.
     """
 
     def __init__(self, server: RealEtcd, client: Client, quota: int = 0) -> None:
@@ -87,7 +89,7 @@ class SideBySide:
         self._started = time.monotonic()
 
     def run(self, steps: Iterable[Step]) -> Difference | None:
-        """Ask both the same, to the first difference or to the end; None when they agree."""
+        """Run the steps on both sides. Return the first difference, or None if they agree."""
         try:
             for step in steps:
                 difference = self.ask(moved_on(step, self.began - 1))
@@ -99,7 +101,7 @@ class SideBySide:
             self.real.close()
 
     def recorded(self) -> dict[str, Any]:
-        """What the real server was asked and has said, as a line of a recording."""
+        """Return the real server's requests and responses as a line of a recording."""
         return {
             "etcd": self.real.first.version,
             "beginning": plain(self._beginning),
@@ -108,7 +110,7 @@ class SideBySide:
         }
 
     def _last_words(self) -> Difference | None:
-        """Each watch hears of one more change: by then it has said all that it had to say."""
+        """Send each watch one more change, after which all its earlier output must have arrived."""
         for key in dict.fromkeys(self.listening.expected.keys):
             for step in (Put(key, "last"), DeleteRange(key)):
                 difference = self.ask(step)
@@ -122,7 +124,7 @@ class SideBySide:
         return Difference(step, words=words) if words else None
 
     def ask(self, step: Step) -> Difference | None:
-        """Do one thing with both; None when they agree."""
+        """Run one step on both sides. Return the difference, or None if they agree."""
         self.asked, words = step, ""
         if isinstance(step, TurnTo | Wait | WatchRequest) and not self._is_passed_over(step):
             self._exchanges.append((step, self.user))
@@ -153,7 +155,7 @@ class SideBySide:
         return is_left_out(self._version, step, store, self.user)
 
     def _addressed(self, request: Request) -> Request:
-        """With real addresses; who is added is the next spare."""
+        """Return the request with real peer URLs. A new member gets the ID of the next spare."""
         if isinstance(request, MemberUpdate):
             return evolve(request, peer_urls=self._urls(request.peer_urls))
         if isinstance(request, MemberAdd):
@@ -184,7 +186,11 @@ class SideBySide:
         return None if real == model else Difference(request, real, model)
 
     def _follow_token(self, request: Request, reply: Reply) -> None:
-        """Of several tokens of a user etcd ends just any, so then one is shown that never was."""
+        """Track the current user and token after a request.
+
+        If a user has several tokens, etcd invalidates an arbitrary one, so the client then switches
+        to a token that was never issued.
+        """
         auth, client = self.model.store.auth, self.real.client
         if isinstance(request, Authenticate):
             self.user = "" if isinstance(reply, Refused) else request.name

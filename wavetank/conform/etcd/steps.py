@@ -1,4 +1,4 @@
-"""What a sequence is made of: requests, and what is done with the servers in between."""
+"""The steps of an etcd sequence: requests, and operations on the servers between them."""
 
 from __future__ import annotations
 
@@ -11,28 +11,28 @@ from wavetank.model.sorts import MemberId
 
 @frozen
 class Wait:
-    """So many ``seconds`` pass."""
+    """A pause of ``seconds``."""
 
     seconds: int
 
     def sentence(self) -> str:
-        """``wait 2 s``."""
+        """Return a description such as ``wait 2 s``."""
         return f"wait {self.seconds} s"
 
 
 @frozen
 class TurnTo:
-    """From now on ``member`` is asked; one that was added and does not run yet is started."""
+    """Sends further requests to ``member``, and starts it if it was added and is not running."""
 
     member: MemberId
 
     def sentence(self) -> str:
-        """``turn to member 2``."""
+        """Return a description such as ``turn to member 2``."""
         return f"turn to member {self.member}"
 
 
 Step = Request | WatchRequest | Wait | TurnTo
-"""One of them. After ``Authenticate`` the calls are that user's; if it is refused, nobody's."""
+"""One step. After ``Authenticate`` requests are sent as that user, or anonymously if it failed."""
 
 OWN_URL, FREE_URL = "(that of member 1)", "(a free port)"
-"""In the place of an address that is known only once the servers run."""
+"""Placeholders for URLs that are known only when the servers run."""

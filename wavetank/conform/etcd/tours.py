@@ -1,4 +1,4 @@
-"""Sequences that take seconds or servers of their own, and so are written down and not drawn."""
+"""Scripted etcd sequences (tours) that take seconds or need servers of their own."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _SECOND = MemberId(2)
 _LARGE = "x" * 800_000
 
 OPTIONS = ("--experimental-watch-progress-notify-interval=1s",)
-"""What the server of a tour is started with."""
+"""The flags with which the server for a scripted sequence is started."""
 
 TOURS: Mapping[str, tuple[Step, ...]] = {
     "a lease expires, later for a keepalive; an idle watch is told how far it is": (
@@ -81,4 +81,4 @@ TOURS: Mapping[str, tuple[Step, ...]] = {
     ),
     **EDGES,
 }
-"""By what they show."""
+"""The sequences, by a description of what each shows."""
