@@ -1,1 +1,3 @@
-"""The model's kubelet beside a real one, whose containers are played."""
+"""Conformance of the model's kubelet, with scenarios recorded on a real one with fake
+containers.
+"""

@@ -1,8 +1,8 @@
-"""The course of each field through a story, and where two of them part.
+"""Timelines of each field during a kubelet scenario, compared with a tolerance in time.
 
-Rules of this file: a real kubelet notices each start and end of a container a second or two later,
-the model's at once. So what lasts on one side has to be on the other at about that time, and what
-is gone again in a moment need not.
+A real kubelet notices that a container has started or exited one or two seconds late; the model's
+notices at once. A value that lasts on one side must therefore appear on the other at about the same
+time. A short-lived value need not appear.
 """
 
 from __future__ import annotations
@@ -12,22 +12,24 @@ from datetime import datetime
 from typing import Any
 
 SLACK = 4.0
-"""Seconds by which the two may be apart, unless a story says more."""
+"""Seconds by which the two sides may differ, unless a scenario sets its own ``slack``."""
 
 DRIFT = 1.0
-"""Seconds more for each container that has started or ended in the same pod so far."""
+"""Additional tolerance in seconds for each container start or exit in the same pod so far."""
 
 MOMENT = 3.0
-"""What lasts no more seconds, or half of a story's slack, is not looked for on the other side."""
+"""A value that lasts at most this many seconds, or half the scenario's slack, is not compared."""
 
 Course = list[tuple[float, Any]]
-"""(second, value from then on); None while the field is not there. Times are floats."""
+"""A list of (second, value from then on). The value is None while the field is absent. Times are
+floats.
+"""
 
 _OF_A_NODE = ("Ready", "MemoryPressure", "DiskPressure")
 
 
 def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
-    """What is compared of a pod, of a node, and of a container that really runs."""
+    """Yield the compared fields of a pod, a node, a lease or a running container."""
 
     def second(time: str | None) -> float | None:
         return datetime.fromisoformat(time).timestamp() - begins if time else None
@@ -36,7 +38,7 @@ def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
     if what.startswith(("Container", "Lease")):
         yield from ((key, values or None) for key, values in obj.items())
         return
-    about, status = obj["metadata"], obj["status"]
+    metadata, status = obj["metadata"], obj["status"]
     conditions = {each["type"]: each for each in status.get("conditions", ())}
     if what.startswith("Node"):
         yield (
@@ -45,9 +47,9 @@ def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
         )
         yield "volumesInUse", [each.rpartition("/")[2] for each in status.get("volumesInUse", ())]
         return
-    yield "created", second(about["creationTimestamp"])
-    yield "grace period", about.get("deletionGracePeriodSeconds")
-    yield "owners", [each["kind"] for each in about.get("ownerReferences", ())] or None
+    yield "created", second(metadata["creationTimestamp"])
+    yield "grace period", metadata.get("deletionGracePeriodSeconds")
+    yield "owners", [each["kind"] for each in metadata.get("ownerReferences", ())] or None
     yield "phase", f"{status['phase']} {status.get('reason', '')}".strip()
     has_ended = status["phase"] in ("Succeeded", "Failed")
     yield "has an address", "podIP" in status or has_ended
@@ -63,17 +65,19 @@ def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
     for each in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
         for key in ("ready", "started", "restartCount"):
             yield f"{each['name']}.{key}", each.get(key)
-        for key, state, said in _states(each, has_ended):
-            yield f"{each['name']}.{key}", _in_words(state, said)
-            if said.get("reason") != "Unknown":  # its times are the runtime's guess
-                since = said.get("finishedAt") or said.get("startedAt")
+        for key, state, details in _states(each, has_ended):
+            yield f"{each['name']}.{key}", _in_words(state, details)
+            if details.get("reason") != "Unknown":  # its times are only the runtime's estimate
+                since = details.get("finishedAt") or details.get("startedAt")
                 yield f"{each['name']}.{key} since", second(since)
 
 
 def _states(container: Any, has_ended: bool) -> Iterator[tuple[str, str, Any]]:
-    """One in CrashLoopBackOff counts as terminated: a real kubelet says it only at its next retry.
+    """Yield the container's current and last state.
 
-    Of one that is terminated the run before is left out, which is collected at some time.
+    CrashLoopBackOff counts as terminated, because a real kubelet reports it only at its next retry.
+    The last state of a terminated container is omitted, because it is garbage-collected at an
+    unknown time.
     """
     both = {key: container.get(key, {}) for key in ("state", "lastState")}
     if both["state"].get("waiting", {}).get("reason") == "CrashLoopBackOff" and not has_ended:
@@ -82,17 +86,20 @@ def _states(container: Any, has_ended: bool) -> Iterator[tuple[str, str, Any]]:
         yield from ((key, state, said) for state, said in both[key].items())
 
 
-def _in_words(state: str, said: Any) -> str:
-    if said.get("reason") in ("ErrImagePull", "ImagePullBackOff"):  # by turns, as retries fall
+def _in_words(state: str, details: Any) -> str:
+    # these alternate with the retries
+    if details.get("reason") in ("ErrImagePull", "ImagePullBackOff"):
         return "waiting for its image"
-    words = [state, said.get("reason"), said.get("exitCode")]
-    if said.get("reason") == "CreateContainerConfigError":
-        words.append(said.get("message"))
+    words = [state, details.get("reason"), details.get("exitCode")]
+    if details.get("reason") == "CreateContainerConfigError":
+        words.append(details.get("message"))
     return " ".join(str(each) for each in words if each is not None)
 
 
 def courses_of(seen: Iterable[Any], begins: int) -> dict[tuple[str, str], Course]:
-    """By (what, field), from (second, what, object or None) in the order of time."""
+    """Return the timelines by (object, field), from (second, name, object or None) in time
+    order.
+    """
     courses: dict[tuple[str, str], Course] = {}
     last: dict[str, dict[str, Any]] = {}
     for second, what, obj in seen:
@@ -106,7 +113,7 @@ def courses_of(seen: Iterable[Any], begins: int) -> dict[tuple[str, str], Course
 
 
 def differences(story: Any, ours: Iterable[Any]) -> Iterator[str]:
-    """Each field whose course in the model, which has shown ``ours``, is not the recorded one."""
+    """Describe each field whose timeline in the model's observations (``ours``) differs."""
     real, model = (courses_of(each, story["begins"]) for each in (story["seen"], ours))
     for key in real | model:
         pod = key[0].split()[-1].partition("/")[0]
@@ -121,16 +128,18 @@ def _stretches(course: Course, end: int) -> Iterator[tuple[float, float, Any]]:
         yield since, until, value
 
 
-def _is_in(one: Course, other: Course, story: Any, turns: list[float]) -> bool:
-    """Whether at the beginning, in the middle and at the end of all that lasts the other has it."""
+def _is_in(one: Course, other: Course, story: Any, container_changes: list[float]) -> bool:
+    """Return whether ``other`` has each lasting value of ``one`` at its start, middle and end."""
     end, moment = story["seconds"], max(MOMENT, story.get("slack", 0) / 2)
     for since, until, value in _stretches(one, end):
         for when in (since, (since + until) / 2, until) if until - since > moment else ():
             slack = story.get("slack", SLACK)
-            slack += story.get("drift", DRIFT) * sum(each <= when + SLACK for each in turns)
+            slack += story.get("drift", DRIFT) * sum(
+                each <= when + SLACK for each in container_changes
+            )
             if since + slack < end and not any(
-                first - slack <= when <= last + slack and _is_about(value, said, slack)
-                for first, last, said in _stretches(other, end)
+                first - slack <= when <= last + slack and _is_about(value, other_value, slack)
+                for first, last, other_value in _stretches(other, end)
             ):
                 return False
     return True

@@ -1,7 +1,7 @@
-"""The Container Runtime Interface over a unix socket, with requests and answers as JSON data.
+"""Container Runtime Interface server on a Unix socket, with requests and responses as JSON data.
 
-Rules of this file: the messages are those that the kubelet's own program describes, so they fit its
-release and nothing is generated.
+The protobuf descriptors are read from the kubelet binary, so they match its release and no code is
+generated.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _ENDS = b"b\x06proto3"
 
 @cache
 def services_of(kubelet: Path) -> tuple[Any, ...]:
-    """The descriptors of the runtime's and the images' service. Raises ``BadInput``."""
+    """Return the descriptors of the runtime service and the image service. Raises ``BadInput``."""
     _, found, rest = kubelet.read_bytes().partition(_BEGINS)
     if not found:
         raise BadInput(f"{kubelet}: expected a kubelet of 1.34 or later")
@@ -37,9 +37,11 @@ def services_of(kubelet: Path) -> tuple[Any, ...]:
 
 @contextmanager
 def serving(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
-    """``StopContainer`` is answered by ``runtime.stop_container``; with nothing where it has none.
+    """Serve CRI calls with the methods of ``runtime`` until the end of the block.
 
-    A ``LookupError`` is told as NOT_FOUND, a ``TimeoutError`` as DEADLINE_EXCEEDED.
+    For example, ``StopContainer`` calls ``runtime.stop_container``. A call without a method gets an
+    empty response. ``LookupError`` becomes NOT_FOUND, and ``TimeoutError`` becomes
+    DEADLINE_EXCEEDED.
     """
     server = grpc.server(ThreadPoolExecutor(200))
     for service in services_of(kubelet):
@@ -59,21 +61,21 @@ def serving(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
 
 def _handler(method: Any, answer: Callable[[Any], Any]) -> Any:
     request, response = GetMessageClass(method.input_type), GetMessageClass(method.output_type)
-    last: list[Any] = [({}, b"")]  # the same long lists are asked for each second
+    last: list[Any] = [({}, b"")]  # cached: the kubelet requests the same long lists every second
 
     def handle(data: bytes, context: Any) -> Any:
         asked = MessageToDict(request.FromString(data), preserving_proto_field_name=True)
         try:
-            said = answer(asked) or {}
+            result = answer(asked) or {}
         except LookupError as error:
             context.abort(grpc.StatusCode.NOT_FOUND, f"{error.args[0]}: not found")
         except TimeoutError:
             context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "timeout")
         before, encoded = last[0]
-        if said != before:
-            encoded = ParseDict(said, response(), ignore_unknown_fields=True).SerializeToString()
+        if result != before:
+            encoded = ParseDict(result, response(), ignore_unknown_fields=True).SerializeToString()
             if not asked.get("filter"):
-                last[0] = said, encoded
+                last[0] = result, encoded
         return encoded
 
     return grpc.unary_unary_rpc_method_handler(handle)

@@ -1,6 +1,6 @@
-"""A story as a way to rare situations: requests fail or take long, and the kubelet falls behind.
+"""Replays kubelet scenarios with injected faults: failed and slow requests, and a stale cache.
 
-Rules of this file: no recording says what comes of that, so only the invariants judge.
+No recording gives the expected result, so only the invariants are checked.
 """
 
 from __future__ import annotations
@@ -18,21 +18,22 @@ from wavetank.model.cluster.work import CatchUp, Receive, Reconcile, Send
 from wavetank.model.kubelet.kubelet import HEARTBEAT
 
 FAILS, WAITS, HURRIES = 0.25, 0.2, 0.3
-"""The shares of requests that fail, that are left for later, and after which the kubelet goes on
-before its cache has heard of them."""
+"""Probabilities that a request fails, that it is postponed, and that the kubelet continues before
+its cache has seen the result.
+"""
 
 RACY = (
     "again-label-is-gone again-label-stays again-never-seen claims-two deadline-never-begun "
     "env-and-forced env-comes-late files-follow-when-touched gates-one room-labels "
     "room-refused-and-deleted short-and-disturbed short-by-a-leak static-mirror-deleted stop-held"
 )
-"""Stories in which something happens while the kubelet may wait for an answer."""
+"""The scenarios in which something happens while the kubelet may be waiting for a response."""
 
 SEEDS = 5
-"""In so many ways each is disturbed to judge mutants."""
+"""Number of seeds with which each scenario is replayed in mutation testing."""
 
 REQUESTS = 12
-"""So many are made within a second, at most."""
+"""Maximum number of requests within one second."""
 
 
 class _Disturbed(Life):
@@ -41,7 +42,7 @@ class _Disturbed(Life):
         self._random = Random(f"{story['name']} {seed}")
 
     def work(self) -> None:
-        if self._random.random() < HURRIES:  # the heartbeat overtakes those who wait
+        if self._random.random() < HURRIES:  # the heartbeat overtakes the waiting requests
             for informer in self.plane.streams:
                 while self.take(Receive(informer)):
                     pass
@@ -57,7 +58,7 @@ class _Disturbed(Life):
                     self.take(Reconcile(self.kubelet, str(key)))
 
     def _next_request(self) -> Send | None:
-        """The kubelet works until it has one."""
+        """Run the kubelet until it is about to send a request, and return that request."""
         if layer().why_not(self.plane, CatchUp(self.kubelet)) is None:
             for small, step in layer().transitions(self.plane, CatchUp(self.kubelet)):
                 if isinstance(small, Send):
@@ -70,7 +71,7 @@ class _Disturbed(Life):
 
 
 def broken_when_disturbed(story: Any, driven: bool, seed: int) -> str:
-    """What the first invariant says that breaks, "" if none does."""
+    """Replay the scenario with faults. Return the first invariant violation, or ""."""
     life = _Disturbed(story, driven, seed)
     life.live()
     return "".join(f"{story['name']}: {each}" for each in life.broken[:1])
@@ -82,7 +83,7 @@ def _both(story: Any, driven: bool) -> str:
 
 
 def trials_of(path: Path) -> list[Callable[[], str]]:
-    """What judges mutants: each story of a file as recorded, and some disturbed after that."""
+    """Return the trials for mutation testing: every scenario as recorded, then some with faults."""
     ways = [(story, driven) for story in read_stories(path) for driven in ways_of(story)]
     return [
         *(partial(first_unexplained, *each) for each in ways),

@@ -1,4 +1,4 @@
-"""A recorded story, lived through by the model's kubelet while its invariants look on."""
+"""Replays a recorded scenario on the model's kubelet, and checks the kubelet's invariants."""
 
 from __future__ import annotations
 
@@ -42,12 +42,12 @@ from wavetank.support.discovery import subcomponent_of
 FAULTS = ("crash process", "crash node", "unwell pod", "refuse write", "lose answer")
 
 TURNS = 20
-"""A kubelet that has not come to rest after so many turns within a second never does."""
+"""A kubelet that has not converged after this many passes within one second never will."""
 
 
 @cache
 def layer() -> Layer[ControlPlane]:
-    """An API server with clients, kubelets, and no controller."""
+    """Return a model with an API server, clients and kubelets, and no controllers."""
     return served_layer(stock=())
 
 
@@ -78,10 +78,12 @@ def _config(story: Any, driven: bool) -> KubeConfig:
 
 
 class Life:
-    """A story in the model. ``driven``: the model is not told what containers do; they are moved
-    from here, by the actions that the drivers of a hunt choose from.
+    """One replay of a scenario on the model.
 
-    ``seen``: as of a recording; ``broken``: what invariants have said.
+    - ``driven``: if true, the model is not given the containers' behaviours. The replay drives the
+      containers with the actions that a hunt would choose from.
+    - ``seen``: the observations, in the format of a recording.
+    - ``broken``: the invariant violations.
     """
 
     def __init__(self, story: Any, driven: bool) -> None:
@@ -97,7 +99,7 @@ class Life:
         self._told_to_stop: dict[str, int] = {}
 
     def live(self) -> None:
-        """From its first second to its last."""
+        """Replay the scenario from its first second to its last."""
         moves, end = self.story["moves"], self.story["seconds"]
         for move in (["POST", "Namespace", self.story["name"], {}], *stories.PRIORITIES):
             self._ask(move)
@@ -114,7 +116,7 @@ class Life:
             self.take(PassTime(passing))
 
     def take(self, action: Action) -> bool:
-        """Whether it was possible."""
+        """Take the action if it is enabled, and return whether it was."""
         if layer().why_not(self.plane, action) is not None:
             return False
         for small, step in layer().transitions(self.plane, action):
@@ -122,21 +124,21 @@ class Life:
         return True
 
     def go(self, action: Action, step: Transition[ControlPlane]) -> None:
-        """One small step, before the invariants."""
+        """Take one small step and check the invariants."""
         self._readings, found = _checker().read(self._readings, self.plane, action, step)
         self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
         self.plane = step.world
         self.look()
 
     def work(self) -> None:
-        """The kubelet does all that there is to do."""
+        """Run the kubelet until it has no more work."""
         if all(self.take(CatchUp(self.kubelet)) for _ in range(TURNS)):
             self.broken.append(f"{self.kubelet} does not come to rest")
 
     def _move(self, move: list[Any]) -> None:
         if len(move) == 1:
             while any(self.take(ServerReceives(each)) for each in self.plane.servers):
-                pass  # a kubelet that starts lists what there is now
+                pass  # a starting kubelet lists the current state
             actions = Crash(self.kubelet), Restart(self.kubelet), CrashNode(self.story["node"])
             self.take(actions[stories.OF_THE_NODE.index(move[0])])
             return
@@ -161,7 +163,7 @@ class Life:
         return (each for each in there if each.state != "stopped")
 
     def look(self) -> None:
-        """Note what is not as it was."""
+        """Record every object that has changed since the previous call."""
         now: dict[str, Any] = {}
         for kind in self._kinds:
             for each in self.plane.objects(kind):
@@ -206,25 +208,25 @@ class Life:
 
 
 def ways_of(story: Any) -> tuple[bool, ...]:
-    """Whether it is ``driven``, for each time that the model lives through it."""
+    """Return the values of ``driven`` with which the scenario is replayed."""
     return (False, True) if story.get("driven") else (False,)
 
 
 def what_differs(story: Any, driven: bool) -> list[str]:
-    """The fields that take another course in the model, and the invariants that break there."""
+    """Return the fields whose timeline differs in the model, and the first invariant violation."""
     life = Life(story, driven)
     life.live()
     return [*differences(story, life.seen), *life.broken[:1]]
 
 
 def unexplained(story: Any, found: list[str]) -> list[str]:
-    """What was found, without the fields in which the story says that the model ``differs``."""
+    """Return the differences that the scenario's ``differs`` entry does not list as known."""
     known = story.get("differs", {}).get("in", ())
     fields = (each.rpartition("\n  recorded")[0] for each in found)
     return [each for each, at in zip(found, fields, strict=True) if not any(map(at.count, known))]
 
 
 def first_unexplained(story: Any, driven: bool) -> str:
-    """A difference for which the story has no reason, "" for none."""
+    """Return the first difference that the scenario does not list as known, or ""."""
     found = unexplained(story, what_differs(story, driven))
     return f"{story['name']}: {found[0]}" if found else ""

@@ -1,7 +1,7 @@
-"""A container that is played: no process, only what a kubelet can notice of one.
+"""A fake container for a real kubelet. It has no process, only what a kubelet can observe.
 
-Rules of this file: it does what its :class:`Behaviour` says, by the wall clock; nothing of the
-model's machines is asked. Its ports are real sockets, on its pod's own address in 127.0.0.0/8.
+It follows its :class:`Behaviour` by the wall clock and uses none of the model's machine logic. Its
+ports are real sockets, on its pod's own address in 127.0.0.0/8.
 """
 
 from __future__ import annotations
@@ -17,14 +17,17 @@ from attrs import Factory, define
 from wavetank.model.machines.behaviour import Behaviour
 
 PORT = 8080
-"""What it listens on unless its behaviour names ports."""
+"""The port on which a container listens if its behaviour names none."""
 
 
 @define
 class Played:
-    """A container with the ``config`` that the kubelet has given it, which ``does`` this.
+    """A fake container.
 
-    ``status``: as the Container Runtime Interface tells it; ``address``: of its pod.
+    - ``config``: the configuration from the kubelet.
+    - ``does``: its behaviour.
+    - ``address``: its pod's IP address.
+    - ``status``: its status, as the Container Runtime Interface reports it.
     """
 
     config: Any
@@ -36,37 +39,37 @@ class Played:
 
     @property
     def runs(self) -> bool:
-        """Whether it was started and has not ended."""
+        """Whether the container has started and not exited."""
         return bool(self.status["state"] == "CONTAINER_RUNNING")
 
     @property
     def age(self) -> float:
-        """For how many seconds it runs, or did."""
+        """Seconds for which the container has been running, or ran."""
         until = self.status.get("finished_at", time.time_ns())
         return float(until - self.status.get("started_at", until)) / 1e9
 
     @property
     def answers(self) -> bool:
-        """Whether a probe gets an answer now."""
+        """Whether the container currently responds to probes."""
         hangs = self.does.hangs_after is not None and self.age >= self.does.hangs_after
         return self.runs and self.age >= self.does.opens_after and not hangs
 
     @property
     def memory(self) -> int:
-        """Bytes that it uses."""
+        """The container's memory usage in bytes."""
         return self.does.memory + self.does.leaks * int(self.age) if self.runs else 0
 
     @property
     def disk(self) -> int:
-        """Bytes that it has written."""
+        """The container's disk usage in bytes."""
         return self.does.disk + self.does.writes * int(self.age)
 
     def start(self) -> None:
-        """From now on it runs."""
+        """Mark the container as running."""
         self.status = self.status | {"state": "CONTAINER_RUNNING", "started_at": time.time_ns()}
 
     def end(self, code: int, reason: str = "") -> None:
-        """If it runs, it ends with this exit code."""
+        """Make the container exit with this code, if it is running."""
         if self.runs:
             self.status = self.status | {
                 "state": "CONTAINER_EXITED",
@@ -77,7 +80,9 @@ class Played:
             self._over.set()
 
     def stop(self, seconds: int) -> None:
-        """SIGTERM, and SIGKILL after so many seconds. Returns when it has ended."""
+        """Simulate SIGTERM, then SIGKILL after ``seconds``. Returns when the container has
+        exited.
+        """
         takes = self.does.stops_in
         if self.runs and takes is not None and takes < seconds:
             self._over.wait(takes)
@@ -87,7 +92,9 @@ class Played:
             self.end(137)
 
     def execute(self, command: list[str], timeout: int) -> int:
-        """The exit code of ``probe``, of ``sleep N`` or of a hook. Raises ``TimeoutError``."""
+        """Run ``probe``, ``sleep N`` or a hook, and return the exit code. Raises
+        ``TimeoutError``.
+        """
         match " ".join(command).split():
             case ["probe"]:
                 takes, is_good = self.does.answers_in, self.answers
@@ -101,7 +108,7 @@ class Played:
         return 0 if is_good else 1
 
     def live(self) -> None:
-        """Do what is due by now: end, open its ports, close them."""
+        """Do what is due by now: exit, open the ports, or close them."""
         limit = int(self.config["linux"]["resources"].get("memory_limit_in_bytes", 0))
         if 0 < limit < self.memory:
             self.end(137, "OOMKilled")

@@ -1,8 +1,8 @@
-"""Stories lived through by real kubelets, many side by side.
+"""Records scenarios on real kubelets, many concurrently.
 
-Rules of this file: there is an API server and no controller. Stories that say nothing of their node
-share one. All is run by a child process that is confined (``real_node.py``), which reads the
-stories from its input and prints each when it is over.
+There is an API server and no controller. Scenarios that do not configure their node share one.
+Everything runs in a child process in its own Linux namespaces (``real_node.py``). The child reads
+the scenarios from standard input and prints each recording when it is complete.
 """
 
 from __future__ import annotations
@@ -35,17 +35,19 @@ from wavetank.support.errors import BadInput
 from wavetank.support.processes import Process
 
 APART = 6
-"""Seconds between the beginnings of two stories."""
+"""Seconds between the starts of two scenarios."""
 
 STALL, ATTEMPTS = 2, 3
-"""Where a busy machine has held the recorder up for more seconds, a story is told anew."""
+"""A scenario is recorded again if a busy machine stalled the recorder for more than ``STALL``
+seconds, with ``ATTEMPTS`` attempts in all.
+"""
 
 TICK = 0.25
-"""Seconds between two looks at the containers."""
+"""Seconds between two observations of the containers."""
 
 
 def recorded(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
-    """The stories with what was ``seen``, as they come to their ends. Raises ``BadInput``."""
+    """Yield each scenario with its observations (``seen``) when it ends. Raises ``BadInput``."""
     require_programs(folder, "kube-apiserver", "kubelet")
     services_of(folder / "kubelet")
     if not all(map(shutil.which, ("unshare", "ip"))) or not Path("/sys/fs/cgroup/memory").is_dir():
@@ -82,7 +84,7 @@ def _in_a_child(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
 
 
 class _Recorder:
-    """Stories in one cluster. ``command``: starts a kubelet of it."""
+    """Records scenarios in one cluster. ``command`` starts a kubelet of that cluster."""
 
     def __init__(self, server: RealApiServer, stories: Sequence[Any], command: list[str]) -> None:
         self._server = server
@@ -112,7 +114,7 @@ class _Recorder:
             time.sleep(TICK)
 
     def _life(self, story: Any, later: float) -> Iterator[Any]:
-        """None for each tick, in the end the story."""
+        """Run one scenario. Yield None for each tick, and finally the recording."""
         name, node = story["name"], self.nodes[story["node"]]
         yield from _until(time.time() + later)
         self._send("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
@@ -147,7 +149,7 @@ class _Recorder:
         yield story | about | {"seen": seen}
 
     def _send(self, method: str, path: str, body: Any, type: str = JSON) -> tuple[int, Any]:
-        with closing(self._server.connect()) as connection:  # one that idles is closed
+        with closing(self._server.connect()) as connection:  # the server closes idle connections
             headers = self._server.headers | {"Content-Type": type}
             connection.request(method, path, json.dumps(body), headers)
             response = connection.getresponse()
@@ -170,8 +172,8 @@ class _Recorder:
         connection.request("GET", path, None, self._server.headers)
         with suppress(OSError, HTTPException):
             for event in map(json.loads, connection.getresponse()):
-                about, status = event["object"]["metadata"], event["object"].get("status")
-                name, is_gone = about["name"], event["type"] == "DELETED"
+                metadata, status = event["object"]["metadata"], event["object"].get("status")
+                name, is_gone = metadata["name"], event["type"] == "DELETED"
                 if kind == "Lease":
                     held = {"holder": event["object"]["spec"]["holderIdentity"]}
                     self._note(name, f"Lease {name}", None if is_gone else held)
@@ -180,9 +182,9 @@ class _Recorder:
                     status = {key: status.get(key, []) for key in ("conditions", "volumesInUse")}
                     if any(each.get("reason") == "KubeletReady" for each in status["conditions"]):
                         self._ready.add(name)
-                about.pop("managedFields", None)
-                obj = None if is_gone else {"metadata": about, "status": status}
-                self._note(about.get("namespace", name), f"{kind} {name}", obj)
+                metadata.pop("managedFields", None)
+                obj = None if is_gone else {"metadata": metadata, "status": status}
+                self._note(metadata.get("namespace", name), f"{kind} {name}", obj)
 
     def _note(self, story: str, what: str, now: Any) -> None:
         if self._last.get((story, what)) != now:

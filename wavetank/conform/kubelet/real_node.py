@@ -1,8 +1,8 @@
-"""A real kubelet on a machine that is played, where it can change nothing of the real one.
+"""Runs a real kubelet on a fake node, isolated so that it cannot change the host.
 
-Rules of this file: it runs in namespaces of its own (user, mount, network, processes). What a
-kubelet writes to (``/proc/sys``, cgroups, ``/var``, ``/run``) is covered with folders in memory,
-and so is what it reads its memory and its disk from.
+It runs in its own user, mount, network and PID namespaces. The paths that a kubelet writes to
+(``/proc/sys``, cgroups, ``/var``, ``/run``) are covered by in-memory mounts or made read-only. The
+files from which it reads memory and disk usage are replaced too.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from wavetank.conform.kubelet.stories import CPU, DISK, MEMORY, behaviours_in
 from wavetank.support.processes import Process, run_program
 
 CONFINED = ("unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child")
-"""What a command begins with that runs in namespaces of its own."""
+"""The command prefix that runs a program in its own namespaces."""
 
 COVER = """
 ip link set lo up; ip address add 192.0.2.2/32 dev lo
@@ -33,7 +33,7 @@ echo 0 | tee kernel/keys/root_maxkeys > kernel/keys/root_maxbytes
 cd - > /dev/null
 exec "$@"
 """
-"""A script for inside of them, which then runs its arguments."""
+"""A shell script that sets up the mounts inside those namespaces and then runs its arguments."""
 
 _OF_ONE = """
 mount -t tmpfs none /var/lib
@@ -50,11 +50,11 @@ case $1 in
   *) echo '{"status": "Success", "device": "/dev/null"}' ;;
 esac
 """
-"""Of volumes that have to be attached (FlexVolume)."""
+"""A FlexVolume driver for volumes that must be attached."""
 
 
 class RealNode:
-    """The node ``name``, on which these ``stories`` play; ``command``: starts a kubelet."""
+    """The node ``name``, on which ``stories`` run. ``command`` starts a kubelet."""
 
     def __init__(self, name: str, stories: list[Any], command: list[str]) -> None:
         self.name, self.folder = name, Path("/run", name)
@@ -111,20 +111,20 @@ class RealNode:
         }
 
     def start(self) -> None:
-        """Its kubelet starts."""
+        """Start the kubelet."""
         self.kubelet.start()
 
     def crash(self) -> None:
-        """Its kubelet is killed; containers run on."""
+        """Kill the kubelet. The containers keep running."""
         self.kubelet.kill()
 
     def lose_power(self) -> None:
-        """Nothing runs any more."""
+        """Kill the kubelet and all containers."""
         self.crash()
         self.runtime.lose_power()
 
     def live(self) -> None:
-        """Its containers do what is due, and use memory and disk."""
+        """Advance the containers, and update the node's memory and disk usage."""
         containers = list(self.runtime.containers.values())
         for each in containers:
             each.live()
@@ -139,14 +139,16 @@ class RealNode:
             os.posix_fallocate(written.fileno(), 0, disk)
 
     def running(self) -> Iterator[tuple[str, str, Any]]:
-        """(story, pod/container, the values in its environment and files) of all that run."""
+        """Yield (scenario, pod/container, values in its environment and files) for each running
+        container.
+        """
         for each in list(self.runtime.containers.values()):
             if each.runs:
                 story, pod, name = (
                     each.status["labels"][f"io.kubernetes.{label}"]
                     for label in ("pod.namespace", "pod.name", "container.name")
                 )
-                values = [said.get("value", "") for said in each.config.get("envs", ())]
+                values = [variable.get("value", "") for variable in each.config.get("envs", ())]
                 files = []
                 for mount in each.config.get("mounts", ()):
                     if mount["container_path"].startswith("/data"):

@@ -1,8 +1,7 @@
-"""A container runtime whose containers are played, for a real kubelet.
+"""A container runtime with fake containers, for a real kubelet.
 
-Rules of this file: a method that is given what is ``asked`` is the call of that name in the
-Container Runtime Interface (k8s.io/cri-api). Calls come from many threads, so a status is replaced
-and never changed.
+Each method with a parameter ``asked`` implements the Container Runtime Interface call of that name
+(k8s.io/cri-api). Calls come from many threads, so a status is always replaced, never mutated.
 """
 
 from __future__ import annotations
@@ -21,7 +20,9 @@ _NUMBERS = count(1)
 
 
 class Runtime:
-    """``images``: those that can be had, with what they do; ``disk``: where they would lie."""
+    """The runtime. ``images`` has the available images with their behaviours; ``disk`` is their
+    file system.
+    """
 
     def __init__(self, images: Mapping[str, Behaviour], disk: Path) -> None:
         self.images, self._disk = images, {"mountpoint": str(disk)}
@@ -29,14 +30,14 @@ class Runtime:
         self._sandboxes: dict[str, Any] = {}
 
     def lose_power(self) -> None:
-        """All is as containerd finds it after a power failure."""
+        """Put everything into the state in which containerd finds it after a power failure."""
         for each in list(self.containers.values()):
             each.end(255, "Unknown")
         for id in list(self._sandboxes):
             self.stop_pod_sandbox({"pod_sandbox_id": id})
 
     def version(self, asked: Any) -> Any:
-        """Who it is."""
+        """Return the runtime's name and version."""
         return {
             "version": "0.1.0",
             "runtime_name": "played",
@@ -45,12 +46,12 @@ class Runtime:
         }
 
     def status(self, asked: Any) -> Any:
-        """It is always ready."""
+        """Report that the runtime and the network are ready."""
         ready = [{"type": each, "status": True} for each in ("RuntimeReady", "NetworkReady")]
         return {"status": {"conditions": ready}}
 
     def run_pod_sandbox(self, asked: Any) -> Any:
-        """Each has an address of its own."""
+        """Create a sandbox with its own IP address."""
         made = _made(asked["config"], "SANDBOX_READY")
         address = str(IPv4Address("127.1.0.0") + int(made["id"]))
         own = {"network": {"ip": address}, "linux": {"namespaces": {"options": {}}}}
@@ -58,7 +59,7 @@ class Runtime:
         return {"pod_sandbox_id": made["id"]}
 
     def stop_pod_sandbox(self, asked: Any) -> None:
-        """What still runs in it is killed."""
+        """Stop a sandbox and kill its running containers."""
         id = asked["pod_sandbox_id"]
         for each in list(self.containers.values()):
             if each.status["pod_sandbox_id"] == id:
@@ -66,19 +67,19 @@ class Runtime:
         self._sandboxes[id] = self._sandboxes[id] | {"state": "SANDBOX_NOTREADY"}
 
     def remove_pod_sandbox(self, asked: Any) -> None:
-        """It is forgotten."""
+        """Remove a sandbox."""
         self._sandboxes.pop(asked["pod_sandbox_id"], None)
 
     def pod_sandbox_status(self, asked: Any) -> Any:
-        """Of one."""
+        """Return the status of a sandbox."""
         return {"status": self._sandboxes[asked["pod_sandbox_id"]]}
 
     def list_pod_sandbox(self, asked: Any) -> Any:
-        """Those that pass the filter."""
+        """List the sandboxes that match the filter."""
         return {"items": _chosen(list(self._sandboxes.values()), asked, "SANDBOX_READY")}
 
     def create_container(self, asked: Any) -> Any:
-        """It does what is known of its image."""
+        """Create a container with the behaviour of its image."""
         config, sandbox = asked["config"], self._sandboxes[asked["pod_sandbox_id"]]
         image = config["image"]["image"]
         status = _made(config, "CONTAINER_CREATED")
@@ -90,33 +91,33 @@ class Runtime:
         return {"container_id": status["id"]}
 
     def start_container(self, asked: Any) -> None:
-        """At once."""
+        """Start a container immediately."""
         self.containers[asked["container_id"]].start()
 
     def stop_container(self, asked: Any) -> None:
-        """Answered when it has ended."""
+        """Stop a container, and respond when it has exited."""
         self.containers[asked["container_id"]].stop(int(asked.get("timeout", 0)))
 
     def remove_container(self, asked: Any) -> None:
-        """It is forgotten, and its disk is free."""
+        """Remove a container, which frees its disk space."""
         self.containers.pop(asked["container_id"], None)
 
     def container_status(self, asked: Any) -> Any:
-        """Of one."""
+        """Return the status of a container."""
         return {"status": self.containers[asked["container_id"]].status}
 
     def list_containers(self, asked: Any) -> Any:
-        """Those that pass the filter."""
+        """List the containers that match the filter."""
         statuses = [each.status for each in list(self.containers.values())]
         return {"containers": _chosen(statuses, asked, "CONTAINER_CREATED")}
 
     def exec_sync(self, asked: Any) -> Any:
-        """A probe or a hook."""
+        """Run a probe or a hook."""
         container = self.containers[asked["container_id"]]
         return {"exit_code": container.execute(asked["cmd"], int(asked.get("timeout", 0)))}
 
     def list_container_stats(self, asked: Any) -> Any:
-        """What each uses."""
+        """Return the memory and disk usage of each container."""
         now = {"timestamp": time.time_ns()}
         stats = [
             {
@@ -129,16 +130,16 @@ class Runtime:
         return {"stats": stats}
 
     def image_status(self, asked: Any) -> Any:
-        """All that can be had are there."""
+        """Report every available image as already pulled."""
         name = asked["image"]["image"]
         return {"image": {"id": name, "size": 1}} if name in self.images else None
 
     def pull_image(self, asked: Any) -> None:
-        """No other can be had."""
+        """Fail, because no other image is available."""
         raise LookupError(asked["image"]["image"])
 
     def image_fs_info(self, asked: Any) -> Any:
-        """Images and containers are on the node's only disk."""
+        """Report that images and containers share the node's only disk."""
         disk = {"timestamp": time.time_ns(), "fs_id": self._disk, "used_bytes": {"value": 0}}
         return {"image_filesystems": [disk], "container_filesystems": [disk]}
 
@@ -149,7 +150,10 @@ def _made(config: Any, state: str) -> dict[str, Any]:
 
 
 def _chosen(statuses: Iterable[Any], asked: Any, first_state: str) -> list[Any]:
-    """``first_state``: what is meant where a state is asked for and none is said."""
+    """Return the statuses that match the request's filter.
+
+    ``first_state`` is the enum's zero value, which protobuf omits from a state filter.
+    """
     wanted = dict(asked.get("filter", {}))
     labels = wanted.pop("label_selector", {})
     if "state" in wanted:

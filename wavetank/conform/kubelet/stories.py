@@ -1,8 +1,13 @@
-"""Stories of one node: as they are written (``stories.yaml``), and as they are recorded.
+"""Kubelet scenarios (stories): their definitions in ``stories.yaml``, and their recordings.
 
-A recorded one has a ``name``, which is its namespace; its ``node``, with room for so many ``pods``
-and with ``static`` ones; what its ``images`` do; its ``moves``, each with its second; for how many
-``seconds`` it lasts, when it ``begins``, and what was ``seen``: (second, what, how it is now).
+A recorded scenario has:
+
+- ``name``: also its namespace.
+- ``node``, ``pods``, ``static``: its node, the node's pod capacity, and its static pods.
+- ``images``: the behaviour of each image.
+- ``moves``: its moves, each with its second.
+- ``begins``, ``seconds``: its start time and duration.
+- ``seen``: the observations, each as (second, name, new state).
 """
 
 from __future__ import annotations
@@ -24,38 +29,45 @@ from wavetank.support.errors import BadInput
 STORIES = Path(__file__).with_name("stories.yaml")
 
 CPU, MEMORY, DISK = 1000, 1000 << 20, 100 << 20
-"""What each node has: thousandths of a core, and bytes."""
+"""The capacity of each node, in millicores and bytes."""
 
 SHARED = "shared"
-"""The node of the stories that need none of their own."""
+"""The node of the scenarios that do not need their own."""
 
 MISSING = "missing:1"
 """An image that cannot be pulled."""
 
 VOLUME = "played/disk/"
-"""What a real node's status has before the name of a volume."""
+"""The prefix of a volume's name in a real node's status."""
 
 OF_THE_NODE = ("crash", "start", "lose_power")
-"""Moves that are no requests."""
+"""The moves that act on the node and are not API requests."""
 
 PRIORITIES = [["POST", "PriorityClass", "high", {"value": 1000}]]
-"""Moves before all stories."""
+"""The moves that are made before any scenario."""
 
 _IN_MEBIBYTES = ("memory", "leaks", "disk", "writes")
 
 
 def written() -> list[Any]:
-    """The stories that come with wavetank, ready to be recorded."""
-    told = yaml.safe_load(STORIES.read_text(encoding="utf-8"))
-    return [_in_full(name, said) for name, said in told.items() if name != "parts"]
+    """Return the scenarios that come with wavetank, ready to be recorded."""
+    definitions = yaml.safe_load(STORIES.read_text(encoding="utf-8"))
+    return [
+        _in_full(name, definition) for name, definition in definitions.items() if name != "parts"
+    ]
 
 
-def _in_full(name: str, said: Any) -> Any:
-    story = {key: value for key, value in said.items() if isinstance(key, str)}
-    story |= {"name": name, "node": name if "pods" in said else SHARED, "images": {}, "moves": []}
-    story["static"] = [_pod(story, *each) for each in said.get("static", {}).items()]
-    for second in sorted(key for key in said if isinstance(key, int)):
-        for words, body in said[second].items():
+def _in_full(name: str, definition: Any) -> Any:
+    story = {key: value for key, value in definition.items() if isinstance(key, str)}
+    story |= {
+        "name": name,
+        "node": name if "pods" in definition else SHARED,
+        "images": {},
+        "moves": [],
+    }
+    story["static"] = [_pod(story, *each) for each in definition.get("static", {}).items()]
+    for second in sorted(key for key in definition if isinstance(key, int)):
+        for words, body in definition[second].items():
             match words.split():
                 case [move] if move in OF_THE_NODE:
                     story["moves"].append([second, move])
@@ -66,9 +78,9 @@ def _in_full(name: str, said: Any) -> Any:
     return story
 
 
-def _pod(story: Any, name: str, said: Any) -> Any:
-    spec: Any = dict(said or {}) | {"nodeName": story["node"], "dnsPolicy": "Default"}
-    about = spec.pop("metadata", {}) | {"name": name, "namespace": story["name"]}
+def _pod(story: Any, name: str, definition: Any) -> Any:
+    spec: Any = dict(definition or {}) | {"nodeName": story["node"], "dnsPolicy": "Default"}
+    metadata = spec.pop("metadata", {}) | {"name": name, "namespace": story["name"]}
     spec.setdefault("containers", {"main": spec.pop("main", {})})
     for key in ("initContainers", "containers"):
         containers = []
@@ -77,11 +89,11 @@ def _pod(story: Any, name: str, said: Any) -> Any:
             containers.append({"name": own, "image": image} | (fields or {}))
             story["images"][image] = containers[-1].pop("does", {})
         spec[key] = containers
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": about, "spec": spec}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
 def behaviours_in(story: Any) -> dict[str, Behaviour]:
-    """By image. Raises ``TypeError`` or ``ValueError`` for what is none."""
+    """Return the behaviours by image. Raises ``TypeError`` or ``ValueError`` for an invalid one."""
     found = {}
     for image, does in story["images"].items():
         amounts = {key: int(does.get(key, 0) * 2**20) for key in _IN_MEBIBYTES}
@@ -92,9 +104,10 @@ def behaviours_in(story: Any) -> dict[str, Behaviour]:
 def request_of(
     story: Any, move: Sequence[Any], volume: str = "", uid: str = ""
 ) -> tuple[str, str, Any, str]:
-    """Method, path, body and content type of a move: method, kind (``Pod/status``), name, body.
+    """Return the method, path, body and content type for a move.
 
-    In the body ``$VOLUME`` stands for ``volume``, ``$UID`` for the ``uid`` of what was made last.
+    A move is a method, a kind (or ``Pod/status``), a name and a body. In the body, ``$VOLUME``
+    stands for ``volume``, and ``$UID`` for ``uid``, the UID of the latest created object.
     """
     method, what, name, body = move
     kind, _, part = what.partition("/")
@@ -108,13 +121,15 @@ def request_of(
 
 
 def kinds_in(story: Any) -> list[str]:
-    """Of the objects that are compared: its node if that is its own, the lease if it touches it."""
+    """Return the kinds to compare: Pod, Node if the scenario has its own, and Lease if it uses
+    one.
+    """
     leases = ["Lease"] if any("Lease" in move for move in story["moves"]) else []
     return ["Pod"] if story["node"] == SHARED else ["Pod", "Node", *leases]
 
 
 def read_stories(path: Path) -> Iterator[Any]:
-    """The recorded stories of a file. Raises :class:`BadInput` with the line that is none."""
+    """Yield the recorded scenarios of a file. Raises :class:`BadInput` with the file and line."""
     fields = {"name": str, "node": str, "begins": int, "seconds": int, "images": dict}
     fields |= {"static": list, "moves": list, "seen": list}
     for number, story in json_lines(path, "one recorded story"):

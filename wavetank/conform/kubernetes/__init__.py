@@ -1,1 +1,1 @@
-"""The model against what real Kubernetes components have answered and decided."""
+"""Conformance of the model's API server, with requests recorded on a real kube-apiserver."""

@@ -1,4 +1,4 @@
-"""One API server over an atomic store, for whoever sends it requests one after the other."""
+"""A single modelled API server on an atomic store, which handles requests one at a time."""
 
 from __future__ import annotations
 
@@ -23,11 +23,14 @@ EVENTS_KEPT = 10_000
 
 @define
 class OneApiServer:
-    """An API server that has seen all that its store did.
+    """An API server whose watch cache is up to date with its store.
 
-    ``release``: as which it answers. ``now``: its clock, in seconds. ``store``, ``mint``,
-    ``cache``: as in a world. ``admission``: who has a say in what is written. ``lags``: the
-    cache hears nothing for now.
+    - ``release``: the Kubernetes release that it models.
+    - ``now``: its clock, in seconds.
+    - ``store``, ``mint``, ``cache``: the etcd store, the source of UIDs and names, and the watch
+      cache.
+    - ``admission``: the admission configuration.
+    - ``lags``: while true, the watch cache receives no events.
     """
 
     release: Release = CURRENT
@@ -41,29 +44,29 @@ class OneApiServer:
 
     @property
     def revision(self) -> int:
-        """Of the last write."""
+        """The revision of the latest write."""
         return self.store.revision
 
     def answer(self, request: HttpRequest) -> HttpResponse:
-        """The answer to a request, all of whose writes are made at once."""
+        """Handle a request, making all its writes at once, and return the response."""
         return self.finish(begin(serve, request, self.now, self.release, self.admission))
 
     def hold(self, request: HttpRequest, key: str) -> Running:
-        """The request's handler, gone on until it is about to write a key with this text in it."""
+        """Run a request's handler until it is about to write a key that contains ``key``."""
         running: Any = begin(serve, request, self.now, self.release, self.admission)
         while True:
             handled = ask_itself(Handled(running, self.mint), self.cache)
             running, self.mint = handled.running, handled.mint
-            asked: Any = running.asked if isinstance(running, Waiting) else None
-            writes: Any = asked.success if isinstance(asked, Txn) else ()
-            if asked is None or any(key in each.key for each in writes):
+            pending: Any = running.asked if isinstance(running, Waiting) else None
+            writes: Any = pending.success if isinstance(pending, Txn) else ()
+            if pending is None or any(key in each.key for each in writes):
                 self.follow()
                 return handled.running
-            self.store, reply = self.store.do(asked)
+            self.store, reply = self.store.do(pending)
             running = resume(running, reply)
 
     def finish(self, running: Running) -> HttpResponse:
-        """The answer of a handler that has begun."""
+        """Run a started handler to its end and return the response."""
         handled = Handled(running, self.mint)
         self.store, self.mint, response = to_the_end(self.store, self.cache, handled)
         self.follow()
@@ -71,7 +74,7 @@ class OneApiServer:
         return found
 
     def follow(self) -> None:
-        """The cache and the open watches receive what has happened."""
+        """Deliver new events to the watch cache and to the open watches."""
         while not self.lags and self.store.events_after(self.cache.revision):
             followed: Any = follow(ApiServer("", self.cache), self.store, EVENTS_KEPT)
             self.cache = followed.cache
@@ -81,7 +84,7 @@ class OneApiServer:
             self._open[place] = further, received
 
     def open(self, request: HttpRequest) -> HttpResponse | list[WatchEvent]:
-        """What a watch receives, in a list that grows."""
+        """Open a watch. Return a list to which its events are appended, or the error response."""
         watch = open_watch(request, self.cache, self.release, self.admission)
         if isinstance(watch, HttpResponse):
             return watch
@@ -90,11 +93,11 @@ class OneApiServer:
         return self._open[-1][1]
 
     def forget(self) -> None:
-        """Etcd is compacted, and the server starts again."""
+        """Compact etcd and restart the server."""
         self.store = self.store.compact(self.store.revision)
         self.cache = fill(self.store.revision, self.store.keys.values())
 
     def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
-        """What a watch receives at once."""
+        """Return the events that a new watch receives immediately, or the error response."""
         watch = open_watch(request, self.cache, self.release, self.admission)
         return watch if isinstance(watch, HttpResponse) else next_events(watch, self.cache)[1]

@@ -1,9 +1,11 @@
-"""Recorded sequences of requests, asked of the model: does it answer the same?
+"""Replays recorded sequences of API requests on the model and compares the responses.
 
-Each sequence is asked of a new server. What the real one had and did besides is not in a recording;
-only where it shows is it made up for: an address that somebody else had, a write of its own.
-Compared are codes, reasons, the fields and reasons of causes, objects, lists and events; not the
-texts of messages, unless an answer says ``verbatim``.
+Each sequence runs on a new server. A recording does not contain the real server's other state and
+writes. They are reproduced only where they are visible: an address that was already allocated, or a
+write of the server's own.
+
+Status codes, reasons, the fields and reasons of causes, objects, lists and events are compared.
+Messages are compared only if the response is marked ``verbatim``.
 """
 
 from __future__ import annotations
@@ -48,8 +50,12 @@ from wavetank.support.errors import BadInput
 
 @frozen
 class Outcome(Result):
-    """One request: ``sequence`` and ``number`` of the step, its ``verb`` and ``kind`` (plural and
-    subresource); what was ``expected`` and what the model ``answered``, as JSON data."""
+    """The result of one request.
+
+    - ``sequence``, ``number``: the sequence's name and the step's number.
+    - ``verb``, ``kind``: the verb, and the plural resource name with its subresource.
+    - ``expected``, ``answered``: the recorded response and the model's, as JSON data.
+    """
 
     sequence: str
     number: int
@@ -60,11 +66,11 @@ class Outcome(Result):
 
     @property
     def agrees(self) -> bool:
-        """Whether the model answers what the real server did."""
+        """Whether the model responds as the real server did."""
         return bool(self.expected == self.answered)
 
     def difference(self) -> str:
-        """A unified diff from the recorded answer to the model's."""
+        """Return a unified diff from the recorded response to the model's."""
         return diff_json(self.expected, self.answered, self.location)
 
     @property
@@ -82,32 +88,32 @@ class Outcome(Result):
 
 
 class Server(Protocol):
-    """Somebody who can be asked what was recorded."""
+    """A server on which recorded requests can be replayed."""
 
     @property
     def revision(self) -> int:
-        """Of the last write."""
+        """The revision of the latest write."""
 
     def answer(self, request: HttpRequest) -> HttpResponse:
-        """The answer to a request."""
+        """Return the response to a request."""
 
     def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
-        """What a watch receives at once, or why it is not opened."""
+        """Return the events that a new watch receives immediately, or the error response."""
 
     def forget(self) -> None:
-        """Etcd is compacted, and the server starts again."""
+        """Compact etcd and restart the server."""
 
 
 def run_sequence(
     sequence: Sequence, release: Release = V1_20, server: Server | None = None
 ) -> tuple[Outcome, ...]:
-    """Ask the model all of it, in order; or a ``server`` of this release, which must be new."""
+    """Replay the sequence on the model, or on ``server``, which must be new and of this release."""
     admission = Admission(plugins_in(sequence.plugins), WEBHOOKS, rules=cel_rules())
     model = OneApiServer(release, _NOW, admission=admission)
     outcomes, others = _asked(sequence, model, None), None
     first = next((each for each in outcomes if not each.agrees), None)
     if first is not None and not sequence.release and "resourceVersion" in first.difference():
-        # now and then a real server renews something of its own: is that all that differs?
+        # A real server occasionally renews an object of its own. Try whether that explains it.
         for number in range(first.number - 1, 0, -1):
             tried = _asked(sequence, OneApiServer(release), number)
             if all(each.agrees for each in tried):
@@ -117,7 +123,7 @@ def run_sequence(
 
 
 _NOW = 1_800_000_000
-"""Later than the times that requests name, as a real server's clock is."""
+"""The server's time. Like a real server's clock, it is later than the times in requests."""
 
 _ANOTHERS_WRITE = HttpRequest(
     "POST",
@@ -126,8 +132,10 @@ _ANOTHERS_WRITE = HttpRequest(
 )
 
 
-def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outcome, ...]:
-    """``others``: the step before which somebody else writes once, None for none."""
+def _asked(sequence: Sequence, server: Server, foreign_write_at: int | None) -> tuple[Outcome, ...]:
+    """Replay the sequence. Another client writes once before step ``others``, unless that is
+    None.
+    """
     names = Names(is_strict=sequence.release not in ("", V1_20.name))
     is_managed = any("managedFields" in str(step.answer) for step in sequence.steps[:1])
     if is_managed:
@@ -136,7 +144,7 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
         _take(server, address)
     outcomes, watches, held, client = [], [], [], None
     for number, step in enumerate(sequence.steps):
-        if number == others:
+        if number == foreign_write_at:
             server.answer(_ANOTHERS_WRITE)
         if step.method == OTHERS:
             until = _params(step, names).get("resourceVersion", "")
@@ -165,10 +173,10 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             watches.append((number + 1, step, _within(server).open(request)))
             continue
         if is_watch(request):
-            expected, ours = _watched(step, server.watch(request), names)
+            expected, actual = _watched(step, server.watch(request), names)
             if client:
                 expected["typed"], heard = client.heard(request, step)
-                ours["typed"] = names.to_recorded(heard)
+                actual["typed"] = names.to_recorded(heard)
         else:
             is_held = held and sequence.steps[number - 1].method == RELEASE
             typed = client.gists(request, step) if client and not is_held else None
@@ -178,31 +186,31 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             names.learn(
                 step.answer, thaw(response.body), is_generated='"generateName"' in request.body
             )
-            ours = _answer(response, names)
+            actual = _answer(response, names)
             expected = {"code": step.code, "body": _comparable(step.answer)}
-            if step.answer is None:  # which was no JSON
-                ours["body"] = None
+            if step.answer is None:  # the recorded body was not JSON
+                actual["body"] = None
             if typed is not None:
-                expected["typed"], ours["typed"] = typed[0], names.to_recorded(typed[1])
+                expected["typed"], actual["typed"] = typed[0], names.to_recorded(typed[1])
             if step.verbatim:
                 expected["message"] = (step.answer or {}).get("message")
-                ours["message"] = (response.body or {}).get("message")
+                actual["message"] = (response.body or {}).get("message")
             if step.warnings is not None:
                 expected["warnings"] = step.warnings
-                ours["warnings"] = warned_of(response.headers.get("Warning", ""))
+                actual["warnings"] = warned_of(response.headers.get("Warning", ""))
             if (
                 not sequence.release
                 and _was_written_over(sequence, number)
                 and response.code == 200
             ):
-                version = {"resourceVersion": ours["body"]["metadata"]["resourceVersion"]}
-                expected["body"]["spec"] = ours["body"]["spec"]
+                version = {"resourceVersion": actual["body"]["metadata"]["resourceVersion"]}
+                expected["body"]["spec"] = actual["body"]["spec"]
                 expected["body"]["metadata"] = expected["body"]["metadata"] | version
         if is_managed:
-            expected, ours = _by_manager(expected), _by_manager(ours)
+            expected, actual = _by_manager(expected), _by_manager(actual)
         verb, kind = verb_and_kind(step.method, step.path)
         if not step.differs:
-            outcomes.append(Outcome(sequence.name, number + 1, verb, kind, expected, ours))
+            outcomes.append(Outcome(sequence.name, number + 1, verb, kind, expected, actual))
     for number, step, seen in watches:
         if not step.differs:
             called = verb_and_kind("WATCH", step.path)
@@ -211,7 +219,7 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
 
 
 def _within(server: Server) -> OneApiServer:
-    """The server, for what no client can ask of it."""
+    """Return the in-process server, for operations that no HTTP client can request."""
     if not isinstance(server, OneApiServer):
         raise BadInput("a recording with races, lags or open watches cannot be asked over HTTP")
     return server
@@ -231,13 +239,16 @@ def _request(step: Step, names: Names) -> HttpRequest:
 def _watched(
     step: Step, seen: HttpResponse | Iterable[WatchEvent], names: Names
 ) -> tuple[Any, Any]:
-    """What a watch was recorded to receive, and what it receives of the model."""
+    """Return the events that a watch received in the recording, and in the model."""
     is_open = step.method == OPEN
     if isinstance(seen, HttpResponse):
-        ours: Any = _answer(seen, names)
+        actual: Any = _answer(seen, names)
     else:
         events = names.to_recorded([{"type": e.type, "object": thaw(e.object)} for e in seen])
-        ours = {"code": 200, "events": [as_recorded_event(each, whole=is_open) for each in events]}
+        actual = {
+            "code": 200,
+            "events": [as_recorded_event(each, whole=is_open) for each in events],
+        }
     expected: Any = {"code": step.code, "events": list(step.events)}
     if step.code != 200:
         expected = {"code": step.code, "body": _comparable(step.answer)}
@@ -245,12 +256,12 @@ def _watched(
         step.params.get("resourceVersion", "0") == "0"
         or step.params.get("sendInitialEvents") == "true"
     ):
-        _put_in_order(expected, ours)
-    return expected, ours
+        _put_in_order(expected, actual)
+    return expected, actual
 
 
 def _params(step: Step, names: Names) -> dict[str, str]:
-    """The query in the model's words; a watch from 0 begins with what is there, whatever counts."""
+    """Return the query with the model's names and versions. resourceVersion 0 is not shifted."""
     is_zero = step.params.get("resourceVersion") == "0"
     params: dict[str, str] = names.to_ours(step.params)
     return params | ({"resourceVersion": "0"} if is_zero else {})
@@ -261,7 +272,7 @@ def _answer(response: HttpResponse, names: Names) -> dict[str, Any]:
 
 
 def _by_manager(value: Any, key: str = "") -> Any:
-    """With managed fields in an order that does not depend on the second of each write."""
+    """Sort ``managedFields``, so that their order does not depend on the time of each write."""
     if isinstance(value, dict):
         return {name: _by_manager(item, name) for name, item in value.items()}
     if isinstance(value, list) and key == "managedFields":
@@ -273,31 +284,31 @@ _OF_MANAGERS = ("operation", "manager", "apiVersion", "subresource")
 
 
 def _put_in_order(*answers: Any) -> None:
-    """Sort what was there when a watch began: the real server takes it from a hash map."""
+    """Sort a watch's initial events, which the real server takes from a hash map."""
     for answer in answers:
         if "events" in answer:
             answer["events"].sort(key=_told_first)
 
 
 def _told_first(event: dict[str, Any]) -> tuple[bool, str]:
-    """What was there by name, and then the bookmark that ends it."""
+    """Return a sort key: the initial events by name, then the bookmark that ends them."""
     name = event["object"].get("metadata", {}).get("name")
     return name is None, name or ""
 
 
 def _comparable(body: Any) -> Any:
-    """An answer without texts for people, and without what a client can only hand back."""
+    """Return a response body without human-readable messages and opaque continue tokens."""
     if not isinstance(body, dict):
         return body
     if body.get("kind") == "Status":
         details = body.get("details") or {}
         causes = [(cause.get("field"), cause.get("reason")) for cause in details.get("causes", ())]
-        said = details | {"causes": sorted(map(str, causes))}
+        normalised = details | {"causes": sorted(map(str, causes))}
         return {
             "kind": "Status",
             "status": body.get("status"),
             "reason": body.get("reason"),
-            "details": {key: value for key, value in said.items() if value or value == ""},
+            "details": {key: value for key, value in normalised.items() if value or value == ""},
         }
     if body.get("metadata", {}).get("continue"):
         return body | {"metadata": body["metadata"] | {"continue": "<token>"}}
@@ -305,10 +316,10 @@ def _comparable(body: Any) -> Any:
 
 
 def _was_written_over(sequence: Sequence, number: int) -> bool:
-    """Whether the recorder has spoiled this answer.
+    """Return whether the recorder overwrote this response.
 
-    To change a scale it took the answer to its GET, wrote the new number of replicas and another
-    resourceVersion into it, sent that, and recorded it as the answer.
+    To change a scale, it modified the replicas and resourceVersion in the response to its GET, sent
+    that, and recorded the modified object as the response.
     """
     step, following = sequence.steps[number], sequence.steps[number + 1 : number + 2]
     if step.method != "GET" or not step.path.endswith("/scale") or step.code != 200:
@@ -317,7 +328,9 @@ def _was_written_over(sequence: Sequence, number: int) -> bool:
 
 
 def verb_and_kind(method: str, path: str) -> tuple[str, str]:
-    """(``list``, ``pods``) and the like; the method of a watch is ``WATCH``."""
+    """Return a request's verb and resource, such as (``list``, ``pods``). A watch has the method
+    ``WATCH``.
+    """
     parts = path.strip("/").split("/")
     parts = parts[2:] if parts[0] == "api" else parts[3:]
     if len(parts) > 2 and parts[0] == "namespaces":
@@ -334,9 +347,9 @@ def verb_and_kind(method: str, path: str) -> tuple[str, str]:
 
 
 def _taken_by_others(sequence: Sequence) -> tuple[str, ...]:
-    """Addresses that a Service asks for and that somebody outside the sequence has already.
+    """Return the cluster IPs that Services request and that were allocated outside the sequence.
 
-    The first answer that depends on it tells: refused for the address, or not.
+    The first response that depends on an address shows whether it was taken.
     """
     known: dict[str, bool] = {}
     for step in sequence.steps:
@@ -352,7 +365,7 @@ def _taken_by_others(sequence: Sequence) -> tuple[str, ...]:
 
 
 def _take(server: Server, address: str) -> None:
-    """Somebody else has this address."""
+    """Allocate this cluster IP to a Service outside the sequence."""
     service = {
         "metadata": {"name": f"holds-{address.replace('.', '-')}"},
         "spec": {"clusterIP": address, "ports": [{"port": 80}]},

@@ -1,7 +1,8 @@
-"""A recording as a baseline: with marks that say how close to it the model has come.
+"""Turns a recording into a baseline, by marking how closely the model matches each response.
 
-Rules of this file: no answer is changed or left out. ``verbatim`` marks one whose very message the
-model gives, ``differs`` one that it does not give: that request is still sent, and counted apart.
+No response is changed or removed. ``verbatim`` marks a response whose exact message the model
+returns. ``differs`` marks one that the model does not return; that request is still sent, and is
+counted separately.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from wavetank.model.apiserver.release import Release
 
 
 def mark(data: Any, release: Release) -> None:
-    """Put the marks into a line of a recording, in place of those that it has."""
+    """Replace the marks in one line of a recording."""
     responses = [step["response"] for step in data["steps"]]
     for response in responses:
         response.pop("differs", None)

@@ -1,7 +1,7 @@
-"""Requests with their answers, from a recording of a real server or from a saved session.
+"""Reads requests and their responses from a recording or from a saved ``serve`` session.
 
-A session is a trace of the layer ``served``: it is run again, and what its clients sent and were
-told is read off.
+A session is a trace of the model ``served``. It is replayed to recover what its clients sent and
+received.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named
 
 SESSIONS = "served"
-"""The layer that sessions are traces of."""
+"""The name of the model that sessions are traces of."""
 
 
 def read_exchanges(path: Path) -> tuple[Exchange, ...]:
-    """What a file has, whichever of the two it is. Raises :class:`BadInput`."""
+    """Return the exchanges in a recording or a session. Raises :class:`BadInput`."""
     if _is_trace(path):
         return _of_session(path)
     steps = (step for sequence in read_recording(path) for step in sequence.steps)
@@ -46,7 +46,7 @@ def read_exchanges(path: Path) -> tuple[Exchange, ...]:
 
 
 def _is_trace(path: Path) -> bool:
-    """Whether the file is one JSON object with a layer, and no line of a recording."""
+    """Return whether the file is one JSON object with a ``layer``, and so not a recording."""
     try:
         data = json.loads(path.read_bytes())
     except (OSError, ValueError, RecursionError):
@@ -70,7 +70,9 @@ def _recorded(step: Step) -> Exchange | None:
 
 
 def _of_storage(exchange: Exchange, method: str, path: str) -> Exchange | None:
-    """The exchange with its verb; None where it is about a subresource that is stored nowhere."""
+    """Return the exchange with its verb, or None if it is about a subresource that is not
+    stored.
+    """
     verb, kind = verb_and_kind(method, path)
     is_stored = "/" not in kind or kind.endswith("/status")
     return evolve(exchange, verb=verb) if is_stored else None
@@ -109,7 +111,7 @@ def _of_session(path: Path) -> tuple[Exchange, ...]:
 
 
 def exchange_of(request: HttpRequest, code: int, answer: Any) -> Exchange | None:
-    """The exchange of a request over HTTP; None where it is about nothing that is stored."""
+    """Return the exchange for an HTTP request, or None if it is about nothing that is stored."""
     exchange = Exchange(
         "",
         query_of(request.query),
@@ -123,7 +125,9 @@ def exchange_of(request: HttpRequest, code: int, answer: Any) -> Exchange | None
 
 
 def _data(text: str) -> Any:
-    """A body as data, None where it is none: the server has refused it."""
+    """Parse a request body. Return None if it is empty, or is invalid JSON that the server
+    rejected.
+    """
     try:
         return json.loads(text) if text else None
     except (ValueError, RecursionError):

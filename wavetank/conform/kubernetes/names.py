@@ -1,8 +1,8 @@
-"""Names that a recording and the model give to the same things: uids, versions, addresses.
+"""Maps server-assigned values between a recording and the model: UIDs, versions and addresses.
 
-A recording names uids by their order, counts resourceVersions from the creation of its namespace,
-and writes ``<time>`` for times; addresses are as they were drawn. What one side calls its own is
-learned where both answer the same request, and put into what follows.
+A recording numbers UIDs in order of appearance, counts resourceVersions from the creation of its
+namespace, and has ``<time>`` for times. Addresses appear as they were allocated. The mapping is
+learned from both sides' responses to the same request, and applied to later requests and responses.
 """
 
 from __future__ import annotations
@@ -15,19 +15,23 @@ from attrs import define, field
 
 SOME_TIME = "<time>"
 TIME = re.compile(r"(?!2019)\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z\Z")
-"""Times of 2019 stay as they are: so cases see whose time is kept."""
+"""Matches a timestamp. Times in 2019 are not replaced, so that cases can test whose time is
+kept.
+"""
 _PORTS = ("nodePort", "healthCheckNodePort")
 _GIVEN = ("uid", "clusterIP", "clusterIPs", "continue", *_PORTS)
 
 
 @define
 class Names:
-    """What is called how.
+    """The mapping between a recording's values and the model's.
 
-    ``base``: the model's revision that the recording counts from. ``ours``: the model's name, by
-    the recorded one; ``recorded``: the other way round. ``left_out``: fields that the recording
-    has not. ``now``: the model's time, as it tells it. ``is_strict``: the server had the
-    model's ranges, and only what both have newly drawn from the same band is the same.
+    - ``base``: the model's revision from which the recording counts.
+    - ``ours``, ``recorded``: the model's value by the recorded one, and the reverse.
+    - ``left_out``: the fields that the recording omits.
+    - ``now``: the model's current time, as it formats it.
+    - ``is_strict``: whether the real server had the model's address and port ranges. Values are
+      then paired only if both were newly allocated from the same band.
     """
 
     base: int = 0
@@ -39,9 +43,10 @@ class Names:
     _sent: set[Any] = field(factory=set)
 
     def learn(self, recorded: Any, ours: Any, key: str = "", is_generated: bool = False) -> None:
-        """Take the names that the server has given from two answers to the same request.
+        """Pair the server-assigned values in two responses to the same request.
 
-        ``is_generated``: the request has left the name to the server, which may refuse it.
+        ``is_generated`` says that the request used ``generateName``; the server may have rejected
+        it.
         """
         if isinstance(recorded, dict) and isinstance(ours, dict):
             for name in recorded.keys() & ours.keys():
@@ -76,11 +81,11 @@ class Names:
             self.ours[recorded], self.recorded[ours] = ours, recorded
 
     def to_ours(self, value: Any) -> Any:
-        """Recorded data as the model would have it: what a client sends."""
+        """Convert recorded data to the model's values, for a request."""
         return self._renamed(value, is_sent=True)
 
     def to_recorded(self, value: Any) -> Any:
-        """The model's data as the recording would have it."""
+        """Convert the model's data to the recording's values."""
         return self._renamed(value, is_sent=False)
 
     def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
@@ -103,7 +108,7 @@ class Names:
 
 
 def _band(given: Any) -> str:
-    """From where a node port or an address is (KEP-3070, KEP-3668); "" for nowhere."""
+    """Return the allocation band of a node port or an address (KEP-3070, KEP-3668), or ""."""
     if isinstance(given, int):
         return "upper" if 30086 <= given <= 32767 else ""
     if found := re.fullmatch(r"10\.0\.0\.(\d+)", str(given)):
@@ -112,12 +117,12 @@ def _band(given: Any) -> str:
 
 
 def is_counted(version: str) -> bool:
-    """Whether a resourceVersion is one that is counted from the namespace's."""
+    """Return whether a resourceVersion is a number, and so is counted from the namespace's."""
     return re.fullmatch(r"[0-9]{1,15}", version) is not None
 
 
 def hours_of_grace(metadata: dict[str, Any]) -> dict[str, str]:
-    """Its ``deletionTimestamp`` in hours from its creation, where it is one or more."""
+    """Return ``deletionTimestamp`` as hours after creation, if that is at least one hour."""
     times = [metadata.get("deletionTimestamp"), metadata.get("creationTimestamp")]
     if not all(isinstance(each, str) and TIME.match(each) for each in times):
         return {}
@@ -127,7 +132,9 @@ def hours_of_grace(metadata: dict[str, Any]) -> dict[str, str]:
 
 
 def as_recorded_event(event: dict[str, Any], *, whole: bool = False) -> dict[str, Any]:
-    """An event as recordings have it: of the object its kind and metadata, of a Status the code."""
+    """Reduce a watch event as recordings do: to kind and metadata, or to a Status's code and
+    reason.
+    """
     found = event["object"]
     if whole and found["kind"] != "Status":
         return event

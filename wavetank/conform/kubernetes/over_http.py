@@ -1,4 +1,4 @@
-"""The served API server as a client sees it: the same questions as of ``OneApiServer``, by HTTP."""
+"""Replays recorded requests over HTTP, on the API server of ``wavetank serve``."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ PATIENCE_S = 60
 
 
 class ServedApiServer:
-    """A client of a served cluster: one connection for requests, and one for each watch."""
+    """A client of a served cluster, with one connection for requests and one for each watch."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -34,18 +34,18 @@ class ServedApiServer:
 
     @property
     def revision(self) -> int:
-        """Of the last write, as a list says it."""
+        """The revision of the latest write, from a list response."""
         response = self.answer(HttpRequest(path="/api/v1/namespaces", query="limit=1"))
         return int(response.body["metadata"]["resourceVersion"])
 
     def answer(self, request: HttpRequest) -> HttpResponse:
-        """The answer to a request."""
+        """Send a request and return the response."""
         response = _sent(self._connection, request, request.query)
         headers = FrozenMap({"Warning": response.getheader("Warning", "")})
         return HttpResponse(response.status, freeze(json.loads(response.read())), headers)
 
     def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
-        """What a watch receives at once; then it is ended."""
+        """Return the events that a new watch receives immediately, and end the watch."""
         connection = self._connect()
         try:
             response = _sent(connection, request, f"{request.query}&watch=true")
@@ -58,17 +58,17 @@ class ServedApiServer:
         return tuple(_event(json.loads(line)) for line in lines)
 
     def forget(self) -> None:
-        """Raises ``BadInput``: no client can ask for that."""
+        """Raise ``BadInput``, because a client cannot compact etcd."""
         raise BadInput("a recording with compactions of etcd cannot be asked over HTTP")
 
     def close(self) -> None:
-        """Hang up."""
+        """Close the connection."""
         self._connection.close()
 
 
 def _sent(connection: HTTPConnection, request: HttpRequest, query: str) -> HTTPResponse:
     headers = {"Content-Type": request.content_type, "Accept": request.accept}
-    headers["User-Agent"] = "unknown"  # as a real server calls whoever does not say
+    headers["User-Agent"] = "unknown"  # a real server's name for a client without one
     target = f"{request.path}?{query}" if query else request.path
     connection.request(request.method, target, request.body.encode(), headers)
     return connection.getresponse()
@@ -80,7 +80,7 @@ def _event(data: dict[str, Any]) -> WatchEvent:
 
 @contextmanager
 def served_api_server(release: Release = CURRENT) -> Iterator[ServedApiServer]:
-    """An API server behind HTTP in whose cluster nobody else does anything."""
+    """Serve an API server over HTTP, in a cluster without nodes or controllers."""
     alone = KubeConfig(
         objects=(),
         nodes=(),

@@ -1,10 +1,11 @@
-"""Recorded requests to a real API server, with its answers: JSON lines, plain or gzipped.
+"""The recording format of API requests and responses: JSON Lines, plain or gzipped.
 
-A line is a sequence: ``id`` and ``steps``, each with ``request`` (method, path, params, body,
-contentType) and ``response`` (code, body; events for the method WATCH). In sequences that nobody
-has recorded, ``source`` says where the answers are from, and the method COMPACT makes etcd forget
-all but the newest, and the API server start again. The method OTHERS says up to which
-resourceVersion controllers within the real server have written.
+Each line is a sequence with ``id`` and ``steps``. A step has a ``request`` (method, path, params,
+body, contentType) and a ``response`` (code, body; events for the method WATCH).
+
+In sequences that were written rather than recorded, ``source`` cites where the responses come from.
+The method COMPACT compacts etcd to the latest revision and restarts the API server. The method
+OTHERS gives the resourceVersion up to which the real server's internal controllers have written.
 """
 
 from __future__ import annotations
@@ -22,32 +23,40 @@ from wavetank.support.errors import BadInput, shown
 
 OTHERS = "OTHERS"
 SECOND = "SECOND"
-"""The method of a step in which the server's clock comes to another second."""
+"""The method of a step in which the server's clock advances to another second."""
 TEXT = "$text"
-"""The one key of a body that is sent as it is written there."""
+"""The only key of a body that is sent as literal text."""
 
 
 def text_of_body(body: Any) -> str:
-    """What is sent for the body of a step."""
+    """Return the text to send for the body of a step."""
     if isinstance(body, dict) and TEXT in body:
         return str(body[TEXT])
     return "" if body is None else json.dumps(body, separators=(",", ":"))
 
 
 COMPACT, HOLD, RELEASE, LAG, FOLLOW, TYPED = "COMPACT", "HOLD", "RELEASE", "LAG", "FOLLOW", "TYPED"
-"""More methods of steps that are no requests. At HOLD the request after the next RELEASE begins,
-and waits before it writes a key with the step's path in it. From LAG to FOLLOW the server's caches
-hear nothing. From TYPED on requests are also asked as the model's controllers ask."""
+"""Further methods of steps that are not requests.
+
+At HOLD, the request after the next RELEASE starts, and waits before it writes a key that contains
+the step's path. From LAG to FOLLOW the server's caches receive no events. From TYPED on, requests
+are also sent through the typed interface that the model's controllers use.
+"""
 OPEN = "OPEN"
-"""The method of a watch that stays open to the end; its events have whole objects."""
+"""The method of a watch that stays open until the end. Its events contain whole objects."""
 
 
 @frozen
 class Step:
-    """A request and its answer: ``method``, ``path``, ``params``, ``body`` (None: without one),
-    ``content_type``; then ``code``, ``answer`` and, for a watch, ``events``; ``warnings``: what
-    they were about, None where that was not recorded; ``verbatim``: its message counts too;
-    ``differs``: the model is known to answer otherwise."""
+    """A request and its response.
+
+    - ``method``, ``path``, ``params``, ``body``, ``content_type``: the request. ``body`` is None if
+      it has none.
+    - ``code``, ``answer``, ``events``: the status code, the response body, and a watch's events.
+    - ``warnings``: the fields that warnings were about, or None if that was not recorded.
+    - ``verbatim``: whether the message is compared too.
+    - ``differs``: whether the model is known to respond differently.
+    """
 
     method: str
     path: str
@@ -63,17 +72,18 @@ class Step:
 
 
 def warned_of(header: str) -> list[str]:
-    """What the warnings of an answer are about: of each the field, without the words for people."""
+    """Return the field that each warning in a Warning header is about, without the message."""
     return sorted(each.partition(":")[0].strip('", ') for each in header.split('299 - "')[1:])
 
 
 @frozen
 class Sequence:
-    """What was asked of a new namespace, one after the other.
+    """The requests sent to one new namespace.
 
-    ``name``: of the sequence. ``line``: where it stands in the file. ``steps``: in order.
-    ``release``: of the server, where ``--record`` has made it; nobody else has written there.
-    ``plugins``: of admission, as far as it had others than by default.
+    - ``name``, ``line``: the sequence's name and its line in the file.
+    - ``steps``: its steps, in order.
+    - ``release``: the server's release, if ``--record`` made it. That server had no other writers.
+    - ``plugins``: changes to the default admission plugins.
     """
 
     name: str
@@ -84,23 +94,25 @@ class Sequence:
 
 
 def read_recording(path: Path) -> Iterator[Sequence]:
-    """The sequences of a file. Raises :class:`BadInput` with the line that is none."""
+    """Yield the sequences of a file. Raises :class:`BadInput` with the file and line."""
     for number, data in json_lines(path, "one recorded sequence"):
         yield sequence_of(data, f"{path}:{number}", number)
 
 
 def sequence_of(data: Any, at: str = "", number: int = 1) -> Sequence:
-    """A line of a recording. Raises :class:`BadInput`, which says that it is ``at``."""
+    """Parse a line of a recording. Raises :class:`BadInput` with the location ``at``."""
     if not isinstance(data, dict) or not isinstance(data.get("steps"), list):
         raise BadInput(f"{at}: expected an object with id and steps")
     steps = tuple(_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"]))
     name, release = str(data.get("id", number)), str(data.get("release", ""))
-    plugins_in(said := str(data.get("plugins", "")), at)
-    return Sequence(name, number, steps, release, said)
+    plugins_in(plugin_changes := str(data.get("plugins", "")), at)
+    return Sequence(name, number, steps, release, plugin_changes)
 
 
 def plugins_in(said: str, at: str = "") -> tuple[str, ...]:
-    """The admission plugins by ``+ServiceAccount -Priority``. Raises :class:`BadInput`."""
+    """Return the enabled admission plugins for ``+ServiceAccount -Priority``. Raises
+    :class:`BadInput`.
+    """
     on = [word.removeprefix("+") for word in said.split() if word[0] != "-"]
     try:
         return plugins(on, [word[1:] for word in said.split() if word[0] == "-"])

@@ -1,9 +1,9 @@
-"""The states of a storage operation that a suite of requests can cover, as data.
+"""The states of storage operations that a set of API requests can cover.
 
-After Kubernetes' own classification of storage requests (kubernetes/kubernetes issue 141652): what
-was asked (which resourceVersion, match, page, selector, precondition) and what came of it. Rules of
-this file: a state is decided from one request and its answer alone, whoever has answered; an aspect
-is a function that says which of its states an exchange was in. Nothing is asked of the model.
+It follows Kubernetes' own classification of storage requests (kubernetes/kubernetes issue 141652):
+by resourceVersion, match, page, selector, precondition and outcome. An aspect is a function that
+returns which of its states an exchange was in. It uses only that request and its response,
+whichever server responded, and never runs the model.
 """
 
 from __future__ import annotations
@@ -17,11 +17,13 @@ from attrs import field, frozen
 
 @frozen
 class Exchange:
-    """A request and its answer.
+    """A request and its response.
 
-    ``verb``: get, list, watch, create, update, patch, delete or deletecollection. ``query``: its
-    parameters; ``body``: as JSON data, None for none; ``content_type``: of the body. ``code``,
-    ``answer``: what came back; ``events``: what a watch has received.
+    - ``verb``: get, list, watch, create, update, patch, delete or deletecollection.
+    - ``query``: the query parameters.
+    - ``body``, ``content_type``: the request body as JSON data (or None), and its content type.
+    - ``code``, ``answer``: the status code and the response body.
+    - ``events``: the events that a watch received.
     """
 
     verb: str
@@ -38,8 +40,9 @@ Sorts = Callable[[Exchange], Iterable[str]]
 
 @frozen
 class Aspect:
-    """One way to sort the exchanges of a verb: ``name``, its ``states``, and the ``sort`` that says
-    in which of them an exchange was."""
+    """One classification of a verb's exchanges: its ``name``, its ``states``, and the function
+    ``sort`` that returns the states of an exchange.
+    """
 
     verb: str
     name: str
@@ -49,14 +52,14 @@ class Aspect:
 
 @frozen(order=True)
 class State:
-    """One state: of which ``verb``, in which ``aspect``, and its ``name`` there."""
+    """One state: its ``verb``, its ``aspect``, and its ``name`` within the aspect."""
 
     verb: str
     aspect: str
     name: str
 
     def __str__(self) -> str:
-        """``list, resourceVersion: unset``."""
+        """Return a description such as ``list, resourceVersion: unset``."""
         return f"{self.verb}, {self.aspect}: {self.name}"
 
 
@@ -66,28 +69,30 @@ def _metadata(data: Any) -> Mapping[str, Any]:
 
 
 def _is_expired(exchange: Exchange) -> bool:
-    """Whether etcd had forgotten what was asked for: as an answer, or as a watch's last event."""
+    """Return whether the requested revision was compacted: 410 as the response or as a watch's
+    error event.
+    """
     last = [event.get("object") for event in exchange.events if event.get("type") == "ERROR"]
     return exchange.code == 410 or any(isinstance(o, dict) and o.get("code") == 410 for o in last)
 
 
 def _version(exchange: Exchange) -> Iterator[str]:
-    said = exchange.query.get("resourceVersion", "")
-    if not said:
+    version = exchange.query.get("resourceVersion", "")
+    if not version:
         yield "unset"
-    elif not said.isdecimal():
+    elif not version.isdecimal():
         yield "malformed"
     elif exchange.code == 504:
         yield "still to come"
     elif _is_expired(exchange):
         yield "compacted"
     elif exchange.code == 200:
-        yield "0" if int(said) == 0 else "known"
+        yield "0" if int(version) == 0 else "known"
 
 
 def _match(exchange: Exchange) -> Iterator[str]:
-    said = exchange.query.get("resourceVersionMatch", "")
-    yield "refused" if said and exchange.code in (400, 422) else said or "unset"
+    requested = exchange.query.get("resourceVersionMatch", "")
+    yield "refused" if requested and exchange.code in (400, 422) else requested or "unset"
 
 
 def _page(exchange: Exchange) -> Iterator[str]:
@@ -104,8 +109,8 @@ def _page(exchange: Exchange) -> Iterator[str]:
 
 def _selector(exchange: Exchange) -> Iterator[str]:
     words = {"labelSelector": "labels", "fieldSelector": "fields"}
-    said = [word for key, word in words.items() if exchange.query.get(key)]
-    yield "refused" if said and exchange.code == 400 else " and ".join(said) or "none"
+    selectors = [word for key, word in words.items() if exchange.query.get(key)]
+    yield "refused" if selectors and exchange.code == 400 else " and ".join(selectors) or "none"
 
 
 def _items(exchange: Exchange) -> Iterator[str]:
@@ -128,17 +133,17 @@ def _received(exchange: Exchange) -> Iterator[str]:
 
 def _dry_run(exchange: Exchange) -> Iterator[str]:
     body = exchange.body if exchange.verb.startswith("delete") else None
-    said = exchange.query.get("dryRun") or (isinstance(body, dict) and body.get("dryRun"))
+    requested = exchange.query.get("dryRun") or (isinstance(body, dict) and body.get("dryRun"))
     if exchange.code < 300:
-        yield "asked for" if said else "not asked for"
+        yield "asked for" if requested else "not asked for"
 
 
 _OUTCOMES = {400: "refused", 404: "not found", 422: "invalid"}
-"""By code, where it says all."""
+"""The outcomes that follow from the status code alone."""
 
 
 def _outcome(exchange: Exchange) -> Iterator[str]:
-    """What came of a write, in a word."""
+    """Yield the outcome of a write."""
     code, answer = exchange.code, exchange.answer
     reason = answer.get("reason") if isinstance(answer, dict) else None
     if code == 409:
@@ -155,10 +160,10 @@ def _outcome(exchange: Exchange) -> Iterator[str]:
 
 
 def _wanted(exchange: Exchange) -> Mapping[str, Any]:
-    """What the object must be for the write to be made: its preconditions."""
+    """Return the preconditions of a write."""
     if exchange.verb == "update":
         return _metadata(exchange.body)
-    if exchange.verb == "patch":  # the uid in a patch is a change, and an invalid one
+    if exchange.verb == "patch":  # a UID in a patch is an invalid change, not a precondition
         version = _metadata(exchange.body).get("resourceVersion")
         return {"resourceVersion": version}
     found = exchange.body.get("preconditions") if isinstance(exchange.body, dict) else None
@@ -166,11 +171,11 @@ def _wanted(exchange: Exchange) -> Mapping[str, Any]:
 
 
 def _precondition(exchange: Exchange) -> Iterator[str]:
-    """Which preconditions there were; of one that failed alone it is known that it did."""
+    """Yield which preconditions the write had, and whether they were met."""
     wanted = _wanted(exchange)
-    said = [key for key in ("uid", "resourceVersion") if wanted.get(key)]
-    words = " and ".join(said)
-    if not said:
+    present = [key for key in ("uid", "resourceVersion") if wanted.get(key)]
+    words = " and ".join(present)
+    if not present:
         yield "none"
     elif exchange.code < 300:
         yield f"{words} met"
@@ -255,17 +260,19 @@ ASPECTS: tuple[Aspect, ...] = (
     Aspect("deletecollection", "selector", _SELECTORS, _selector),
     Aspect("deletecollection", "items", ("some", "none"), _items),
 )
-"""Every aspect, by verb."""
+"""All aspects, grouped by verb."""
 
 
 STATES: tuple[State, ...] = tuple(
     State(aspect.verb, aspect.name, name) for aspect in ASPECTS for name in aspect.states
 )
-"""Every state, in the order of the aspects."""
+"""All states, in the order of the aspects."""
 
 
 def states_of(exchange: Exchange) -> frozenset[State]:
-    """The states that an exchange was in, one or none of most aspects of its verb."""
+    """Return the states that an exchange was in. Most aspects of its verb contribute at most
+    one.
+    """
     return frozenset(
         State(aspect.verb, aspect.name, name)
         for aspect in ASPECTS
@@ -276,7 +283,7 @@ def states_of(exchange: Exchange) -> frozenset[State]:
 
 
 def scorecard(exchanges: Iterable[Exchange]) -> dict[State, int]:
-    """How many exchanges were in each state, 0 for those that none has covered."""
+    """Return the number of exchanges in each state, which is 0 for a state that is not covered."""
     counts: Counter[State] = Counter()
     for exchange in exchanges:
         counts.update(states_of(exchange))

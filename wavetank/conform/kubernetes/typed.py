@@ -1,7 +1,7 @@
-"""A recorded request as the model's own controllers would ask it: is it decided the same?
+"""Replays recorded requests through the typed interface that the model's controllers use.
 
-Rules of this file: they are told less (``Terms.in_full``), so only the gist of an answer is
-compared; what such a request writes is seen by a GET right after it, and then dropped.
+Typed responses have less detail (``Terms.in_full``), so only a summary of each response is
+compared. The write of a typed request is visible to a GET directly after it, and is then discarded.
 """
 
 from __future__ import annotations
@@ -34,7 +34,9 @@ _UNTOLD = (["PodScheduled", "True"], ["DisruptionTarget", "True"])
 
 
 def gist(code: int, body: Any, is_update: bool = False) -> Any:
-    """Of a refusal why, of a list the names, of an object what controllers go by."""
+    """Summarise a response: an error's reason, a list's names, or the fields of an object that
+    controllers use.
+    """
     if code >= 400:
         causes = (body.get("details") or {}).get("causes", ()) if code == 422 else ()
         return [code, body.get("reason") or "InternalError", sorted({c["field"] for c in causes})]
@@ -42,37 +44,41 @@ def gist(code: int, body: Any, is_update: bool = False) -> Any:
         return "done"
     if "items" in body:
         return [each["metadata"]["name"] for each in body["items"]]
-    about = {key: body["metadata"].get(key) for key in _METADATA}
+    metadata = {key: body["metadata"].get(key) for key in _METADATA}
     spec = {key: value for key, value in body.get("spec", {}).items() if key != "tolerations"}
     spec = {key: value for key, value in spec.items() if value and key != "preemptionPolicy"}
     if "deletionTimestamp" not in body["metadata"] and is_update:
-        about["resourceVersion"] = body["metadata"].get("resourceVersion")
+        metadata["resourceVersion"] = body["metadata"].get("resourceVersion")
     status = dict(body.get("status") or {})
-    told = [[each["type"], each["status"]] for each in status.get("conditions", ())]
-    status["conditions"] = [each for each in told if each not in _UNTOLD]
-    return [code, about, spec, status, body.get("data")]
+    conditions = [[each["type"], each["status"]] for each in status.get("conditions", ())]
+    status["conditions"] = [each for each in conditions if each not in _UNTOLD]
+    return [code, metadata, spec, status, body.get("data")]
 
 
 @define
 class TypedClient:
-    """Asks beside the clients of a ``server``."""
+    """Sends typed requests to ``server`` beside its HTTP clients, without changing its store."""
 
     server: OneApiServer
     _written: Store | None = None
 
     def gists(self, request: HttpRequest, step: Step) -> tuple[Any, Any] | None:
-        """Of the recorded answer and of ours; None if no controller can ask so."""
+        """Return summaries of the recorded and the typed response, or None if there is no typed
+        request.
+        """
         server, written, self._written = self.server, self._written, None
         route = self._route(request)
-        if route is None or (asked := _typed(request, route)) is None:
+        if route is None or (typed := _typed(request, route)) is None:
             return None
-        if isinstance(asked, requests.Update) and (
-            there := server.cache.list(route.row.name).get(route.key)
+        if isinstance(typed, requests.Update) and (
+            cached := server.cache.list(route.row.name).get(route.key)
         ):
-            managers = there.obj.metadata.rest.get("managedFields")  # which no recording sends back
-            asked = evolve(asked, obj=with_managers(asked.obj, managers))
-        store = written if written and isinstance(asked, requests.Get) else server.store
-        self._written, _, answer = handle(store, server.mint, asked, server.now, server.cache)
+            managers = cached.obj.metadata.rest.get(
+                "managedFields"
+            )  # which no recording sends back
+            typed = evolve(typed, obj=with_managers(typed.obj, managers))
+        store = written if written and isinstance(typed, requests.Get) else server.store
+        self._written, _, answer = handle(store, server.mint, typed, server.now, server.cache)
         is_update = request.method == "PUT"
         recorded = gist(step.code, step.answer, is_update)
         if not answer.ok:
@@ -80,28 +86,32 @@ class TypedClient:
             return recorded, gist(
                 answer.code, {"reason": answer.reason, "details": {"causes": causes}}
             )
-        if isinstance(asked, requests.Delete | requests.Bind | requests.Evict):
+        if isinstance(typed, requests.Delete | requests.Bind | requests.Evict):
             return "done" if step.code < 400 else recorded, "done"
-        if isinstance(asked, requests.List):
+        if isinstance(typed, requests.List):
             return recorded, [each.value.metadata.name for each in answer.obj]
         data = object_data(answer.obj, answer.resource_version, route.api_version, server.release)
         return recorded, gist(answer.code, data, is_update)
 
     def heard(self, request: HttpRequest, step: Step) -> tuple[Any, Any]:
-        """Of a recorded watch, and of each way in which informers hear the same from the cache."""
+        """Return the events of a recorded watch, and those from each way in which informers read
+        the cache.
+        """
         route, query, cache = self._route(request), query_of(request.query), self.server.cache
         if route is None:
             return None, None
         node = query.get("fieldSelector", "").partition("=")[2]
         streams = [f"{route.row.name}@{node}"] if node else [route.row.name, EVERYTHING]
         since = query.get("resourceVersion")
-        ours = [each for stream in streams for each in _ways(cache, stream, since, route)]
-        told = [(each["type"], each["object"].get("metadata", {})) for each in step.events]
+        modelled = [each for stream in streams for each in _ways(cache, stream, since, route)]
+        events = [(each["type"], each["object"].get("metadata", {})) for each in step.events]
         recorded = [
-            _event(type == "DELETED", about["name"], about["resourceVersion"]) if about else type
-            for type, about in told
+            _event(type == "DELETED", metadata["name"], metadata["resourceVersion"])
+            if metadata
+            else type
+            for type, metadata in events
         ]
-        return [recorded] * len(ours), ours
+        return [recorded] * len(modelled), modelled
 
     def _route(self, request: HttpRequest) -> Route | None:
         server = self.server
@@ -115,7 +125,10 @@ def _event(is_gone: bool, name: str, version: int | str) -> dict[str, Any]:
 
 
 def _ways(cache: WatchCache, stream: str, since: str | None, route: Route) -> Iterator[list[Any]]:
-    """What is there; or the changes since then, one by one, all at once, and by their number."""
+    """Yield the current objects if ``since`` is None, otherwise the later changes.
+
+    The changes are read in three ways: one by one, all at once, and by their count.
+    """
 
     def of_route(changes: Iterable[Change]) -> list[Any]:
         named = ((*kind_and_key(stream, each.key), each) for each in changes)
@@ -152,18 +165,20 @@ def _typed(request: HttpRequest, route: Route) -> requests.Request | None:
     data = json.loads(request.body or "{}")
     if request.method == "PATCH" or query.keys() - {"resourceVersion", "resourceVersionMatch"}:
         return None
-    said = data.get("metadata", query).get("resourceVersion")
-    if said and not said.isdecimal():
+    version_text = data.get("metadata", query).get("resourceVersion")
+    if version_text and not version_text.isdecimal():
         return None
-    version = int(said) if said else None
+    version = int(version_text) if version_text else None
     match request.method, route.subresource:
         case "GET", "" if route.name:
             return None if query else requests.Get(kind, key)
         case "GET", "":
             return requests.List(kind, key, version, "Exact" in query.values())
         case "DELETE", "" if route.name:
-            how = delete_options(query, data)
-            return requests.Delete(kind, key, how.uid, how.version, how.grace, how.propagation)
+            options = delete_options(query, data)
+            return requests.Delete(
+                kind, key, options.uid, options.version, options.grace, options.propagation
+            )
         case "POST", "binding":
             return requests.Bind(key, data["target"]["name"], data["metadata"].get("uid"))
         case "POST", "eviction":

@@ -1,4 +1,6 @@
-"""The webhooks that recorded sequences configure; the real server and the model call the same."""
+"""The admission webhooks that recorded sequences configure. The real server and the model share
+them.
+"""
 
 from __future__ import annotations
 
@@ -15,33 +17,42 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class Signs:
-    """Adds its ``name``, and what it was asked, to an annotation: so order and repetition show."""
+    """Appends its ``name`` and the request's attributes to an annotation, to show call order and
+    repetition.
+    """
 
     name: str
 
     def answer(self, review: Any) -> Verdict:
-        """Allowed, with a patch."""
-        about = (review.get("object") or {}).get("metadata") or {}
-        before = (about.get("annotations") or {}).get("signed", "")
-        asked = [review.get(key) or "" for key in ("operation", "name", "subResource", "dryRun")]
-        asked += [review["kind"]["kind"], review["resource"]["resource"], not review["oldObject"]]
-        signed = {"signed": f"{before[-100:]} {self.name}({' '.join(map(str, asked))})"}
+        """Allow the request, with a patch."""
+        metadata = (review.get("object") or {}).get("metadata") or {}
+        before = (metadata.get("annotations") or {}).get("signed", "")
+        attributes = [
+            review.get(key) or "" for key in ("operation", "name", "subResource", "dryRun")
+        ]
+        attributes += [
+            review["kind"]["kind"],
+            review["resource"]["resource"],
+            not review["oldObject"],
+        ]
+        signed = {"signed": f"{before[-100:]} {self.name}({' '.join(map(str, attributes))})"}
         patch = [{"op": "add", "path": "/metadata/annotations", "value": signed}]
         return Verdict(patch=freeze(patch))
 
 
 @frozen
 class Obeys:
-    """Answers what the object's annotation ``verdict`` says: the fields of one, as JSON.
+    """Responds with the verdict in the object's annotation ``verdict``, which has its fields as
+    JSON.
 
-    ``$namespace`` there is that field of the review.
+    ``$namespace`` in the annotation stands for that field of the review.
     """
 
     def answer(self, review: Any) -> Verdict:
-        """Allowed, where it says nothing."""
-        about = (review["object"] or review["oldObject"])["metadata"]
-        said = about.get("annotations", {}).get("verdict", "{}")
-        return Verdict(**freeze(json.loads(Template(said).safe_substitute(review))))
+        """Return the annotated verdict. Without the annotation, allow the request."""
+        metadata = (review["object"] or review["oldObject"])["metadata"]
+        verdict = metadata.get("annotations", {}).get("verdict", "{}")
+        return Verdict(**freeze(json.loads(Template(verdict).safe_substitute(review))))
 
 
 def _patches(**operation: Any) -> Answers:
@@ -64,4 +75,4 @@ WEBHOOKS = FrozenMap[str, Any](
         ),
     }
 )
-"""By name; nobody answers for any other."""
+"""The webhooks by name. Calls to any other name get no response."""

@@ -1,1 +1,1 @@
-"""One real program alone, before an API that does what a script says; and the model after it."""
+"""Conformance of single components. In a scene, one program runs against a scripted API server."""

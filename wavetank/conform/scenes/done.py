@@ -1,6 +1,7 @@
-"""What a program has done, in lines that can be compared: changed fields, and scheduling cycles.
+"""A component's effects as comparable lines of text: changed fields and scheduling cycles.
 
-Rules of this file: all counts but what is named here. Cycles have an order, writes have none.
+Every field is compared unless this file excludes it. The order of cycles is compared; the order of
+writes is not.
 """
 
 from __future__ import annotations
@@ -17,17 +18,19 @@ LEFT_OUT = re.compile(
     r"|status\.conditions\.DisruptionTarget\.lastTransitionTime"
     r"|.*/(bound-by-controller|bind-completed|storage-provisioner)"
 )
-"""Texts for people, and what the model does not write."""
+"""Human-readable messages, and fields that the model does not write."""
 
 CYCLE, IN_VAIN, READ = "cycle of ", "written as it was", "is read"
 REFUSES = "it refuses its configuration"
 
 ALWAYS_ASKED = ("Filter NodeName", "Score ImageLocality")
-"""The real ones skip no pod; those of the model skip what they have nothing to say of."""
+"""Plugins that the real scheduler runs for every pod, and the model's skips where they do not
+apply.
+"""
 
 
 def changes(old: Any, new: Any) -> Iterator[str]:
-    """What a write has changed; a time is only told to be new."""
+    """Yield the fields that a write has changed. A changed time is shown only as ``now``."""
     if new is None:
         yield "removed"
         return
@@ -59,26 +62,30 @@ def _meant(path: str, value: Any) -> Any:
 
 
 def why_not(message: str) -> str:
-    """The sentence about the nodes, without what PostFilter adds; other errors are all alike."""
+    """Return the message's sentence about the nodes, without PostFilter's part. All other errors
+    are equal.
+    """
     is_of_nodes = message.startswith(("0/", "no nodes"))
     return message.partition(". ")[0].rstrip(".") if is_of_nodes else "an error"
 
 
 def in_order(done: list[str]) -> list[str]:
-    """The cycles as they came, then the writes by the alphabet."""
+    """Sort the effects: the cycles in their original order, then the writes alphabetically."""
     return sorted(done, key=lambda each: "" if each.startswith(CYCLE) else each)
 
 
 def with_scores(
     done: list[str], scores: Mapping[str, Mapping[str, Mapping[str, int]]]
 ) -> list[str]:
-    """With the points (by pod, node and plugin); where several nodes are best, all are named."""
+    """Add the scores (by pod, node and plugin). If several nodes tie for best, a binding names them
+    all.
+    """
     for pod, nodes in scores.items():
         totals = {node: sum(points.values()) for node, points in nodes.items()}
-        most, bound = max(totals.values()), f"Pod {pod}: spec.nodeName = "
-        best = sorted(node for node, total in totals.items() if total == most)
+        highest, bound = max(totals.values()), f"Pod {pod}: spec.nodeName = "
+        best = sorted(node for node, total in totals.items() if total == highest)
         done = [bound + " or ".join(best) if e.removeprefix(bound) in best else e for e in done]
         for node, points in nodes.items():
-            said = ", ".join(f"{name} {each}" for name, each in sorted(points.items()) if each)
-            done.append(f"Pod {pod} on {node}: {said}")
+            text = ", ".join(f"{name} {each}" for name, each in sorted(points.items()) if each)
+            done.append(f"Pod {pod} on {node}: {text}")
     return done

@@ -1,4 +1,4 @@
-"""The three metrics APIs for a real autoscaler: they tell what the objects of a scene declare."""
+"""The three metrics APIs for a real autoscaler. They report what a scene's objects declare."""
 
 from __future__ import annotations
 
@@ -15,11 +15,13 @@ GROUPS = {
     "custom.metrics.k8s.io/v1beta2": "MetricValueList",
     "external.metrics.k8s.io/v1beta1": "ExternalMetricValueList",
 }
-"""Each API, with the kind of its answers."""
+"""The kind of each API's responses."""
 
 
 def measured(objects: list[Any], path: list[str], app: str) -> list[Any]:
-    """The items for the ``path`` below a namespace; ``app``: the label of the pods asked about."""
+    """Return the metric items for ``path`` below a namespace. ``app`` is the selected pods'
+    label.
+    """
     now = {"timestamp": format_time(int(time.time()))}
     match path:
         case ["pods"]:
@@ -43,19 +45,23 @@ def measured(objects: list[Any], path: list[str], app: str) -> list[Any]:
 
 
 def _declared(objects: list[Any], annotation: str) -> dict[str, str]:
-    notes = {each["metadata"]["name"]: each["metadata"].get("annotations", {}) for each in objects}
-    return {name: said[annotation] for name, said in notes.items() if annotation in said}
+    annotations = {
+        each["metadata"]["name"]: each["metadata"].get("annotations", {}) for each in objects
+    }
+    return {
+        name: values[annotation] for name, values in annotations.items() if annotation in values
+    }
 
 
 def _usage(objects: list[Any], app: str, metric: str) -> dict[str, str]:
     pods = [e for e in objects if e["kind"] == "Pod" and e["metadata"]["labels"]["app"] == app]
-    bears = {
+    takes_load = {
         each["metadata"]["name"]: "deletionTimestamp" not in each["metadata"]
-        and any(told["status"] == "True" for told in each["status"].get("conditions", ()))
+        and any(condition["status"] == "True" for condition in each["status"].get("conditions", ()))
         for each in pods
         if each["status"]["phase"] == "Running"
     }
     load = _declared(objects, LOAD + metric).get(app)
-    share = ceil(parse_quantity(load or "0", 1000) / max(1, sum(bears.values())))
-    shares = {name: f"{share * does}m" for name, does in bears.items() if load}
+    share = ceil(parse_quantity(load or "0", 1000) / max(1, sum(takes_load.values())))
+    shares = {name: f"{share * does}m" for name, does in takes_load.items() if load}
     return shares | _declared(pods, USAGE + metric)

@@ -1,4 +1,4 @@
-"""A recorded scene, played by the model's controller: does it do the same, and as soon?"""
+"""Replays a recorded scene on the model's controller, and compares its effects and their timing."""
 
 from __future__ import annotations
 
@@ -40,14 +40,16 @@ from wavetank.support.errors import BadInput
 
 BEGINS = 1_800_000_000
 STEPS_MOST = 500
-"""Within one second; who takes more never comes to rest."""
+"""Maximum number of steps within one second. A controller that needs more does not converge."""
 
 EARLY = 0.5
-"""Seconds by which the start of a real timer may have been noted too late."""
+"""Seconds by which the recorder may have noted the start of a real timer too late."""
 
 
 class _Player:
-    """One process over a store. A scheduler has a further plugin, which only notes what it sees."""
+    """Runs one modelled process on a store. A scheduler gets an extra plugin that only records
+    scores.
+    """
 
     def __init__(self, scene: Any) -> None:
         self.store, self.controller = Store(BEGINS), ROLES[scene["role"]].controller
@@ -78,7 +80,9 @@ class _Player:
         return View(tuple(self._caches), tuple(self._caches.values()), self.store.now)
 
     def wait(self, seconds: int, *, until_done: bool) -> int:
-        """Time passes, or only until it does something. Gives how much."""
+        """Advance the clock, or with ``until_done`` only to the next effect. Return the seconds
+        elapsed.
+        """
         store, began, done = self.store, self.store.now, len(self.store.done)
         while store.now < began + seconds and not (until_done and len(store.done) > done):
             store.now = min((began + seconds, *(when for when, _ in self.process.later)))
@@ -87,7 +91,7 @@ class _Player:
         return store.now - began
 
     def settle(self) -> None:
-        """It works until it has nothing to do but wait."""
+        """Run the process until it can only wait."""
         for _ in range(STEPS_MOST):
             self._receive()
             if not self._is_answered():
@@ -97,7 +101,7 @@ class _Player:
         self.store.done.append("it never comes to rest")
 
     def queues(self) -> dict[str, int]:
-        """How many pods a scheduler has in each of its queues."""
+        """Return the number of pods in each of a scheduler's queues."""
         where = (queue_of(self.process, self._view, pod) for pod in self._view.list(Pod))
         return dict(Counter(sorted(e for e in where if e not in ("", "waiting", "binding"))))
 
@@ -161,14 +165,14 @@ def _sent(request: requests.Request) -> tuple[str, Any]:
 
 
 def first_difference(scene: Any) -> str:
-    """The first of the :func:`differences`, "" for none."""
+    """Return the first of the :func:`differences`, or ""."""
     return next(differences(scene), "")
 
 
 def differences(scene: Any) -> Iterator[str]:
-    """The lines after which the model does something else: ``-`` recorded, ``+`` the model.
+    """Yield a diff for each line of the scene whose effects differ: ``-`` recorded, ``+`` model.
 
-    It may spare itself a read, or a write that changes nothing, and must not add one.
+    The model may omit a read or a no-op write, but must not add one.
     """
     try:
         player, late = _Player(scene), ROLES[scene["role"]].late
@@ -180,26 +184,31 @@ def differences(scene: Any) -> Iterator[str]:
         waited = 0
         for move in line["moves"]:
             player.store.move(move)
-            if number:  # the first line is there before the program starts
+            if number:  # the first line's objects exist before the program starts
                 player.settle()
                 if move[0] in ("wait", "next"):
                     waited = player.wait(move[1], until_done=move[0] == "next")
         player.settle()
-        ours, theirs = in_order(with_scores(player.store.done, player.scores)), line["done"]
+        actual, expected = in_order(with_scores(player.store.done, player.scores)), line["done"]
         if player.scores and "asked" in line:
-            ours, theirs = ours + player.asked, theirs + line["asked"]
+            actual, expected = actual + player.asked, expected + line["asked"]
         player.store.done, player.scores = [], {}
-        spared = Counter(each for each in theirs if each.endswith((IN_VAIN, READ))) - Counter(ours)
-        theirs = list(theirs)
-        for each in spared.elements():
-            theirs.remove(each)
+        omitted = Counter(each for each in expected if each.endswith((IN_VAIN, READ))) - Counter(
+            actual
+        )
+        expected = list(expected)
+        for each in omitted.elements():
+            expected.remove(each)
         if "queues" in line:
-            ours, theirs = (
-                [*ours, f"queues {player.queues()}"],
-                [*theirs, f"queues {line['queues']}"],
+            actual, expected = (
+                [*actual, f"queues {player.queues()}"],
+                [*expected, f"queues {line['queues']}"],
             )
         if not -EARLY <= line.get("after", waited) - waited <= late:
-            ours, theirs = [*ours, f"after {waited} s"], [*theirs, f"after {line['after']} s"]
-        if ours != theirs:
-            other = (e for e in list(unified_diff(theirs, ours, n=0))[2:] if e[0] != "@")
+            actual, expected = (
+                [*actual, f"after {waited} s"],
+                [*expected, f"after {line['after']} s"],
+            )
+        if actual != expected:
+            other = (e for e in list(unified_diff(expected, actual, n=0))[2:] if e[0] != "@")
             yield "\n".join((f"{scene['name']}, line {number + 1}: {line['said']}", *other))

@@ -1,7 +1,7 @@
-"""A scene, played by a real program that is started for it alone. On Linux.
+"""Records a scene on a real program that is started for that scene alone. Requires Linux.
 
-Rules of this file: the next move is made when the program has been silent for a while and none of
-its threads wants to run. A scheduler's cycles and scores are read from its log.
+The next move is made when the program has been silent for a while and none of its threads is
+runnable. A scheduler's cycles and scores are read from its log.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from wavetank.support.errors import BadInput
 from wavetank.support.processes import Process, free_ports
 
 QUIET, STARTING, PATIENCE = 0.4, 2.0, 90
-"""Seconds: of silence after a move, and after the start; until it has to have started."""
+"""Seconds of silence required after a move and after the start, and the timeout for both."""
 
 _CYCLE = re.compile(r'"Attempting to schedule pod" .*?pod="\w+/(.+?)"')
 _EVALUATED = re.compile(
@@ -36,7 +36,7 @@ _SCORE = re.compile(
 
 
 class _Take:
-    """The program at work."""
+    """The running program of one scene."""
 
     def __init__(self, served: Served, command: list[str], log: Path) -> None:
         self.served, self.last = served, ""
@@ -57,7 +57,7 @@ class _Take:
             self.scores.setdefault(pod, {}).setdefault(node, {})[plugin] = int(points)
 
     def settle(self, quiet: float = QUIET) -> None:
-        """Raises ``BadInput`` when it has ended, or finds no rest."""
+        """Wait until the program is idle. Raises ``BadInput`` if it exits or stays busy."""
         until, calm = time.time() + PATIENCE, 0
         while calm < 2:
             time.sleep(max(0.05, self.served.stirred + quiet - time.time()))
@@ -70,8 +70,8 @@ class _Take:
             calm = calm + 1 if sleeps and is_silent else 0
 
     def play(self, move: list[Any]) -> dict[str, float]:
-        """Make a move; of ``next`` it tells ``after`` how many seconds something was done again."""
-        served, store, told = self.served, self.served.store, {}
+        """Make a move. For ``next``, return ``after`` how many seconds the program acted again."""
+        served, store, timing = self.served, self.served.store, {}
         if move[0] == "wait":
             self.moved += move[1]
             while time.time() < self.moved and self.process.exit_code is None:
@@ -82,7 +82,7 @@ class _Take:
                 if self.process.exit_code is not None:
                     break
                 time.sleep(0.1)
-            told["after"] = round(served.did - did, 1) if len(store.done) > done else move[1]
+            timing["after"] = round(served.did - did, 1) if len(store.done) > done else move[1]
             store.now, self.moved = int(served.did), served.did
         with served.lock:
             store.move(move)
@@ -90,11 +90,13 @@ class _Take:
             self.moved = self.moved if move[0] in ("wait", "next") else served.stirred
             served.lock.notify_all()
         self.settle()
-        return told
+        return timing
 
 
 def recorded(programs: Path, scene: Any) -> Any:
-    """The scene with what was ``done`` at each line. Raises ``BadInput`` if the program fails."""
+    """Return the scene with the effects (``done``) of each line. Raises ``BadInput`` if the program
+    fails.
+    """
     store, lines = Store(int(time.time())), []
     for move in scene["lines"][0]["moves"]:
         store.move(move)
@@ -115,17 +117,19 @@ def recorded(programs: Path, scene: Any) -> Any:
             return scene | {"lines": [scene["lines"][0] | {"done": [REFUSES]}]}
         evaluated: set[tuple[str, ...]] = set()
         for number, line in enumerate(scene["lines"]):
-            told = [take.play(move) for move in line["moves"] if number or move[0] == "next"]
+            timings = [take.play(move) for move in line["moves"] if number or move[0] == "next"]
             with served.lock:
                 done = in_order(with_scores(store.done, take.scores))
                 store.done, take.scores = [], {}
             counted = _counted(port, folder, evaluated) if port else {}
-            lines.append(line | counted | {"done": done} | (told[-1] if number else {}))
+            lines.append(line | counted | {"done": done} | (timings[-1] if number else {}))
     return scene | {"lines": lines}
 
 
 def _counted(port: int, folder: str, evaluated: set[tuple[str, ...]]) -> dict[str, Any]:
-    """The pods in each of the ``queues``, and the plugins ``asked`` since the last time."""
+    """Return the pods in each of the ``queues``, and the plugins run (``asked``) since the previous
+    call.
+    """
     with closing(RealApiServer(port, "", f"{folder}/kube-scheduler.crt", "").connect()) as asking:
         asking.request("GET", "/metrics")
         text = asking.getresponse().read().decode()

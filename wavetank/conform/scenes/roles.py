@@ -1,4 +1,4 @@
-"""Who can play a scene: a real program, and what stands for it in the model."""
+"""The components that scenes test: each real program with its counterpart in the model."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from wavetank.model.scheduler.scheduler import SCHEDULER_IN_FULL
 
 @frozen
 class Role:
-    """The model's ``controller``; the real ``program`` with its ``options``.
+    """The model's ``controller``, and the real ``program`` with its ``options``.
 
-    ``late``: seconds by which its timers may end later than they are set.
+    ``late`` is the number of seconds by which the program's timers may fire late.
     """
 
     controller: Controller
@@ -28,7 +28,7 @@ class Role:
 _SCHEDULER = Role(SCHEDULER_IN_FULL, ("--vmodule=schedule_one=10",), "kube-scheduler", 1.5)
 
 COUNTED = "queues"
-"""A scheduler of which it is also compared how many pods each queue has, by its metrics."""
+"""The role of a scheduler whose queue lengths are compared too, using its metrics."""
 
 ROLES = {
     "scheduler": _SCHEDULER,

@@ -1,8 +1,9 @@
-"""Scenes as they are written, and files of recorded ones.
+"""The script language of scenes, and the format of their recordings.
 
-A scene is lines, a line is moves with ``;`` between them. ``Pod a cpu=1 on=n1`` makes or changes an
-object, by the words of ``words.yaml``; ``n{1..3}`` stands for a move for each number, which is
-``#`` in its words. The other moves are those of ``Store.move``, and ``wait`` and ``next``.
+A scene consists of lines, and a line of moves separated by ``;``. ``Pod a cpu=1 on=n1`` creates or
+changes an object, using the macros in ``words.yaml``. ``n{1..3}`` repeats a move for each number,
+which its arguments can use as ``#``. The other moves are those of ``Store.move``, and ``wait`` and
+``next``.
 """
 
 from __future__ import annotations
@@ -29,36 +30,38 @@ def _read(name: str) -> Any:
 
 
 def written() -> Iterator[dict[str, Any]]:
-    """All scenes: ``name``, ``role``, the program's ``config``, and ``lines`` with their moves."""
+    """Yield the scenes that come with wavetank, each with ``name``, ``role``, ``config`` and
+    ``lines``.
+    """
     for file in ("placing", "queueing", "volumes", "autoscaling"):
         for role, scenes in _read(file).items():
             for name, text in scenes.items():
                 lines, config = text.replace(";\n", "; ").splitlines(), {}
                 if lines[0].startswith("config "):
                     config = _fields("config", "", lines.pop(0).split()[1:])
-                there: set[tuple[str, str]] = set()
-                told = [{"said": line, "moves": list(_moves(line, there))} for line in lines]
-                yield {"name": f"{role}: {name}", "role": role, "config": config, "lines": told}
+                existing: set[tuple[str, str]] = set()
+                parsed = [{"said": line, "moves": list(_moves(line, existing))} for line in lines]
+                yield {"name": f"{role}: {name}", "role": role, "config": config, "lines": parsed}
 
 
-def _moves(line: str, there: set[tuple[str, str]]) -> Iterator[list[Any]]:
+def _moves(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
     known = _read("words")
     for move in line.split(";"):
         first, *words = move.split()
         if numbers := re.search(r"\{(\d+)\.\.(\d+)\}", move):
             for number in range(int(numbers[1]), int(numbers[2]) + 1):
-                yield from _moves(move.replace(numbers[0], "#").replace("#", str(number)), there)
+                yield from _moves(move.replace(numbers[0], "#").replace("#", str(number)), existing)
         elif first in known["moves"]:
-            yield from _moves(known["moves"][first].replace("$", " ".join(words)), there)
+            yield from _moves(known["moves"][first].replace("$", " ".join(words)), existing)
         elif first in known:
             kind, name = known["kinds"].get(first, first), words.pop(0)
-            start = [] if (kind, name) in there else ["new"]
-            there.add((kind, name))
+            start = [] if (kind, name) in existing else ["new"]
+            existing.add((kind, name))
             yield ["put", kind, name, _fields(first, name.rpartition("/")[2], start + words)]
         else:
             words = [known["kinds"].get(each, each) for each in words]
             if first in ("delete", "replace"):
-                there.discard((words[0], words[1]))
+                existing.discard((words[0], words[1]))
             yield [first, *(int(each) if each.isdecimal() else each for each in words)]
 
 
@@ -82,7 +85,7 @@ def _as_json(text: str) -> str:
 
 
 def read_scenes(path: Path) -> Iterator[Any]:
-    """The recorded scenes of a file. Raises :class:`BadInput` with the line that is none."""
+    """Yield the recorded scenes of a file. Raises :class:`BadInput` with the file and line."""
     for number, scene in json_lines(path, "one recorded scene"):
         match scene:
             case {"name": str(), "role": str(role), "config": {}, "lines": [_, *_]} if (

@@ -1,4 +1,4 @@
-"""A scene's store over HTTP on 127.0.0.1: as much of the API as the real programs ask for."""
+"""Serves a scene's store over HTTP on 127.0.0.1, with as much of the API as the programs use."""
 
 from __future__ import annotations
 
@@ -20,12 +20,18 @@ _PATH = re.compile(r"/(?:api|apis/(?=[^/]+/v))/?((?:[^/]+/)??v\w+)(?:/namespaces
 _TOLD = {"v1": ("Pod", "Service"), "apps/v1": ("Deployment",)} | dict.fromkeys(GROUPS, ("Pod",))
 _REASONS = {404: "NotFound", 409: "Conflict"}
 _FIBRE = "kubernetes.io/fc/"
-"""Volumes that need nobody to attach them. The model calls them by what follows in brackets."""
+"""The name prefix of Fibre Channel volumes, which need no attacher. The model uses only the part in
+brackets after it.
+"""
 
 
 class Served(ThreadingHTTPServer):
-    """The ``store``, under the ``lock``. ``stirred``: when something was last asked or told;
-    ``did``: when the program has last done something. ``is_watched``: it has begun to."""
+    """A fake API server for ``store``, which ``lock`` protects.
+
+    - ``stirred``: the time of the latest request or event.
+    - ``did``: the time of the program's latest action.
+    - ``is_watched``: whether the program has opened a watch.
+    """
 
     request_queue_size = 64
 
@@ -36,7 +42,7 @@ class Served(ThreadingHTTPServer):
         self.is_watched = self.is_over = False
 
     def answer(self, method: str, target: str, body: Any) -> tuple[int, Any]:
-        """Code and body for anything but a watch."""
+        """Return the status code and body for any request except a watch."""
         path, _, query = target.partition("?")
         if not (found := _PATH.match(path)):
             return 200, _groups(path)
@@ -109,7 +115,9 @@ def _scale(obj: Any) -> Any:
 
 
 def _is_shown(obj: Any, query: str) -> bool:
-    """A scheduler asks for the pods that have not ended."""
+    """Return whether the object passes the field selector. A scheduler selects non-terminal
+    pods.
+    """
     return bool(obj) and f"status.phase!={obj.get('status', {}).get('phase')}" not in query
 
 
@@ -124,7 +132,7 @@ class _Handler(BaseHTTPRequestHandler):
     server: Served
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Nothing is logged."""
+        """Log nothing."""
 
     def _handle(self) -> None:
         served, target = self.server, unquote(self.path)
@@ -148,17 +156,19 @@ class _Handler(BaseHTTPRequestHandler):
         self.end_headers()
 
     def _watch(self, target: str) -> None:
-        """It lasts as long as the scene; the version of a list is a place among the events."""
+        """Stream events until the scene ends. A list's resourceVersion is an index into the
+        events.
+        """
         served, kind = self.server, _KINDS.get(target.partition("?")[0].rpartition("/")[2])
-        told = int(re.findall(r"resourceVersion=(\d+)", target)[0])
+        position = int(re.findall(r"resourceVersion=(\d+)", target)[0])
         self._begin(200)
         served.is_watched = True
         while not served.is_over:
-            for type, obj, old in served.store.events[told:]:
+            for type, obj, old in served.store.events[position:]:
                 if obj["kind"] == kind and _is_shown(obj, target):
                     self.wfile.write(_text({"type": type, "object": obj}))
                 elif obj["kind"] == kind and _is_shown(old, target):
                     self.wfile.write(_text({"type": "DELETED", "object": old}))
                 served.stirred = time.time()
-            told = len(served.store.events)
+            position = len(served.store.events)
             served.lock.wait()

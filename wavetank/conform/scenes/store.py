@@ -1,7 +1,7 @@
-"""The objects of a scene, the same for the real program and for the model.
+"""The object store of a scene, used by both the real program and the model.
 
-Rules of this file: it knows versions, finalizers and the grace of pods, and neither defaults nor
-validation. Objects are JSON data, never changed in place.
+It implements resourceVersions, finalizers and graceful pod deletion, but no defaulting or
+validation. Objects are JSON data and are never mutated.
 """
 
 from __future__ import annotations
@@ -16,13 +16,15 @@ from wavetank.model.api.times import format_time
 MERGED_BY = {"conditions": "type"} | dict.fromkeys(
     ("containers", "initContainers", "profiles", "pluginConfig"), "name"
 )
-"""Lists whose items are changed one by one, each with what tells them apart."""
+"""The lists that are merged item by item, each with its merge key."""
 
 _FROM_NOW = re.compile(r"T([+-]\d+)")
 
 
 def merged(old: Any, new: Any, key: str = "", *, is_patch: bool = False) -> Any:
-    """``old`` with the patch ``new``. If it ``is_patch`` itself nulls stay, and lists add up."""
+    """Apply the patch ``new`` to ``old``. If ``old`` is a patch too, nulls stay and lists are
+    concatenated.
+    """
     if isinstance(new, dict):
         both = dict(old or {})
         for name, value in new.items():
@@ -37,9 +39,14 @@ def merged(old: Any, new: Any, key: str = "", *, is_patch: bool = False) -> Any:
 
 
 class Store:
-    """``objects`` by kind and key; the ``events`` that watches may tell, (type, object, the one
-    before); what the program has ``done``; the requests that are ``held``, (verb, name); ``now``:
-    the second that ``T+0`` stands for."""
+    """The objects of a scene.
+
+    - ``objects``: the objects by kind and key.
+    - ``events``: the events available to watches, as (type, object, previous object).
+    - ``done``: the program's effects.
+    - ``held``: the requests that are held back, as (verb, name).
+    - ``now``: the time that ``T+0`` stands for, in seconds.
+    """
 
     def __init__(self, now: int) -> None:
         self.now, self.version = now, 1
@@ -52,8 +59,11 @@ class Store:
         self._replaced: set[tuple[str, str]] = set()
 
     def move(self, move: list[Any]) -> None:
-        """What the script does. After ``replace`` the next object of that name comes in one event
-        with the end of this one, as after a new list."""
+        """Apply a move of the script.
+
+        After ``replace``, the next object of that name replaces the current one in a single event,
+        as after a relist.
+        """
         match move:
             case ["put", kind, name, fields]:
                 self._put(kind, _key(kind, name), self._dated(fields))
@@ -73,7 +83,9 @@ class Store:
                 self.events += self._lagging.pop(kind, ())
 
     def ask(self, verb: str, kind: str, key: str, body: Any) -> tuple[int, Any]:
-        """Code and answer for a request: get, list, update, status, bind or delete."""
+        """Handle a get, list, update, status, bind or delete request. Return the code and the
+        body.
+        """
         old, name = self.objects.get((kind, key)), key.rpartition("/")[2] or kind
         if codes := self._refused.get((verb, name)):
             self.done.append(f"{kind} {name}: {verb} is refused")
@@ -86,12 +98,12 @@ class Store:
             self.done.append(f"{kind} {name} {READ}")
         if old is None or verb == "get":
             return 404 if old is None else 200, old
-        meant, its = body.get("metadata", {}), old["metadata"]
+        requested, stored = body.get("metadata", {}), old["metadata"]
         is_stale = any(
-            meant.get(each, its[each]) != its[each] for each in ("uid", "resourceVersion")
+            requested.get(each, stored[each]) != stored[each] for each in ("uid", "resourceVersion")
         )
         if verb == "bind" and (
-            is_stale or old["spec"].get("nodeName") or "deletionTimestamp" in its
+            is_stale or old["spec"].get("nodeName") or "deletionTimestamp" in stored
         ):
             self.done.append(f"{kind} {name}: bind is refused")
             return 409, None
@@ -132,12 +144,12 @@ class Store:
         if not (old or new):
             return
         self.version += 1
-        told = merged(new or old, {"metadata": {"resourceVersion": str(self.version)}})
-        self.objects[kind, key] = told
+        versioned = merged(new or old, {"metadata": {"resourceVersion": str(self.version)}})
+        self.objects[kind, key] = versioned
         if new is None:
             del self.objects[kind, key]
         type = "DELETED" if new is None else "MODIFIED" if old else "ADDED"
-        self._lagging.get(kind, self.events).append((type, told, old))
+        self._lagging.get(kind, self.events).append((type, versioned, old))
 
     def _dated(self, value: Any) -> Any:
         if isinstance(value, dict):

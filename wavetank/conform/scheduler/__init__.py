@@ -1,1 +1,1 @@
-"""Decisions of a real scheduler, asked of the model."""
+"""Conformance of the model's scheduler, with decisions recorded on a real kube-scheduler."""

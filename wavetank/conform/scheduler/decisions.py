@@ -1,6 +1,6 @@
-"""One decision of the scheduler of Kubernetes 1.20 about one pod, as it was recorded.
+"""Recorded decisions of the Kubernetes 1.20 scheduler, each about one pod.
 
-Rules of this file: the model is asked plugin by plugin, so that a difference names the plugin.
+The model is evaluated plugin by plugin, so that a difference names the plugin.
 """
 
 from __future__ import annotations
@@ -26,35 +26,40 @@ from wavetank.support.errors import BadInput
 
 
 def decided(given: Any) -> dict[str, Any]:
-    """Where the pod fits, what each plugin says, and who would have to go where it does not."""
+    """Return the feasible nodes and each plugin's result, or the preemption if no node is
+    feasible.
+    """
     pod = decoded(Pod, given["pod"])
     snapshot = take_snapshot(
         [decoded(Node, each) for each in given["nodes"]],
         [decoded(Pod, each) for each in given["pods"] or ()],
         [decoded(Service, each) for each in given.get("services") or ()],
     )
-    asked = Preemption(
+    preemption = Preemption(
         pod,
         snapshot,
         tuple(decoded(Pod, each) for each in given.get("nominated") or ()),
         tuple(decoded(PodDisruptionBudget, e) for e in given.get("podDisruptionBudgets") or ()),
         RELEASE_1_20,
     )
-    fitting = [info for info in snapshot.nodes if asked.refuses(info) is None]
-    nodes = {info.name: _about(asked, info, fits=info in fitting) for info in snapshot.nodes}
+    fitting = [info for info in snapshot.nodes if preemption.refuses(info) is None]
+    nodes = {info.name: _about(preemption, info, fits=info in fitting) for info in snapshot.nodes}
     if not fitting:
-        return {"nodes": nodes, "preemption": _preemption(asked)}
-    scores = asked.profile.weighed(pod, fitting, snapshot)
+        return {"nodes": nodes, "preemption": _preemption(preemption)}
+    scores = preemption.profile.weighed(pod, fitting, snapshot)
     total = {name: sum(points.values()) for name, points in scores.items()}
     return {"nodes": nodes, "scores": scores, "total": total}
 
 
-def _about(asked: Preemption, info: NodeInfo, *, fits: bool) -> dict[str, Any]:
+def _about(preemption: Preemption, info: NodeInfo, *, fits: bool) -> dict[str, Any]:
     if fits:
         return {"fits": True}
-    said = {name: check(asked.pod, info, asked.snapshot) for name, check in asked.profile.filters}
-    failures = {name: _status(each) for name, each in said.items() if each is not None}
-    # What only nominated pods are in the way of has none.
+    results = {
+        name: check(preemption.pod, info, preemption.snapshot)
+        for name, check in preemption.profile.filters
+    }
+    failures = {name: _status(each) for name, each in results.items() if each is not None}
+    # A node that is blocked only by nominated pods has no failures.
     return {"fits": False, "failures": failures} if failures else {"fits": False}
 
 
@@ -63,9 +68,9 @@ def _status(refusal: Refusal) -> dict[str, Any]:
     return {"code": code, "reasons": list(refusal.reasons)}
 
 
-def _preemption(asked: Preemption) -> dict[str, Any]:
-    eligible = asked.is_eligible()
-    found = asked.candidates() if eligible else ()
+def _preemption(preemption: Preemption) -> dict[str, Any]:
+    eligible = preemption.is_eligible()
+    found = preemption.candidates() if eligible else ()
     return {
         "eligible": eligible,
         "candidates": [
@@ -81,7 +86,7 @@ def _preemption(asked: Preemption) -> dict[str, Any]:
 
 
 def _recorded(expected: Any) -> Any:
-    """The decision as it was recorded. Raises :class:`BadInput` where it is none."""
+    """Return the recorded decision. Raises :class:`BadInput` if it is malformed."""
     try:
         if _verdicts(expected):
             return expected
@@ -98,38 +103,39 @@ DECISIONS = Recording("scheduler", frozenset({"nodes", "pods", "pod"}), decided,
 
 @frozen
 class Compared:
-    """What one plugin has said, of all decisions and nodes: how often it ``agrees`` and
-    ``differs``."""
+    """How often one plugin ``agrees`` and ``differs``, over all decisions and nodes."""
 
     agrees: int = 0
     differs: int = 0
 
 
 def by_plugin(outcomes: Iterable[Outcome]) -> dict[str, Compared]:
-    """``Filter NodePorts``, ``Score ImageLocality`` ...; and what is decided with them."""
+    """Count the results by plugin (``Filter NodePorts``, ``Score ImageLocality``) and by final
+    decision.
+    """
     same: Counter[str] = Counter()
     other: Counter[str] = Counter()
     for outcome in outcomes:
-        ours, theirs = _verdicts(outcome.decided), _verdicts(outcome.expected)
-        for (what, of), said in {**ours, **theirs}.items():
-            agrees = ours.get((what, of)) == theirs.get((what, of)) == said
+        actual, expected = _verdicts(outcome.decided), _verdicts(outcome.expected)
+        for (what, of), result in {**actual, **expected}.items():
+            agrees = actual.get((what, of)) == expected.get((what, of)) == result
             (same if agrees else other)[what] += 1
     names = sorted({*same, *other}, key=lambda name: (name.partition(" ")[0] != "Filter", name))
     return {name: Compared(same[name], other[name]) for name in names}
 
 
 def _verdicts(decision: Any) -> dict[tuple[str, str], Any]:
-    """(plugin, node) -> what it said there."""
-    said: dict[tuple[str, str], Any] = {}
+    """Return each plugin's result by (plugin, node)."""
+    results: dict[tuple[str, str], Any] = {}
     if decision is None:
-        return said
-    for node, about in decision["nodes"].items():
-        said["node fits", node] = about["fits"]
-        for plugin, failure in about.get("failures", {}).items():
-            said[f"Filter {plugin}", node] = failure
+        return results
+    for node, node_result in decision["nodes"].items():
+        results["node fits", node] = node_result["fits"]
+        for plugin, failure in node_result.get("failures", {}).items():
+            results[f"Filter {plugin}", node] = failure
     for node, points in decision.get("scores", {}).items():
         for plugin, score in points.items():
-            said[f"Score {plugin}", node] = score
+            results[f"Score {plugin}", node] = score
     for what, chosen in (decision.get("preemption") or {}).items():
-        said[f"preemption: {what}", ""] = chosen
-    return said
+        results[f"preemption: {what}", ""] = chosen
+    return results

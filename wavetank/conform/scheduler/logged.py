@@ -1,8 +1,8 @@
-"""Pods that a real kube-scheduler of a current release has placed one after the other.
+"""Compares the model with the log of a current kube-scheduler that placed pods one by one.
 
-A recording has the scheduler's ``config``, the ``objects`` that were there first, and its
-``decisions``. Scores are from its log (``--vmodule=schedule_one=10``), messages from the condition
-PodScheduled. The snapshot is kept from one pod to the next, as ``whatif`` keeps it.
+A recording has the scheduler's ``config``, the initial ``objects``, and the ``decisions``. Scores
+come from its log (``--vmodule=schedule_one=10``), and messages from the PodScheduled condition. The
+snapshot is carried over from one pod to the next, as in ``whatif``.
 """
 
 from __future__ import annotations
@@ -66,8 +66,8 @@ def _compare(real: Any, pod: Any, profile: Any, snapshot: Any) -> Iterator[str]:
             yield f"{name}: other status codes: {real['message']}"
     elif real["scores"]:
         yield from [
-            f"{name}: {plugin} gives {node} {theirs}, not {ours}"
+            f"{name}: {plugin} gives {node} {expected}, not {actual}"
             for node, points in profile.weighed(pod, fitting, snapshot).items()
-            for plugin, ours in points.items()
-            if ours != (theirs := real["scores"][node].get(plugin, 0))
+            for plugin, actual in points.items()
+            if actual != (expected := real["scores"][node].get(plugin, 0))
         ]

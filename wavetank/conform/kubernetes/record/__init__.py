@@ -1,1 +1,1 @@
-"""Recording a real kube-apiserver: random requests, and what it answers to them."""
+"""Records the responses of a real kube-apiserver to random or hand-written requests."""

@@ -1,7 +1,7 @@
-"""Cases: sequences of requests that somebody has written down in YAML, without their answers.
+"""Records request cases: sequences of API requests written in YAML, without their responses.
 
-The form is told in docs/request_cases.md. Rules of this file: nothing is left to chance, and
-nothing is expected of the server.
+docs/request_cases.md describes the format. A case is deterministic and contains no expected
+results.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ _Loader.add_constructor("!numbered", _tagged)
 
 
 def read_cases(path: Path) -> dict[str, list[list[Any]]]:
-    """The steps of each case, by its name. Raises ``BadInput`` for what is no such file."""
+    """Return the steps of each case, by name. Raises ``BadInput`` if the file is malformed."""
     try:
         data = yaml.load(path.read_text(encoding="utf-8"), _Loader)
     except (OSError, ValueError, yaml.YAMLError) as error:
@@ -111,7 +111,7 @@ def _step(data: Any, at: str) -> list[Any]:
 
 
 def by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, list[list[Any]]]]:
-    """The cases for each server, by what their step ``PLUGINS`` says."""
+    """Group the cases by their ``PLUGINS`` step. Each group needs its own server."""
     found: dict[str, dict[str, list[list[Any]]]] = {}
     for name, steps in cases.items():
         said = (line.partition(" ")[2] for line, *_ in steps if line.startswith("PLUGINS"))
@@ -120,7 +120,7 @@ def by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, list[li
 
 
 def _variants(data: Any) -> list[Any]:
-    """One for every way to take a value of each ``!each``; fields that are ``omit`` go."""
+    """Expand every combination of ``!each`` values. Fields whose value is ``omit`` are removed."""
     if isinstance(data, _Each):
         return [each for value in data.among for each in _variants(value)]
     if isinstance(data, dict):
@@ -132,12 +132,12 @@ def _variants(data: Any) -> list[Any]:
 
 
 def need_a_proxy(cases: dict[str, list[list[Any]]]) -> bool:
-    """Whether something has to stand between the server and its etcd."""
+    """Return whether the cases need a proxy between the API server and etcd."""
     return any(step[0].startswith((HOLD, LAG, COMPACT)) for case in cases.values() for step in case)
 
 
 def recorded_cases(server: RealApiServer, cases: dict[str, list[list[Any]]]) -> Iterator[str]:
-    """A line of a recording for each."""
+    """Run the cases and yield a line of a recording for each."""
     with webhooks_for(server) as words:
         yield from lines_of(server, (_asked(server, name, cases[name], words) for name in cases))
 
@@ -145,16 +145,16 @@ def recorded_cases(server: RealApiServer, cases: dict[str, list[list[Any]]]) -> 
 def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict[str, str]) -> Tape:
     tape = Tape(server, name, managed=["MANAGED"] in steps)
     tape.keeps_warnings = ["WARNINGS"] in steps
-    told: dict[str, Any] = {}
+    responses: dict[str, Any] = {}
     proxy, key, held = server.proxy, "", Thread()
     for step in steps:
         text = _REPEATED.sub(lambda found: found[1] * int(found[2]), json.dumps(step, default=str))
-        for word, meant in (words | {"NAMESPACE": name}).items():
-            text = text.replace(word, meant)
-        line, *more = json.loads(_TOLD.sub(lambda found: _field(told, found), text))
+        for word, value in (words | {"NAMESPACE": name}).items():
+            text = text.replace(word, value)
+        line, *more = json.loads(_TOLD.sub(lambda found: _field(responses, found), text))
         word, _, target = line.partition(" ")
         if word == "AS":
-            told[target] = told.get("last")
+            responses[target] = responses.get("last")
         elif word == "WAIT":
             time.sleep(float(target or 0.3))
         elif word == SECOND:
@@ -181,7 +181,7 @@ def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict
         elif key:
             held, key = _held(tape, key, line, *more), ""
         elif word not in _WORDS:
-            told["last"] = _sent(tape, line, *more)
+            responses["last"] = _sent(tape, line, *more)
     return tape
 
 
@@ -196,7 +196,9 @@ def _sent(tape: Tape, line: str, *more: Any) -> Any:
 
 
 def _held(tape: Tape, key: str, *request: Any) -> Thread:
-    """A client whose request waits before it writes that key; or is done, without such a write."""
+    """Start a client thread, and wait until its request is held before writing ``key`` or is
+    complete.
+    """
     proxy, client = tape.server.proxy, Thread(target=_sent, args=(tape.beside(), *request))
     proxy.may_write.clear()
     proxy.is_holding.clear()
@@ -210,10 +212,10 @@ def _held(tape: Tape, key: str, *request: Any) -> Thread:
     return client
 
 
-def _field(told: dict[str, Any], found: re.Match[str]) -> str:
-    """Of an earlier answer; nothing where that lacks it."""
-    value, way = told.get(found[1]), found[2][1:]
-    for key in _SHORT.get(way, way).split("."):
+def _field(responses: dict[str, Any], found: re.Match[str]) -> str:
+    """Return a field of an earlier response, or "" if it is absent."""
+    value, path = responses.get(found[1]), found[2][1:]
+    for key in _SHORT.get(path, path).split("."):
         if isinstance(value, list):
             value = {str(place): each for place, each in enumerate(value)}
         value = value.get(key) if isinstance(value, dict) else None

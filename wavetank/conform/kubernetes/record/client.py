@@ -1,6 +1,6 @@
-"""A client that does anything to the objects of one kind, at random, and often with old knowledge.
+"""A client that sends random requests about one kind of object, often based on stale data.
 
-Rules of this file: one method a verb. It knows of objects only what answers have told it.
+There is one method per verb. The client knows about objects only from earlier responses.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from wavetank.model.apiserver.patch import (
 )
 
 NOBODY = "11111111-2222-3333-4444-555555555555"
-"""A uid that no object has."""
+"""A UID that no object has."""
 _APPS = ("web", "db")
 _SELECTORS = ("app", "app=web", "app in (web,db)", "app!=web", "!app")
 
 
 def collection_of(obj: Any, namespace: str) -> str:
-    """The path to which such objects are sent."""
+    """Return the path of the collection that this object belongs to."""
     row, version = KINDS.get(obj["kind"]), obj["apiVersion"]
     inside = f"/namespaces/{namespace}" if row is None or row.namespaced else ""
     plural = f"{obj['kind'].lower()}s" if row is None else row.plural
@@ -34,7 +34,7 @@ def collection_of(obj: Any, namespace: str) -> str:
 
 
 def to_send_again(told: Any) -> Any:
-    """An object as it was told, without the server's times."""
+    """Return a copy of a received object without server-set times, managed fields and self link."""
     obj = copied(told)
     for key in ("creationTimestamp", "deletionTimestamp", "managedFields", "selfLink"):
         obj["metadata"].pop(key, None)
@@ -42,7 +42,9 @@ def to_send_again(told: Any) -> Any:
 
 
 class Client:
-    """Asks about objects like these ``samples``; ``wide``: with all options and apply, too."""
+    """Sends requests about objects like ``samples``. With ``wide`` it also uses all options and
+    apply.
+    """
 
     def __init__(self, tape: Tape, random: Random, samples: list[Any], *, wide: bool) -> None:
         self.tape, self.random, self.samples, self.wide = tape, random, samples, wide
@@ -51,7 +53,7 @@ class Client:
         self.told: dict[str, list[Any]] = {"x": [], "y": []}
 
     def act(self) -> None:
-        """One more request."""
+        """Send one more random request."""
         row = KINDS.get(self.kind)
         has = ("status", "scale") if row is None else row.subresources
         verbs = [self.create, self.update, self.patch] * 3 + [self.delete] * 2
@@ -65,7 +67,7 @@ class Client:
         return self.random.random() < share
 
     def _some(self, share: float, **choices: Any) -> dict[str, Any]:
-        """Some of these keys, each with one of its values."""
+        """Pick each keyword with probability ``share``, with one of its values."""
         return {k: self.random.choice(v) for k, v in choices.items() if self._at_times(share)}
 
     def _write(self, method: str, way: str, body: Any, type: str = JSON, **params: str) -> None:
@@ -88,11 +90,11 @@ class Client:
         return about | self._some(0.3, finalizers=held, annotations=[{"a": "1"}, {"b": "2"}])
 
     def _known(self, name: str) -> Any:
-        """The object as it was told last, or earlier; or one that was never told."""
-        told = self.told[name]
-        if not told or self._at_times(0.1):
+        """Return the latest or an earlier received version of the object, or a new object."""
+        versions = self.told[name]
+        if not versions or self._at_times(0.1):
             return self._new(name)
-        return copied(self.random.choice(told) if self._at_times(0.15) else told[-1])
+        return copied(self.random.choice(versions) if self._at_times(0.15) else versions[-1])
 
     def _changed(self, obj: Any) -> Any:
         obj = copied(obj)
@@ -112,25 +114,26 @@ class Client:
         return str(self._known(name)["metadata"].get("resourceVersion", ""))
 
     def _selecting(self) -> dict[str, str]:
-        if "/namespaces/" not in self.path:  # where there are objects of the server's own
+        # cluster-scoped: the server has objects of its own there
+        if "/namespaces/" not in self.path:
             return self._some(1, labelSelector=_SELECTORS[:3])
         fields = ["metadata.name=x", "metadata.name!=x"]
         fields += ["status.phase=Pending", "spec.nodeName=n1"] * (self.kind == "Pod")
         return self._some(0.3, labelSelector=_SELECTORS, fieldSelector=fields)
 
     def create(self, name: str) -> None:
-        """POST, now and then with what a new object has not."""
+        """POST an object, occasionally with fields that a new object must not have."""
         obj = self._new(name)
         obj["metadata"] |= self._some(0.05, name=["Bad_Name"], uid=[NOBODY])
         obj["metadata"] |= self._some(0.1, resourceVersion=[self._version(name)])
         self._write("POST", "", obj)
 
     def get(self, name: str) -> None:
-        """GET of one."""
+        """GET one object."""
         self.tape.ask("GET", f"{self.path}/{name}")
 
     def list(self, name: str) -> None:
-        """GET of all: in pieces with a write in between, or as they once were."""
+        """List the objects: in pages with a write in between, or at an earlier resourceVersion."""
         params = self._selecting() | self._some(0.5 * ("/namespaces/" in self.path), limit="12")
         version, once = self._version(name), {}
         if version and self.wide and self._at_times(0.3):
@@ -141,18 +144,18 @@ class Client:
             self.tape.ask("GET", self.path, **params | {"continue": token})
 
     def watch(self, name: str) -> None:
-        """A watch from the first version that was told of the object."""
+        """Watch from the first received version of the object."""
         for first in self.told[name][:1]:
             version = first["metadata"]["resourceVersion"]
             since = {"resourceVersion": "0" if self.wide and self._at_times(0.2) else version}
             self.tape.watch(self.path, **self._selecting(), **since)
 
     def update(self, name: str) -> None:
-        """PUT."""
+        """PUT a changed object."""
         self._write("PUT", name, self._changed(self._known(name)))
 
     def patch(self, name: str) -> None:
-        """PATCH of one of the three kinds."""
+        """Send a JSON patch, a merge patch or a strategic merge patch."""
         old = self._known(name)
         type = self.random.choice((JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH))
         if type == JSON_PATCH:
@@ -173,7 +176,7 @@ class Client:
         self._write("PATCH", name, patch, type)
 
     def apply(self, name: str, part: str = "") -> None:
-        """Server-side apply, of all or of less."""
+        """Send a server-side apply of the whole object or of a part."""
         obj = self._new(name) | (self._status() if part else {})
         for _ in range(self.random.randrange(3)):
             for way in self.random.sample(every := [*ways(obj)], min(len(every), 1)):
@@ -182,17 +185,19 @@ class Client:
         self._write("PATCH", name + part, obj, APPLY_PATCH, **params)
 
     def delete(self, name: str) -> None:
-        """DELETE of one, seldom of several."""
+        """DELETE one object, or occasionally the collection."""
         if self._at_times(0.08):
             self.tape.ask("DELETE", self.path, **self._selecting())
             return
-        about = self._known(name)["metadata"]
-        meant = [{key: about[key]} for key in ("uid", "resourceVersion") if key in about]
+        metadata = self._known(name)["metadata"]
+        preconditions = [
+            {key: metadata[key]} for key in ("uid", "resourceVersion") if key in metadata
+        ]
         options = self._some(
             0.35,
             propagationPolicy=("Background", "Foreground", "Orphan"),
             gracePeriodSeconds=(0, 5, 60),
-            preconditions=[*meant, {"uid": NOBODY}],
+            preconditions=[*preconditions, {"uid": NOBODY}],
         )
         self._write("DELETE", name, options or None)
 
@@ -200,7 +205,7 @@ class Client:
         return {"status": self.random.choice(self.samples).get("status", {})}
 
     def status(self, name: str) -> None:
-        """A write of the status, which tries to change more."""
+        """Write the status subresource, with a body that also changes other fields."""
         if self.wide and self._at_times(0.3):
             self.apply(name, "/status")
         elif self._at_times(0.3):
@@ -209,7 +214,7 @@ class Client:
             self._write("PUT", f"{name}/status", self._changed(self._known(name)) | self._status())
 
     def scale(self, name: str) -> None:
-        """GET, PUT or PATCH of the scale."""
+        """PUT or PATCH the scale subresource, then GET it."""
         about = {"name": name, "namespace": self.tape.namespace}
         about |= self._some(0.4, resourceVersion=[self._version(name)])
         body = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": about}
@@ -220,14 +225,14 @@ class Client:
         self.get(name)
 
     def binding(self, name: str) -> None:
-        """A pod is given a node."""
+        """Bind a pod to a node."""
         uid = self._known(name)["metadata"].get("uid", NOBODY)
         about = {"name": name} | self._some(0.3, uid=[uid])
         target = {"kind": "Node", "name": self.random.choice(("n1", "n2"))}
         self._write("POST", f"{name}/binding", {"metadata": about, "target": target})
 
     def eviction(self, name: str) -> None:
-        """A pod is evicted."""
+        """Evict a pod."""
         version = "policy/v1beta1" if self.tape.server.release == "1.20" else "policy/v1"
         body = {"apiVersion": version, "kind": "Eviction", "metadata": {"name": name}}
         options = [{"gracePeriodSeconds": 0}, {"preconditions": {"uid": NOBODY}}]

@@ -1,4 +1,4 @@
-"""Between a real API server and its etcd: a transaction can be held back, and watches can lag."""
+"""gRPC proxy between a real API server and etcd, which can delay a transaction or the watches."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from typing import Any
 import grpc
 
 _CALLS = 500
-"""At once; the server has a watch for each kind."""
+"""Maximum number of concurrent calls. The API server has one watch per kind."""
 
 
 class EtcdProxy:
-    """Listens at its ``address`` until it is closed.
+    """A proxy that listens at ``address`` until it is closed.
 
-    The next transaction whose bytes have ``wanted`` in them sets ``is_holding``, and waits for
-    ``may_write``. What watches say waits for ``may_follow``.
+    The next transaction that contains the bytes ``wanted`` sets ``is_holding`` and waits for
+    ``may_write``. Watch responses wait for ``may_follow``.
     """
 
     def __init__(self, etcd: str) -> None:
@@ -36,7 +36,7 @@ class EtcdProxy:
         self._server.start()
 
     def service(self, call: Any) -> Any:
-        """What gRPC is to do with a call; on the wire each is a stream in both directions."""
+        """Return the gRPC handler for a call. On the wire, every call is a bidirectional stream."""
         return grpc.stream_stream_rpc_method_handler(partial(self._passed_on, call.method))
 
     def _passed_on(self, method: str, requests: Iterator[bytes], context: Any) -> Iterator[bytes]:
@@ -59,13 +59,13 @@ class EtcdProxy:
                 context.abort(error.code(), error.details())
 
     def compact(self, revision: int) -> None:
-        """Etcd forgets what was before."""
+        """Compact etcd up to this revision."""
         with closing(HTTPConnection(self._etcd, timeout=30)) as connection:
             connection.request("POST", "/v3/kv/compaction", json.dumps({"revision": revision}))
             connection.getresponse().read()
 
     def close(self) -> None:
-        """End all calls."""
+        """End all calls and close the proxy."""
         self.may_write.set()
         self.may_follow.set()
         self._server.stop(0).wait()

@@ -1,7 +1,8 @@
-"""A real kube-apiserver over a real etcd, on 127.0.0.1, for as long as it is needed.
+"""Runs a real kube-apiserver on a real etcd, on 127.0.0.1.
 
-Rules of this file: it writes nothing of its own accord, so that resourceVersions count a client's
-writes; its ranges are the model's. Who starts it stops it, and nothing is left on disk.
+The server is configured to make no writes of its own, so that resourceVersions count the client's
+writes. It uses the model's address ranges. It is stopped and its files are removed at the end of
+the block.
 """
 
 from __future__ import annotations
@@ -33,9 +34,14 @@ PATIENCE_S = 120
 
 @frozen
 class RealApiServer:
-    """A server that runs: its ``port``, the ``token`` of its administrator, the file with its
-    ``certificate``, and its ``release`` (``1.34``); ``plugins``: ``+ServiceAccount -Priority``;
-    the ``proxy`` before its etcd, if any."""
+    """A running kube-apiserver.
+
+    - ``port``, ``certificate``: its port and the file with its certificate.
+    - ``token``: the administrator's bearer token.
+    - ``release``: its release, such as ``1.34``.
+    - ``plugins``: changes to the default admission plugins, such as ``+ServiceAccount -Priority``.
+    - ``proxy``: the proxy in front of its etcd, if any.
+    """
 
     port: int
     token: str
@@ -45,9 +51,9 @@ class RealApiServer:
     proxy: Any = None
 
     def connect(self) -> HTTPSConnection:
-        """A connection of its own."""
+        """Return a new connection."""
         context = ssl.create_default_context(cafile=self.certificate)
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # it has made the certificate itself
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the certificate is self-signed
         return HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)
 
     def kubeconfig(self, address: str = "") -> Path:
@@ -66,12 +72,12 @@ class RealApiServer:
 
     @property
     def headers(self) -> dict[str, str]:
-        """What every request has to say."""
+        """The headers that every request needs."""
         return {"Authorization": f"Bearer {self.token}", "Accept": "application/json"}
 
 
 def release_of(binary: str) -> str:
-    """What the program says that it is, ``1.34``. Raises ``BadInput`` when it is none."""
+    """Return the release that the binary reports, such as ``1.34``. Raises ``BadInput``."""
     if shutil.which(binary) is None:
         raise BadInput(f"--record {shortened(binary)}: no program of that name can be run")
     found = re.match(r"Kubernetes v(1\.\d+)", run_program(binary, "--version", check=False))
@@ -88,7 +94,7 @@ def running(
     plugins: str = "",
     proxied: bool = False,
 ) -> Iterator[RealApiServer]:
-    """A new server, from the moment at which it is ready to the end of the block."""
+    """Start a new server, wait until it is ready, and stop it at the end of the block."""
     release = release_of(binary)
     if shutil.which("openssl") is None:
         raise BadInput("--record needs the program openssl, for the key of service accounts")

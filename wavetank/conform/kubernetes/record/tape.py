@@ -1,8 +1,8 @@
-"""One sequence as it is recorded: requests go to the real server, and are kept with its answers.
+"""Records one sequence: sends requests to the real API server and stores them with the responses.
 
-Rules of this file: what is written has the names that ``names`` reads: uids by their order,
-resourceVersions counted from the namespace's, ``<time>`` for the server's times. A watch is read
-when the sequence is written, and what happened after its place in the sequence is left out.
+Values are normalised as :class:`Names` expects: UIDs are numbered in order, resourceVersions are
+counted from the namespace's, and the server's times become ``<time>``. A watch is read when the
+sequence is written out, and events after its position in the sequence are dropped.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ from wavetank.model.apiserver.patch import MERGE_PATCH
 JSON = "application/json"
 _UID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}")
 _OF_CLIENTS = "2020-"
-"""So the times in ``objects.yaml`` begin."""
+"""The prefix of the times in ``objects.yaml``."""
 
 
 class Tape:
-    """A sequence in a new ``namespace``; ``managed``: ``managedFields`` are kept."""
+    """A sequence in a new ``namespace``. With ``managed``, ``managedFields`` are kept."""
 
     def __init__(self, server: RealApiServer, namespace: str, *, managed: bool) -> None:
         self.server, self.namespace = server, namespace
@@ -49,15 +49,16 @@ class Tape:
         self._base = self._end = int(first["metadata"]["resourceVersion"])
 
     def ask(self, method: str, path: str, body: Any = None, type: str = JSON, **params: str) -> Any:
-        """The body of the answer to a request that is recorded; ``type``: of its content."""
+        """Send and record a request, and return the response body. ``type`` is the content type."""
         try:
             code, answer = self.unrecorded(method, f"{path}?{urlencode(params)}", body, type)
-        except RemoteDisconnected:  # its handler has panicked, which no model is asked to
+        # the server's handler panicked, which the model need not reproduce
+        except RemoteDisconnected:
             return None
         request = {"method": method, "path": path, "body": body, "params": params or None}
         request["contentType"] = None if type == JSON else type
-        said = {key: value for key, value in request.items() if value is not None}
-        step = {"request": said, "response": {"code": code, "body": answer}}
+        sent = {key: value for key, value in request.items() if value is not None}
+        step = {"request": sent, "response": {"code": code, "body": answer}}
         if self.keeps_warnings:
             step["response"]["warnings"] = warned_of(self._warned)
         self._steps.append(json.loads(json.dumps(step)))
@@ -69,7 +70,9 @@ class Tape:
     def unrecorded(
         self, method: str, target: str, body: Any = None, type: str = JSON
     ) -> tuple[int, Any]:
-        """Code and body of an answer; None for a body that is no JSON."""
+        """Send a request without recording it. Return the code, and the body or None if it is not
+        JSON.
+        """
         text = text_of_body(body) or None
         self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
         response = self._connection.getresponse()
@@ -77,7 +80,9 @@ class Tape:
         return response.status, json.loads(answer) if answer.startswith(b"{") else None
 
     def watch(self, path: str, method: str = "WATCH", **params: str) -> None:
-        """Record what a watch receives of all that has happened so far; ``OPEN``: and will."""
+        """Record the events that a watch receives up to now. With the method ``OPEN``, also later
+        ones.
+        """
         now = self.revision() if method == "WATCH" else 0
         if params.get("resourceVersion", "0") == "0":
             self.let_caches_follow()
@@ -90,27 +95,29 @@ class Tape:
         self._steps.append({"request": request, "response": response})
         self._watches.append((response, stream, now))
         if params.get("resourceVersion", "0") == "0":
-            self.let_caches_follow()  # it may take what is there after it has answered
+            self.let_caches_follow()  # the server may take its initial state after it has responded
 
     def revision(self) -> int:
-        """Of the last write. Events have no cache that could lag."""
+        """Return the revision of the latest write. It lists Events, which have no watch cache that
+        could lag.
+        """
         return int(
             self.unrecorded("GET", "/api/v1/events?limit=1")[1]["metadata"]["resourceVersion"]
         )
 
     def note(self, method: str, path: str = "/", **params: str) -> None:
-        """Record a step that is no request."""
+        """Record a step that is not a request."""
         request = {"method": method, "path": path, "params": params}
         self._steps.append({"request": request, "response": {"code": 200}})
 
     def beside(self) -> Tape:
-        """The same tape for a second client."""
+        """Return a recorder for a second client that appends to the same sequence."""
         other = copy(self)
         other._connection = self.server.connect()
         return other
 
     def let_others_write(self) -> None:
-        """Wait until the controllers within the server are done, and note how far they came."""
+        """Wait until the server's internal controllers stop writing, and record the revision."""
         before, now = -1, 0
         while now != before:
             time.sleep(0.3)
@@ -118,11 +125,11 @@ class Tape:
         self.note(OTHERS, resourceVersion=str(now))
 
     def let_caches_follow(self) -> None:
-        """Wait until the server's watch caches and informers will have seen the last write."""
+        """Wait long enough for the server's watch caches and informers to see the latest write."""
         time.sleep(0.08)
 
     def clean_up(self) -> None:
-        """Remove what later sequences would meet: objects of the cluster, and addresses."""
+        """Delete what would affect later sequences: cluster-scoped objects, and Services."""
         self._end = self.revision()
         for path in reversed(self._made):
             if "/namespaces/" not in path or "/services/" in path:
@@ -136,15 +143,15 @@ class Tape:
         self._connection.close()
 
     def line(self) -> str:
-        """The sequence as a line of a recording; it waits for the end of its watches."""
+        """Wait for the watches to end, and return the sequence as a line of a recording."""
         for response, stream, until in self._watches:
-            told = [json.loads(line) for line in stream.read().splitlines()]
+            events = [json.loads(line) for line in stream.read().splitlines()]
             if response["code"] != 200:
-                response["body"] = told[0]
+                response["body"] = events[0]
                 continue
             response["events"] = [
                 as_recorded_event(each, whole=not until)
-                for each in told
+                for each in events
                 if int(each["object"]["metadata"].get("resourceVersion", 0)) <= (until or self._end)
                 and not _is_by_the_clock(each)
             ]
@@ -174,5 +181,5 @@ class Tape:
 
 
 def _is_by_the_clock(event: Any) -> bool:
-    """Whether it is a bookmark that comes now and then, not the one after the initial events."""
+    """Return whether the event is a periodic bookmark, not the one after the initial events."""
     return event["type"] == "BOOKMARK" and "annotations" not in event["object"]["metadata"]

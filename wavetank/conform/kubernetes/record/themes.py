@@ -1,7 +1,7 @@
-"""What sequences are about, and the recording of many.
+"""Themes for random sequences of API requests, and the recording of many sequences.
 
-Rules of this file: a theme is a function that asks; what it asks follows from the seed and from
-the server's answers.
+A theme is a function that sends requests; its name is the value of ``--theme``. The requests depend
+only on the seed and on the server's responses.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.variants.random_yaml import chosen, with_choices
 
 STEPS = 25
-"""About so many requests a sequence has."""
+"""Approximate number of requests in a sequence."""
 
 
 def _by_kind(objects: list[Any]) -> list[list[Any]]:
@@ -47,7 +47,7 @@ def _act(tape: Tape, random: Random, kinds: list[list[Any]], *, wide: bool) -> N
 
 
 def lives(tape: Tape, random: Random) -> None:
-    """Small objects of common kinds, from creation to deletion."""
+    """Exercise small objects of common kinds, from creation to deletion."""
     objects = samples("small", tape.namespace)
     for obj in objects:
         if obj["apiVersion"] == "policy/v1" and tape.server.release == "1.20":
@@ -57,13 +57,15 @@ def lives(tape: Tape, random: Random) -> None:
 
 
 def kinds(tape: Tape, random: Random) -> None:
-    """All kinds, with server-side apply, managed fields and dry runs."""
+    """Exercise all kinds, with server-side apply, managed fields and dry runs."""
     every = _by_kind(samples("small", tape.namespace) + samples("large", tape.namespace))
     _act(tape, random, [random.choice(every)], wide=True)
 
 
 def fields(tape: Tape, random: Random) -> None:
-    """Defaults and validation: dry runs of an object in which one field is wrong, or changes."""
+    """Exercise defaulting and validation, with dry runs in which one field is invalid or
+    changed.
+    """
     every = samples("large", tape.namespace) + samples("custom", tape.namespace)
     (obj,) = random.choices(every, [len([*ways(each)]) + 10 for each in every])
     if obj["kind"] == "Ship":
@@ -85,7 +87,9 @@ def fields(tape: Tape, random: Random) -> None:
 
 
 def _define(tape: Tape, spec: Any = None) -> list[Any]:
-    """Objects of a custom kind that is served from now on; ``spec``: another schema of that."""
+    """Create the custom resource definition and return sample objects. ``spec`` replaces its
+    schema.
+    """
     definition, *objects = samples("custom", tape.namespace)
     if spec is not None:
         definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"] = spec
@@ -97,13 +101,13 @@ def _define(tape: Tape, spec: Any = None) -> list[Any]:
 
 
 def custom(tape: Tape, random: Random) -> None:
-    """Custom resources with a schema, in two versions."""
+    """Exercise custom resources with a schema, in two versions."""
     every = _by_kind(_define(tape))
     _act(tape, random, every[: random.choice((1, 1, 2))], wide=True)
 
 
 def rules(tape: Tape, random: Random) -> None:
-    """Rules in CEL, of new values and of changes."""
+    """Exercise CEL validation rules and transition rules."""
     ruled = dict(zip("abcd", random.sample(samples("ruled", ""), 4), strict=True))
     schemas = {field: schema for field, (schema, *_) in ruled.items()}
     ship = _define(tape, {"type": "object", "properties": schemas})[0]
@@ -116,7 +120,9 @@ def rules(tape: Tape, random: Random) -> None:
 
 
 def watches(tape: Tape, random: Random) -> None:
-    """Watches with and without initial events, also from before their cache began (410)."""
+    """Exercise watches with and without initial events, including from before the cache's start
+    (410).
+    """
     maps = f"/api/v1/namespaces/{tape.namespace}/configmaps"
     made = [tape.ask("POST", maps, {"metadata": {"name": "early"}})]
     ship = _define(tape)[0]
@@ -139,7 +145,7 @@ def watches(tape: Tape, random: Random) -> None:
 
 
 def admission(tape: Tape, random: Random) -> None:
-    """Pods, claims and Services under limits, quotas and classes."""
+    """Exercise pods, claims and Services under limits, quotas and classes."""
     for obj in random.sample(samples("governing", tape.namespace), 4):
         path = collection_of(obj, tape.namespace)
         tape.ask("POST", path, obj)
@@ -155,7 +161,9 @@ def admission(tape: Tape, random: Random) -> None:
 
 
 def oddities(tape: Tape, random: Random) -> None:
-    """Wrong paths, options and bodies, and rare ones; none of them writes anything."""
+    """Send invalid and unusual paths, options and bodies. None of these requests writes
+    anything.
+    """
     for objects in _by_kind(samples("small", tape.namespace)):
         obj = objects[0] | {"metadata": {"name": "x", "labels": {"app": "web"}}}
         if obj["kind"] in ("Pod", "ConfigMap", "Deployment"):
@@ -165,7 +173,9 @@ def oddities(tape: Tape, random: Random) -> None:
 
 
 def send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_writes: str) -> Any:
-    """The answer to ``METHOD target``; a target without a slash in front is in the namespace."""
+    """Send ``METHOD target`` and return the response. A target without a leading slash is in the
+    namespace.
+    """
     method, target = line.split(" ", 1)
     path, _, query = target.partition("?")
     path = path_of(tape, path)
@@ -173,13 +183,13 @@ def send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_write
     if method in ("WATCH", "OPEN"):
         return tape.watch(path, method, **params)
     if method in ("PUT", "PATCH") and "/services/" in path and "dryRun" not in params:
-        tape.let_caches_follow()  # an attempt from an old cache takes addresses too
+        tape.let_caches_follow()  # an attempt based on a stale cache also allocates addresses
     params = params if method == "GET" else of_writes | params
     return tape.ask(method, path, body, f"application/{type}", **params)
 
 
 def path_of(tape: Tape, target: str) -> str:
-    """The whole path of ``pods/x`` or ``nodes``."""
+    """Return the full path of a target such as ``pods/x`` or ``nodes``."""
     if target.startswith("/"):
         return target
     plural, slash, rest = target.partition("/")
@@ -191,22 +201,24 @@ def path_of(tape: Tape, target: str) -> str:
 
 
 SCRIPTS = with_choices(Path(__file__).with_name("scripts.yaml"))
-"""The themes that are data, by name."""
+"""The themes that are defined in ``scripts.yaml``, by name."""
 
 
 def scripted(name: str, tape: Tape, random: Random) -> None:
-    """What ``scripts.yaml`` says."""
+    """Send the requests of a theme in ``scripts.yaml``."""
     script, versions = SCRIPTS[name], ["0"]
     tape.keeps_warnings = name == "warnings"
     with webhooks_for(tape.server) as words:
         for request in (*script["first"], *random.choices(script["then"], k=STEPS)):
             text = json.dumps(chosen(request, random))
             words |= {"NAMESPACE": tape.namespace, "VERSION": random.choice(versions[-2:])}
-            for word, meant in words.items():
-                text = text.replace(word, meant)
-            told = (send(tape, *json.loads(text)) or {}).get("metadata", {}).get("resourceVersion")
-            if told and "dryRun" not in text and not text.startswith('["GET'):
-                versions.append(told)
+            for word, value in words.items():
+                text = text.replace(word, value)
+            version = (
+                (send(tape, *json.loads(text)) or {}).get("metadata", {}).get("resourceVersion")
+            )
+            if version and "dryRun" not in text and not text.startswith('["GET'):
+                versions.append(version)
                 if name in ("definitions", "conversions"):
                     tape.let_others_write()
                 elif script.get("cached"):
@@ -220,7 +232,7 @@ THEMES: Mapping[str, Callable[[Tape, Random], None]] = {
 
 
 def recorded(server: RealApiServer, themes: Sequence[str], seed: int, count: int) -> Iterator[str]:
-    """The lines of so many sequences, whose themes take turns."""
+    """Record ``count`` sequences, cycling through the themes, and yield their lines."""
 
     def asked(number: int) -> Tape:
         theme = themes[number % len(themes)]
@@ -234,12 +246,12 @@ def recorded(server: RealApiServer, themes: Sequence[str], seed: int, count: int
 
 
 def lines_of(server: RealApiServer, tapes: Iterator[Tape]) -> Iterator[str]:
-    """The lines of sequences that are asked as they are drawn from ``tapes``."""
+    """Yield the lines of the sequences. Each sequence runs when it is taken from ``tapes``."""
     first = Tape(server, f"before-{uuid4()}", managed=False)
     for gag in samples("gag", ""):
         first.unrecorded("POST", collection_of(gag, ""), gag)
     first.let_others_write()
-    waiting: deque[Tape] = deque()  # for the end of their watches
+    waiting: deque[Tape] = deque()  # waiting for their watches to end
     for tape in tapes:
         tape.clean_up()
         waiting.append(tape)

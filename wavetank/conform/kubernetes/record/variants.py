@@ -1,6 +1,6 @@
-"""Objects to send: those of ``objects.yaml``, and others that differ from them in a field.
+"""Sample objects from ``objects.yaml``, and variants of them that differ in one field.
 
-Rules of this file: JSON data in, a copy out; all choices are the given generator's.
+Functions take JSON data and return a copy. All randomness comes from the given generator.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import yaml
 from wavetank.model.apiserver.json_patch import copied
 
 Way = tuple[Any, ...]
-"""The keys and indices that lead to a part of an object."""
+"""The keys and indexes that lead to a part of an object."""
 
 
 @cache
@@ -26,12 +26,12 @@ def _all() -> Any:
 
 
 def samples(section: str, namespace: str) -> list[Any]:
-    """The objects of a section of the file, for a sequence in this namespace."""
+    """Return the objects in a section of the file, for a sequence in this namespace."""
     return list(json.loads(json.dumps(_all()[section]).replace("NAMESPACE", namespace)))
 
 
 def ways(value: Any, way: Way = ()) -> Iterator[Way]:
-    """To all that is in an object, but what says which one it is."""
+    """Yield the path to every part of an object, except the fields that identify it."""
     if isinstance(value, dict | list):
         for key in list(value) if isinstance(value, dict) else range(len(value)):
             below = (*way, key)
@@ -47,14 +47,16 @@ _IDENTITY = {("apiVersion",), ("kind",)} | {
 
 
 def at(value: Any, way: Way) -> Any:
-    """The part of an object at the end of a way."""
+    """Return the part of an object at this path."""
     for key in way:
         value = value[key]
     return value
 
 
 def varied(random: Random, obj: Any, way: Way, *, spoiled: bool = False) -> Any:
-    """The object without this part, or with another; ``spoiled``: one that is likely wrong."""
+    """Return the object with this part removed or changed. With ``spoiled``, the new value is
+    probably invalid.
+    """
     obj = copied(obj)
     around, key = at(obj, way[:-1]), way[-1]
     others = _wrong(around[key]) if spoiled else _near(around[key])
@@ -91,7 +93,7 @@ def _wrong(value: Any) -> list[Any]:
 
 
 def merge_patch_to(old: Any, new: Any) -> Any:
-    """The merge patch that makes one object of the other."""
+    """Return the merge patch that turns ``old`` into ``new``."""
     if not isinstance(old, dict) or not isinstance(new, dict):
         return new
     changed = (key for key in old | new if old.get(key) != new.get(key))

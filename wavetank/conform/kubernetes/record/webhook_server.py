@@ -1,4 +1,4 @@
-"""Where a real API server finds the webhooks of sequences: on 127.0.0.1, each under its name."""
+"""HTTPS server on 127.0.0.1 for the webhooks that a real API server calls, each under its name."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ from wavetank.model.apiserver.admission.behaviour import Unanswered
 class _Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        asked = review.pop("request")
-        verdict: Any = WEBHOOKS[self.path[1:].partition("?")[0]].answer(freeze(asked))
+        request = review.pop("request")
+        verdict: Any = WEBHOOKS[self.path[1:].partition("?")[0]].answer(freeze(request))
         if isinstance(verdict, Unanswered):
             time.sleep((verdict.after or 0) + 0.2)
             verdict = verdict.late
         status = {"message": verdict.message, "reason": verdict.reason, "code": verdict.code}
-        answer = {"uid": asked["uid"], "allowed": verdict.allowed, "status": status}
+        answer = {"uid": request["uid"], "allowed": verdict.allowed, "status": status}
         if review["kind"] == "ConversionReview":
-            version = {"apiVersion": asked["desiredAPIVersion"]}
-            answer["convertedObjects"] = [each | version for each in asked["objects"]]
+            version = {"apiVersion": request["desiredAPIVersion"]}
+            answer["convertedObjects"] = [each | version for each in request["objects"]]
             answer["result"] = status | {"status": "Success" if verdict.allowed else "Failure"}
         if verdict.patch:
             patch = b64encode(json.dumps(thaw(verdict.patch)).encode()).decode()
@@ -40,17 +40,19 @@ class _Handler(BaseHTTPRequestHandler):
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
-        with suppress(OSError):  # it has not waited
+        with suppress(OSError):  # the API server has timed out
             self.end_headers()
             self.wfile.write(body)
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Nothing is told."""
+        """Log nothing."""
 
 
 @contextmanager
 def webhooks_for(server: RealApiServer) -> Iterator[dict[str, str]]:
-    """While they listen, with the server's own certificate: what ``HOOKS`` and ``BUNDLE`` are."""
+    """Serve the webhooks with the API server's certificate. Yields the values of ``HOOKS`` and
+    ``BUNDLE``.
+    """
     certificate = Path(server.certificate)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate, certificate.with_suffix(".key"))
