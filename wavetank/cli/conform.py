@@ -1,4 +1,4 @@
-"""``wavetank conform``: the model against what others have recorded. One file a suite."""
+"""``wavetank conform``: compare the model with real components. Each suite has its own module."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ SUITES = {
     "trace": "conform_trace",
     "etcd": "conform_etcd",
 }
-"""Each suite with the module that adds it."""
+"""The module that adds each suite's subcommand."""
 
 
 def add_to(commands: Any) -> None:

@@ -1,4 +1,4 @@
-"""``wavetank conform apiserver``: recorded requests to a real API server, asked of the model."""
+"""``wavetank conform apiserver``: replay requests recorded on a real API server."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def add_to(suites: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Ask the model what was recorded, and print where its answers differ."""
+    """Record first if requested, then replay the requests and report the differences."""
     if options.scorecard:
         from wavetank.cli.scorecard import show_scorecard
 

@@ -1,4 +1,4 @@
-"""``wavetank conform cluster``: stories of a real control plane, lived through by the model."""
+"""``wavetank conform cluster``: replay scenarios recorded on a real control plane."""
 
 from __future__ import annotations
 
@@ -48,27 +48,27 @@ def add_to(suites: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Let the model live through each story, up to where it first shows something else."""
+    """Record first if requested, then replay each scenario up to its first difference."""
     if options.record is not None:
         _record(options)
     return run_suite(load_suite("cluster"), [options.path], options)
 
 
 def _record(options: argparse.Namespace) -> None:
-    """Write the file; after an interrupt it has the rounds that were complete."""
+    """Write the recording. After an interrupt it has the rounds that were complete."""
     from wavetank.conform.cluster.real import control_plane, recorded
 
     plots = _written(options) if options.script else _drawn(options)
     rounds, seed = sum(each.rounds for each in plots), options.seed
     with (
         new_recording(options.path) as stories,
-        status("the control plane starts") as tell,
+        status("the control plane starts") as progress,
         control_plane(options.record, plots[0].besides) as proxy,
     ):
         for so_far in recorded(proxy, plots):
             stories[:] = so_far
             done = sum(len(each["rounds"]) for each in stories)
-            tell(f"{done} of {rounds} rounds, seed {seed}")
+            progress(f"{done} of {rounds} rounds, seed {seed}")
     for plot, story in zip(plots, stories, strict=True):
         notes = [why for each in story["rounds"] for why in each["refused"] if options.script]
         if len(story["rounds"]) < plot.rounds:

@@ -1,4 +1,4 @@
-"""``wavetank conform etcd``: the model's store and a real etcd, asked the same."""
+"""``wavetank conform etcd``: send the same requests to a real etcd and to the model."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def add_to(suites: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Ask both, and print the outcome."""
+    """Compare the model with a running etcd or with a recording, and print the result."""
     if options.recorded:
         return run_suite(load_suite("etcd"), [options.recorded], options)
     if options.requests < 1:
@@ -151,7 +151,7 @@ def _print(outcome: Outcome, version: str, seed: int, known: list[str]) -> None:
 
 
 def _sides(found: Difference) -> list[tuple[str, str]]:
-    """What each side has said, by its name."""
+    """Return each side's name with a description of its response."""
     if found.real is None or found.model is None:
         return [("etcd", found.words)]
     return [("etcd", _in_words(found.real)), ("model", _in_words(found.model))]
@@ -162,11 +162,11 @@ def _in_words(answer: Answer) -> str:
 
 
 def _told(value: Any) -> str:
-    """A value with those of its fields that say something."""
+    """Format a value with only the fields that differ from their defaults."""
     if isinstance(value, tuple):
         return f"({', '.join(_told(each) for each in value)})"
     if not attrs.has(type(value)):
         return repr(value)
-    said = [(each, getattr(value, each.name)) for each in attrs.fields(type(value))]
-    inside = [f"{each.name}={_told(held)}" for each, held in said if held != each.default]
+    fields = [(each, getattr(value, each.name)) for each in attrs.fields(type(value))]
+    inside = [f"{each.name}={_told(held)}" for each, held in fields if held != each.default]
     return f"{type(value).__name__}({', '.join(inside)})"

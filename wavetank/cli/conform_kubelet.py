@@ -1,4 +1,4 @@
-"""``wavetank conform kubelet``: stories of a real kubelet, lived through by the model's."""
+"""``wavetank conform kubelet``: replay scenarios recorded on a real kubelet."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def add_to(suites: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Let the model live through each story."""
+    """Record first if requested, then replay each scenario and report the differences."""
     from wavetank.conform.kubelet.stories import written
     from wavetank.conform.kubelet.suite import KubeletSuite
 
@@ -47,12 +47,12 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _record(stories: list[Any], programs: Path, path: Path) -> None:
-    """Write the file; after an interrupt it has the stories that were over."""
+    """Write the recording. After an interrupt it has the scenarios that were complete."""
     try:
         from wavetank.conform.kubelet.real import recorded
     except ModuleNotFoundError:
         raise BadInput("--record needs gRPC and an etcd: `pip install 'wavetank[etcd]'`") from None
-    with new_recording(path) as lines, status("the first stories play") as tell:
+    with new_recording(path) as lines, status("the first stories play") as progress:
         for story in recorded(programs, stories):
             lines.append(story)
-            tell(f"{len(lines)} of {len(stories)} stories")
+            progress(f"{len(lines)} of {len(stories)} stories")

@@ -1,4 +1,4 @@
-"""``wavetank conform raft``: the data-driven scripts of etcd's raft library."""
+"""``wavetank conform raft``: run the data-driven test scripts of etcd's Raft library."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ def add_to(suites: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Run the scripts and print where the model differs.
+    """Run the scripts and report the differences.
 
-    A script that is none does not keep the others from being run; the exit code is 2 then.
+    A malformed script gives exit code 2, and the other scripts still run.
     """
     return run_suite(load_suite("raft", root=options.path), [options.path], options)

@@ -1,4 +1,4 @@
-"""``wavetank conform scenes``: what one real program has done by a script, and the model."""
+"""``wavetank conform scenes``: replay scripted tests recorded on single real components."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ exit codes: 0 equal, 1 differences, 2 bad input
 """
 
 AT_ONCE, APART = 60, 0.7
-"""So many programs run side by side, started so many seconds apart."""
+"""Maximum number of programs that run concurrently, and the seconds between their starts."""
 
 
 def add_to(suites: Any) -> None:
@@ -40,7 +40,7 @@ def add_to(suites: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Let the model play each scene, up to where it first does something else."""
+    """Record first if requested, then replay each scene up to its first difference."""
     from wavetank.conform.scenes.script import written
     from wavetank.conform.scenes.suite import ScenesSuite
 
@@ -51,28 +51,28 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _record(scenes: list[Any], programs: Path, path: Path) -> None:
-    """Write the file; after an interrupt it has the scenes that were complete."""
+    """Write the recording. After an interrupt it has the scenes that were complete."""
     from wavetank.conform.kubernetes.record.real_server import require_programs
     from wavetank.conform.scenes.real import recorded
     from wavetank.conform.scenes.roles import ROLES
     from wavetank.support.processes import kill_all
 
     require_programs(programs, *sorted({ROLES[each["role"]].program for each in scenes}))
-    takes: list[Future[Any]] = []
+    futures: list[Future[Any]] = []
     with (
-        status("scenes") as tell,
+        status("scenes") as progress,
         ThreadPoolExecutor(AT_ONCE) as pool,
-        new_recording(path) as whole,
+        new_recording(path) as lines,
     ):
         try:
             for scene in scenes:
-                tell(f"{len(takes)} of {len(scenes)} scenes have begun")
-                takes.append(pool.submit(recorded, programs.absolute(), scene))
+                progress(f"{len(futures)} of {len(scenes)} scenes have begun")
+                futures.append(pool.submit(recorded, programs.absolute(), scene))
                 time.sleep(APART)
-            for scene, take in zip(scenes, takes, strict=True):
-                tell(f"waiting for {scene['name']}")
-                take.result()
+            for scene, future in zip(scenes, futures, strict=True):
+                progress(f"waiting for {scene['name']}")
+                future.result()
         finally:
-            whole += [each.result() for each in takes if each.done() and not each.exception()]
+            lines += [each.result() for each in futures if each.done() and not each.exception()]
             pool.shutdown(wait=False, cancel_futures=True)
             kill_all()

@@ -1,4 +1,4 @@
-"""``wavetank conform trace``: state traces that etcd's raft library has written."""
+"""``wavetank conform trace``: validate state traces written by etcd's Raft library."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def add_to(suites: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Validate each file and print the verdicts."""
+    """Validate each file and print the results."""
     from wavetank.conform.raft_trace.validate import Assumptions
 
     for name in ("max_inflight", "states"):

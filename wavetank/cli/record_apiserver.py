@@ -1,4 +1,4 @@
-"""``wavetank conform apiserver FILE --record PROGRAM``: a new recording of a real API server."""
+"""``wavetank conform apiserver FILE --record PROGRAM``: record a real API server."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from wavetank.support.errors import BadInput
 
 
 def add_record_options(parser: argparse.ArgumentParser) -> None:
-    """Add what says how a recording is made."""
+    """Add the options that control recording."""
     group = parser.add_argument_group("recording")
     group.add_argument(
         "--record", metavar="PROGRAM", help="start this kube-apiserver, and record it into FILE"
@@ -44,7 +44,7 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
 
 
 def record(options: argparse.Namespace) -> None:
-    """Write the file; after an interrupt it has the sequences that were complete."""
+    """Write the recording. After an interrupt it has the sequences that were complete."""
     from wavetank.conform.kubernetes.record.cases import (
         by_plugins,
         need_a_proxy,
@@ -73,21 +73,21 @@ def record(options: argparse.Namespace) -> None:
         if not options.cases:
             with running(options.record, options.etcd) as server:
                 yield from recorded(server, themes, options.seed, options.sequences)
-        for plugins, some in by_plugins(cases).items():
+        for plugins, group in by_plugins(cases).items():
             with running(
-                options.record, options.etcd, plugins=plugins, proxied=need_a_proxy(some)
+                options.record, options.etcd, plugins=plugins, proxied=need_a_proxy(group)
             ) as server:
-                yield from recorded_cases(server, some)
+                yield from recorded_cases(server, group)
 
-    with status("kube-apiserver starts") as tell, closing(lines()) as told:
-        for done, line in enumerate(told, 1):
+    with status("kube-apiserver starts") as progress, closing(lines()) as recorded_lines:
+        for done, line in enumerate(recorded_lines, 1):
             with path.open("ab") as file:
                 file.write(gzip.compress(line.encode()) if path.suffix == ".gz" else line.encode())
-            tell(f"{done} of {len(cases) or options.sequences} sequences, seed {options.seed}")
+            progress(f"{done} of {len(cases) or options.sequences} sequences, seed {options.seed}")
 
 
 def write_baseline(paths: list[Path], new: Path, release_named: Callable[[str], Release]) -> None:
-    """Write the sequences of these recordings, with the marks of a baseline."""
+    """Write a copy of these recordings with baseline marks."""
     from wavetank.conform.kubernetes.baseline import mark
     from wavetank.conform.kubernetes.recording import sequence_of
 

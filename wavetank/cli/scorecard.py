@@ -1,4 +1,4 @@
-"""``wavetank conform apiserver --scorecard``: which states of storage operations are covered."""
+"""``wavetank conform apiserver --scorecard``: report the coverage of storage operation states."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from wavetank.invariants.counted import counted
 
 
 def show_scorecard(paths: Sequence[Path], *, as_json: bool) -> int:
-    """Print how often the requests of the files were in each state; without any, the states."""
+    """Print how many of the files' requests were in each state. Without files, list the states."""
     exchanges = [each for path in paths for each in read_exchanges(path)]
     card = scorecard(exchanges)
     covered = sum(map(bool, card.values()))
@@ -39,7 +39,7 @@ def show_scorecard(paths: Sequence[Path], *, as_json: bool) -> int:
 
 
 def _show(card: dict[State, int]) -> None:
-    """One row a state; the verb and the aspect once, where they begin."""
+    """Print one row per state. A verb or aspect is shown only in its first row."""
     table = Table("verb", "aspect", "state")
     table.add_column("requests", justify="right", no_wrap=True)
     shown = ("", "")

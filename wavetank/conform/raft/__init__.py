@@ -1,1 +1,1 @@
-"""etcd's data-driven scripts for its Raft library, run by the model."""
+"""Runs the data-driven test scripts of etcd's Raft library on the model."""

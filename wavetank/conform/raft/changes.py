@@ -1,4 +1,4 @@
-"""Configuration changes as scripts write them: ``v1 l2 r3 u4`` (etcd-io/raft ``confchange.go``)."""
+"""Parses configuration changes such as ``v1 l2 r3 u4`` (etcd-io/raft ``confchange.go``)."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ LETTERS = {each.value: each for each in ChangeType}
 
 
 def parse_changes(text: str) -> tuple[ConfChangeSingle, ...]:
-    """The changes, parted by single spaces. Raises :class:`CannotParse` with etcd's words."""
+    """Parse changes separated by single spaces. Raises :class:`CannotParse` with etcd's message."""
     changes = []
     for token in text.split(" ") if text else ():
-        # Go counts bytes here, so that one letter of several is long enough to be unknown.
+        # Go counts bytes here, so a single multi-byte character passes this check.
         if len(token.encode()) < 2:
             raise CannotParse(f"unknown token {token}")
         if token[0] not in LETTERS:

@@ -1,4 +1,4 @@
-"""Configuration changes without nodes (etcd-io/raft ``confchange/datadriven_test.go``)."""
+"""Interpreter for configuration change scripts (etcd-io/raft ``confchange/datadriven_test.go``)."""
 
 from __future__ import annotations
 
@@ -11,18 +11,20 @@ from wavetank.model.raft.membership import Refused, Roster, enter_joint, leave_j
 from wavetank.model.sorts import Index
 
 INFLIGHT_LIMITS = (10, None)
-"""In messages and bytes: what the suite's tracker is made with."""
+"""The inflight limits of the upstream test's tracker, in messages and bytes."""
 
 
 class ConfChanges:
-    """The configuration that the commands of one script have led to."""
+    """The configuration that results from the commands of one script."""
 
     def __init__(self) -> None:
         self.roster = Roster(Configuration(), FrozenMap())
         self.last_index = 0
 
     def run(self, block: Block) -> str:
-        """What the command prints; each one, also one that fails, moves the imagined log's end."""
+        """Run a command and return its output. Every command advances the last index, even if it
+        fails.
+        """
         try:
             changed = self._changed(block, parse_changes(block.input))
         except CannotParse as error:
@@ -42,7 +44,7 @@ class ConfChanges:
     def _changed(
         self, block: Block, changes: tuple[ConfChangeSingle, ...]
     ) -> Roster | Refused | None:
-        """What the command leads to, or why it does not; None for a command that is not known."""
+        """Return the new configuration, or the rejection, or None for an unknown command."""
         if block.command == "simple":
             return simple(self.roster, changes, Index(self.last_index))
         if block.command == "enter-joint":

@@ -1,4 +1,4 @@
-"""Messages, entries and Readies in the words of etcd's own tests (etcd-io/raft ``util.go``)."""
+"""Formats messages, entries and Readys as etcd's tests do (etcd-io/raft ``util.go``)."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ TARGETS = {APPEND_THREAD: "AppendThread", APPLY_THREAD: "ApplyThread", NONE: "No
 
 
 def describe_target(target: MemberId) -> str:
-    """``1``, ``AppendThread``, ``ApplyThread``."""
+    """Format a target: ``1``, ``AppendThread`` or ``ApplyThread``."""
     return TARGETS.get(target) or f"{target:x}"
 
 
 def describe_entry(entry: Entry) -> str:
-    """``1/4 EntryNormal "foo"``, ``1/5 EntryConfChangeV2 v3``."""
+    """Format an entry: ``1/4 EntryNormal "foo"`` or ``1/5 EntryConfChangeV2 v3``."""
     if entry.change is None:
         return f"{entry.term}/{entry.index} EntryNormal {quote(str(entry.data))}"
     kind = "EntryConfChange" if entry.change.v1 else "EntryConfChangeV2"
@@ -28,7 +28,7 @@ def describe_entry(entry: Entry) -> str:
 
 
 def describe_entries(entries: tuple[Entry, ...]) -> str:
-    """One a line."""
+    """Format entries, one per line."""
     return "".join(f"{describe_entry(entry)}\n" for entry in entries)
 
 
@@ -37,7 +37,10 @@ def _ids(ids: tuple[int, ...]) -> str:
 
 
 def describe_configuration(configuration: Configuration) -> str:
-    """``Voters:[1 2] VotersOutgoing:[] Learners:[] LearnersNext:[] AutoLeave:false``."""
+    """Format a configuration as etcd's ConfState.
+
+    For example: ``Voters:[1 2] VotersOutgoing:[] Learners:[] LearnersNext:[] AutoLeave:false``.
+    """
     return (
         f"Voters:{_ids(configuration.voters)} VotersOutgoing:{_ids(configuration.outgoing)} "
         f"Learners:{_ids(configuration.learners)} "
@@ -47,7 +50,7 @@ def describe_configuration(configuration: Configuration) -> str:
 
 
 def describe_snapshot(snapshot: Snapshot) -> str:
-    """``Index:4 Term:1 ConfState:...``."""
+    """Format a snapshot: ``Index:4 Term:1 ConfState:...``."""
     return (
         f"Index:{snapshot.index} Term:{snapshot.term} "
         f"ConfState:{describe_configuration(snapshot.configuration)}"
@@ -55,36 +58,39 @@ def describe_snapshot(snapshot: Snapshot) -> str:
 
 
 def _entries(message: Message) -> tuple[Entry, ...]:
-    """What etcd puts into the message as entries: also what a read is known by."""
+    """Return the entries of etcd's message. A read's context is sent as an entry too."""
     if message.type in (MessageType.READ_INDEX, MessageType.READ_INDEX_RESP):
         return (unplaced(message.context),)
     return message.entries
 
 
 def describe_message(message: Message, indent: str = "") -> str:
-    """``1->2 MsgApp Term:1 Log:1/11 Commit:11 Entries:[1/12 EntryNormal "x"]``, also nested."""
-    words = (
+    """Format a message and its nested responses.
+
+    For example: ``1->2 MsgApp Term:1 Log:1/11 Commit:11 Entries:[1/12 EntryNormal "x"]``.
+    """
+    text = (
         f"{indent}{describe_target(message.source)}->{describe_target(message.target)} "
         f"{message.type.value} Term:{message.term} Log:{message.log_term}/{message.index}"
     )
     if message.reject:
-        words += f" Rejected (Hint: {message.reject_hint})"
+        text += f" Rejected (Hint: {message.reject_hint})"
     if message.commit:
-        words += f" Commit:{message.commit}"
+        text += f" Commit:{message.commit}"
     if message.vote:
-        words += f" Vote:{message.vote}"
+        text += f" Vote:{message.vote}"
     entries = _entries(message)
     if len(entries) == 1:
-        words += f" Entries:[{describe_entry(entries[0])}]"
+        text += f" Entries:[{describe_entry(entries[0])}]"
     elif entries:
         lines = "".join(f"\n{indent}  {describe_entry(entry)}" for entry in entries)
-        words += f" Entries:[{lines}\n{indent}]"
+        text += f" Entries:[{lines}\n{indent}]"
     if message.snapshot is not None and message.snapshot.index:
-        words += f"\n{indent}  Snapshot: {describe_snapshot(message.snapshot)}"
+        text += f"\n{indent}  Snapshot: {describe_snapshot(message.snapshot)}"
     if message.responses:
         lines = "".join(f"\n{describe_message(m, indent + '  ')}" for m in message.responses)
-        words += f" Responses:[{lines}\n{indent}]"
-    return words
+        text += f" Responses:[{lines}\n{indent}]"
+    return text
 
 
 def _soft(soft: SoftState) -> str:
@@ -97,7 +103,7 @@ def _hard(hard: HardState) -> str:
 
 
 def describe_ready(ready: Ready) -> str:
-    """All that is to be done, a line each; without an end of line when there is nothing."""
+    """Format a Ready, one item per line. The text for an empty Ready has no final newline."""
     text = ""
     if ready.soft_state is not None:
         text += _soft(ready.soft_state)

@@ -1,4 +1,4 @@
-"""The command line of a case in a script (cockroachdb/datadriven ``line_parser.go``)."""
+"""Parses the command line of a block in a script (cockroachdb/datadriven ``line_parser.go``)."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from wavetank.conform.raft.go_text import CannotParse
 
 @frozen
 class Argument:
-    """``key``, ``key=value`` (also an empty one), or ``key=(value, ...)``."""
+    """An argument: ``key``, ``key=value`` (the value may be empty), or ``key=(value, ...)``."""
 
     key: str
     values: tuple[str, ...] = ()
 
 
 def parse_directive(line: str) -> tuple[str, tuple[Argument, ...]]:
-    """The command, and its arguments in order; a key may come more than once."""
+    """Return the command and its arguments in order. A key may be repeated."""
     command, _, rest = line.strip().partition(" ")
     arguments = []
     rest = rest.strip()
@@ -37,9 +37,9 @@ def parse_directive(line: str) -> tuple[str, tuple[Argument, ...]]:
 
 
 def _listed(text: str) -> tuple[tuple[str, ...], str]:
-    """What is between commas up to the closing parenthesis, and what follows that.
+    """Return the comma-separated values up to the closing parenthesis, and the rest of the text.
 
-    Within inner parentheses a comma parts nothing.
+    Commas inside nested parentheses do not separate values.
     """
     values = []
     depth = begin = 0

@@ -1,6 +1,6 @@
-"""Values as Go reads and prints them: scripts were written by, and for, a Go program.
+"""Parses and quotes values as Go does, because the scripts were written for a Go program.
 
-Rules of this file: the words of an error are those of Go's ``strconv``, because scripts show them.
+Error messages are those of Go's ``strconv``, because they appear in the expected output.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ ESCAPES = {
 
 
 class CannotParse(ValueError):
-    """Text that is no value of the wanted kind; the message is Go's."""
+    """The text is not a value of the expected type. The message is Go's."""
 
 
 def parse_uint(text: str) -> int:
-    """``strconv.ParseUint`` of a decimal number of 64 bits."""
+    """Parse a 64-bit decimal number as ``strconv.ParseUint`` does."""
     if DIGITS.fullmatch(text) is None:
         raise CannotParse(f"strconv.ParseUint: parsing {quote(text)}: invalid syntax")
     if int(text) >= 2**64:
@@ -40,7 +40,7 @@ def parse_uint(text: str) -> int:
 
 
 def parse_int(text: str, function: str = "ParseInt") -> int:
-    """``strconv.ParseInt`` of a decimal number of 64 bits, or another function that is like it."""
+    """Parse a 64-bit decimal number as ``strconv.ParseInt`` does. Errors name ``function``."""
     if SIGNED.fullmatch(text) is None:
         raise CannotParse(f"strconv.{function}: parsing {quote(text)}: invalid syntax")
     if not -(2**63) <= int(text) < 2**63:
@@ -49,14 +49,14 @@ def parse_int(text: str, function: str = "ParseInt") -> int:
 
 
 def parse_bool(text: str) -> bool:
-    """``strconv.ParseBool``."""
+    """Parse a boolean as ``strconv.ParseBool`` does."""
     if text not in BOOLS:
         raise CannotParse(f"strconv.ParseBool: parsing {quote(text)}: invalid syntax")
     return BOOLS[text]
 
 
 def quote(text: str) -> str:
-    """``%q``: between double quotes, with Go's escapes for what cannot be printed."""
+    """Quote a string as Go's ``%q`` does, with escapes for unprintable characters."""
     return '"' + "".join(map(_quoted, text)) + '"'
 
 

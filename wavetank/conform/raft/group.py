@@ -1,6 +1,7 @@
-"""The nodes of a script and what is in flight between them (etcd-io/raft ``rafttest``).
+"""The nodes of a script and the messages in flight between them (etcd-io/raft ``rafttest``).
 
-Each method does what one command says, and prints it; how commands are written is not known here.
+Each method carries out one command and writes its output. The syntax of commands is parsed
+elsewhere.
 """
 
 from __future__ import annotations
@@ -21,15 +22,15 @@ from wavetank.model.raft.transfer import role_in_words
 from wavetank.model.sorts import MemberId
 
 ROUNDS_MAX = 1_000
-"""A group that is still busy after so many rounds never comes to rest; scripts take tens."""
+"""A group that is still busy after this many rounds never stabilises. Scripts need tens."""
 
 
 class NoSuchNode(LookupError):
-    """A command names a node that was not added."""
+    """A command names a node that has not been added."""
 
 
 class Group:
-    """Nodes have the numbers 1, 2, ... in the order in which they were added."""
+    """A group of nodes, numbered 1, 2, ... in the order in which they were added."""
 
     def __init__(self) -> None:
         self.machines: list[Machine] = []
@@ -37,19 +38,19 @@ class Group:
         self.output = Output()
 
     def machine(self, number: MemberId) -> Machine:
-        """The node with this number. Raises :class:`NoSuchNode`."""
+        """Return the node with this number. Raises :class:`NoSuchNode`."""
         if not 0 < number <= len(self.machines):
             raise NoSuchNode(f"there is no node {number}; added so far: {len(self.machines)}")
         return self.machines[number - 1]
 
     def add(self, machine: Machine) -> None:
-        """One more node."""
+        """Add a node."""
         self.machines.append(machine)
         self.output.notes(machine.take_notes())
 
     @contextmanager
     def changing(self, number: MemberId) -> Iterator[Machine]:
-        """Let something happen to a node, and print what it notes, also when it refuses."""
+        """Yield a node for an operation, and print its log lines afterwards, even on an error."""
         machine = self.machine(number)
         try:
             yield machine
@@ -57,14 +58,14 @@ class Group:
             self.output.notes(machine.take_notes())
 
     def step(self, number: MemberId, message: Message) -> None:
-        """A message that needs no network."""
+        """Deliver a message directly, without the network."""
         with self.changing(number) as machine:
             machine.receive(message)
 
-    # -- what a node is asked -----------------------------------------------------------------
+    # -- inspecting nodes ---------------------------------------------------------------------
 
     def print_log(self, number: MemberId) -> None:
-        """The entries in a node's storage."""
+        """Print the entries in a node's storage."""
         log = self.machine(number).stable.log
         if log.entries:
             self.output.write(describe_entries(log.entries))
@@ -73,7 +74,7 @@ class Group:
             self.output.write(f"log is empty: first index={first}, last index={last}")
 
     def print_states(self) -> None:
-        """Every node as it sees itself."""
+        """Print each node's own view of its role, term and leader."""
         for machine in self.machines:
             node = machine.node
             votes = "Voter" if node.id in node.configuration.all_voters() else "Non-Voter"
@@ -83,7 +84,7 @@ class Group:
             )
 
     def print_progress(self, number: MemberId) -> None:
-        """What a leader knows of each member; nothing for others."""
+        """Print a leader's progress for each member. Other nodes print nothing."""
         node = self.machine(number).node
         if node.role is Role.LEADER:
             for peer, progress in sorted(node.progress.items()):
@@ -92,7 +93,7 @@ class Group:
     # -- messages -----------------------------------------------------------------------------
 
     def send_snapshot(self, source: MemberId, target: MemberId) -> None:
-        """A node's snapshot is on its way to another, whether or not that needs it."""
+        """Send a node's snapshot to another node, whether or not that node needs it."""
         machine = self.machine(source)
         message = Message(
             MessageType.SNAP, source, target, machine.node.term, snapshot=machine.snapshot
@@ -103,7 +104,7 @@ class Group:
     def deliver(
         self, target: MemberId, *, drop: bool = False, kind: MessageType | None = None
     ) -> int:
-        """Deliver or drop what is in flight to a node; how many messages that was."""
+        """Deliver or drop the messages in flight to a node, and return their number."""
         taken: list[Message] = []
         left: list[Message] = []
         for message in self.messages:
@@ -119,10 +120,10 @@ class Group:
                     self.output.line(str(error))
         return len(taken)
 
-    # -- doing what a Ready asks for ----------------------------------------------------------
+    # -- handling a Ready ---------------------------------------------------------------------
 
     def process_ready(self, number: MemberId) -> None:
-        """Do what a node wants done; with asynchronous storage writes only hand it out."""
+        """Handle a node's Ready. With asynchronous storage writes, only dispatch the work."""
         machine = self.machine(number)
         ready = machine.take_ready()
         self.output.write(describe_ready(ready))
@@ -141,7 +142,7 @@ class Group:
                 machine.apply(entry)
 
     def process_append(self, number: MemberId) -> None:
-        """A node's append thread does one piece of its work."""
+        """Run one work item of a node's append thread."""
         machine = self.machine(number)
         if not machine.append_work:
             self.output.write("no append work to perform")
@@ -153,7 +154,7 @@ class Group:
         self._respond(work)
 
     def process_apply(self, number: MemberId) -> None:
-        """A node's apply thread does one piece of its work."""
+        """Run one work item of a node's apply thread."""
         machine = self.machine(number)
         if not machine.apply_work:
             self.output.write("no apply work to perform")
@@ -176,7 +177,7 @@ class Group:
     def each(
         self, numbers: Sequence[MemberId], doing: str, act: Callable[[MemberId], None]
     ) -> None:
-        """The same with several nodes, each with a headline; with one node, without."""
+        """Apply ``act`` to each node. If there are several, print a heading for each."""
         for number in numbers:
             if len(numbers) == 1:
                 act(number)
@@ -189,7 +190,7 @@ class Group:
             act(number)
 
     def stabilize(self, numbers: Sequence[MemberId]) -> None:
-        """Let these nodes work, and receive what is sent to them, until all is done."""
+        """Let these nodes handle their Readys and receive their messages until no work is left."""
         for number in numbers:
             self.machine(number)
         for _ in range(ROUNDS_MAX):
@@ -198,7 +199,9 @@ class Group:
         raise AssertionError(f"the nodes do not come to rest within {ROUNDS_MAX:,} rounds")
 
     def _round(self, numbers: Sequence[MemberId]) -> bool:
-        """All that each node can do now, one kind of work after the other; whether any did."""
+        """Do all current work of each node, one kind of work at a time. Return whether there was
+        any.
+        """
         busy = False
         for number in numbers:
             if has_ready(self.machine(number).raw):
@@ -228,5 +231,5 @@ class Group:
 
 
 def _is_local(message: Message) -> bool:
-    """Whether it stays within one member, where nothing is lost."""
+    """Return whether the message stays within one member, where it cannot be dropped."""
     return message.source == message.target or is_local_target(message.source)

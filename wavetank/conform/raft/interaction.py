@@ -1,7 +1,7 @@
-"""Whole nodes driven by a script: add, campaign, propose, deliver... (etcd-io/raft ``rafttest``).
+"""Interpreter for scripts that drive whole Raft nodes (etcd-io/raft ``rafttest``).
 
-Every command is a method named after it, which reads the arguments and tells the group. The suite's
-own commands are all here; ``read-index`` is ours.
+Each command is a ``do_`` method, which parses the arguments and calls the group. All upstream
+commands are implemented; ``read-index`` is an addition.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class Interaction:
         self.group = Group()
 
     def run(self, block: Block) -> str:
-        """What the command prints. Raises BadInput where its arguments are no such."""
+        """Run a command and return its output. Raises ``BadInput`` if its arguments are invalid."""
         output = self.group.output
         try:
             self._command(block.command)(block)
@@ -52,7 +52,9 @@ class Interaction:
         return output.take()
 
     def _command(self, name: str) -> Callable[[Block], None]:
-        """The method ``do_log_level`` for ``log-level``; only one name begins with ``_``."""
+        """Return a command's method: ``do_log_level`` for ``log-level``. ``_`` may only start a
+        name.
+        """
         method = "do_" + name.replace("-", "_")
         if "_" in name.removeprefix("_") or not hasattr(self, method):
             raise Refusal("unknown command")
@@ -60,7 +62,7 @@ class Interaction:
         return found
 
     def do__breakpoint(self, block: Block) -> None:
-        """Nothing: a place for a debugger."""
+        """Do nothing. This is a place for a debugger breakpoint."""
 
     # -- output -------------------------------------------------------------------------------
 
@@ -116,9 +118,9 @@ class Interaction:
 
     def do_campaign(self, block: Block) -> None:
         number = block.first()
-        there = len(self.group.machines)
-        if not 0 < number <= there:
-            raise Refusal(f"node index {number - 1} out of range [0, {there})")
+        count = len(self.group.machines)
+        if not 0 < number <= count:
+            raise Refusal(f"node index {number - 1} out of range [0, {count})")
         self._tell(number, MessageType.HUP, number)
 
     def do_forget_leader(self, block: Block) -> None:
@@ -130,7 +132,7 @@ class Interaction:
         self._tell(MemberId(source), MessageType.TRANSFER_LEADER, MemberId(target))
 
     def _tell(self, number: MemberId, kind: MessageType, about: MemberId) -> None:
-        """The application tells its node something, in the name of ``about``."""
+        """Step the node with a local message whose sender is ``about``."""
         with self.group.changing(number) as machine:
             machine.node = step(machine.node, Message(kind, about, number))
 
@@ -204,7 +206,7 @@ class Interaction:
         machine.compact(Index(upto))
         self.group.print_log(number)
 
-    # -- doing what a Ready asks for ----------------------------------------------------------
+    # -- handling a Ready ---------------------------------------------------------------------
 
     def do_process_ready(self, block: Block) -> None:
         self.group.each(block.numbers(), "handling Ready", self.group.process_ready)
@@ -228,7 +230,7 @@ class Interaction:
 
 
 def _or_refuse(parse: Callable[[str], T], text: str) -> T:
-    """A value whose error is part of the output."""
+    """Parse a value. A parse error becomes part of the command's output."""
     try:
         return parse(text)
     except CannotParse as error:
@@ -236,7 +238,7 @@ def _or_refuse(parse: Callable[[str], T], text: str) -> T:
 
 
 def _conf_change(block: Block) -> ConfChange:
-    """The change that the arguments and the input describe."""
+    """Return the configuration change that the arguments and the input describe."""
     v1, transition = False, Transition.AUTO
     for key, value in block.options():
         if key == "v1":

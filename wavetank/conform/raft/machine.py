@@ -1,8 +1,8 @@
-"""One node with the application that the scripts imagine around it (etcd-io/raft ``rafttest``).
+"""A Raft node with the test application that scripts assume (etcd-io/raft ``rafttest``).
 
-Its storage is etcd's ``MemoryStorage``, its state machine appends what is applied to a text. Its
-snapshot is, at any time, that text and the last configuration that a change has led to; one that
-it receives from the leader goes into the log's storage and not there.
+Its storage is etcd's ``MemoryStorage``, and its state machine appends applied entries to a string.
+Its snapshot is always that string with the latest applied configuration. A snapshot from the leader
+goes into the log's storage, not into the application.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ LOCAL = (
 
 
 class Refusal(Exception):
-    """What etcd would return as an error: its words are part of the output."""
+    """An error that etcd would return. Its message is part of the output."""
 
 
 PROPOSAL_DROPPED = "raft proposal dropped"
@@ -65,7 +65,7 @@ SNAPSHOT_AND_ENTRIES = "can't apply snapshot and entries at the same time"
 
 @define
 class Machine:
-    """The node, what its storage holds, and the work that waits for its two threads."""
+    """A node, its storage, and the pending work of its append and apply threads."""
 
     raw: RawNode
     stable: Stable
@@ -74,7 +74,7 @@ class Machine:
 
     @classmethod
     def start(cls, node_id: MemberId, config: NodeConfig, snapshot: Snapshot) -> Machine:
-        """A node that begins with a snapshot, which may be empty."""
+        """Start a node from a snapshot, which may be empty."""
         stable = Stable(log=Log((), snapshot.index, snapshot.term), snapshot=snapshot)
         node = start_node(node_id, config, stable)
         return cls(RawNode(node, hard_state=hard_state(node)), stable)
@@ -89,20 +89,22 @@ class Machine:
 
     @property
     def snapshot(self) -> Snapshot:
-        """The application's latest."""
+        """The application's latest snapshot."""
         return self.node.snapshot
 
     def take_notes(self) -> tuple[Note, ...]:
-        """What the node has noted since they were last taken."""
+        """Return and clear the node's log lines."""
         notes = self.node.notes
         if notes:
             self.node = evolve_node(self.node, notes=())
         return notes
 
-    # -- what reaches the node ----------------------------------------------------------------
+    # -- inputs -------------------------------------------------------------------------------
 
     def receive(self, message: Message) -> None:
-        """A message from the network or a thread (etcd-io/raft ``RawNode.Step``)."""
+        """Step the node with a message from the network or a thread (etcd-io/raft
+        ``RawNode.Step``).
+        """
         if not is_local_target(message.source):
             if message.type in LOCAL:
                 raise Refusal(LOCAL_MESSAGE)
@@ -114,15 +116,15 @@ class Machine:
             self.node = step(self.node, message)
 
     def propose(self, entries: tuple[Entry, ...], source: MemberId) -> None:
-        """Something is to be appended, by this node's application or by another's."""
+        """Propose entries, from this node's application or forwarded by another node."""
         self.node, accepted = propose_entries(self.node, entries, source)
         if not accepted:
             raise Refusal(PROPOSAL_DROPPED)
 
-    # -- doing what a Ready asks for ----------------------------------------------------------
+    # -- handling a Ready ---------------------------------------------------------------------
 
     def take_ready(self) -> Ready:
-        """What is to be done; the work of the two threads is queued for them."""
+        """Take the node's Ready, and queue its work for the append and apply threads."""
         ready, self.raw = take_ready(self.raw)
         for message in ready.messages:
             if message.type is MessageType.STORAGE_APPEND:
@@ -132,13 +134,13 @@ class Machine:
         return ready
 
     def advance(self) -> None:
-        """What the last Ready asked for is done (without asynchronous storage writes)."""
+        """Acknowledge the latest Ready. Not used with asynchronous storage writes."""
         self.raw = advance(self.raw)
 
     def store(
         self, hard: HardState | None, entries: tuple[Entry, ...], snapshot: Snapshot | None
     ) -> None:
-        """Write to the storage."""
+        """Write the hard state, entries or snapshot to the storage."""
         stable = self.stable
         if hard is not None:
             stable = evolve(stable, term=hard.term, vote=hard.vote, commit=hard.commit)
@@ -154,7 +156,7 @@ class Machine:
         self.stable = evolve(stable, log=log, snapshot=snapshot)
 
     def apply(self, entry: Entry) -> None:
-        """Apply a committed entry; the application has a new snapshot then."""
+        """Apply a committed entry and update the application's snapshot."""
         before = self.snapshot
         configuration = before.configuration
         if entry.change is not None:
@@ -165,7 +167,7 @@ class Machine:
         self.node = evolve_node(self.node, snapshot=after)
 
     def compact(self, upto: Index) -> None:
-        """The entries up to ``upto`` go, from the storage and from the node's view of it."""
+        """Discard the entries up to ``upto``, from the storage and from the node's log."""
         log = self.stable.log
         if upto <= log.compacted:
             raise Refusal(COMPACTED)
@@ -174,7 +176,7 @@ class Machine:
 
 
 def _appended(log: Log, entries: tuple[Entry, ...]) -> Log:
-    """The stored log with entries, which take the place of what was there from their first on."""
+    """Return the stored log with these entries, which overwrite it from their first index on."""
     entries = tuple(entry for entry in entries if entry.index > log.compacted)
     if not entries:
         return log

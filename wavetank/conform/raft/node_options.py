@@ -1,7 +1,7 @@
-"""The options of ``add-nodes`` (etcd-io/raft ``interaction_env_handler_add_nodes.go``).
+"""Parses the options of ``add-nodes`` (etcd-io/raft ``interaction_env_handler_add_nodes.go``).
 
-The limits in bytes are ours: etcd's suite leaves them off. An option that is not known changes
-nothing, as there.
+The byte limits are an addition; etcd's suite leaves them disabled. As upstream, an unknown option
+is ignored.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ INFLIGHT_DEFAULT = 2**31 - 1
 
 @frozen
 class NodeOptions:
-    """How new nodes are configured, and the snapshot that they begin with."""
+    """The configuration and the initial snapshot of new nodes."""
 
     config: NodeConfig
     snapshot: Snapshot
 
 
 def _limit(text: str) -> int | None:
-    """A limit in bytes; 0 stands for none."""
+    """Parse a limit in bytes. 0 means no limit."""
     return parse_uint(text) or None
 
 
@@ -53,17 +53,17 @@ CONFIG: dict[str, tuple[str, Callable[[str], Any]]] = {
     "step-down-on-removal": ("step_down_on_removal", parse_bool),
     "heartbeat-tick": ("heartbeat_timeout", parse_int),
     "election-tick": ("election_timeout", parse_int),
-    # What follows is ours.
+    # The following options are not in etcd's suite.
     "disable-proposal-forwarding": ("disable_proposal_forwarding", parse_bool),
     "max-size-per-msg": ("max_size_per_msg", _limit),
     "max-inflight-bytes": ("max_inflight_bytes", _limit),
     "max-uncommitted-size": ("max_uncommitted_size", _limit),
 }
-"""The options that go into the configuration: the field, and how its value is read."""
+"""The options that set a configuration field, each with the field's name and its parser."""
 
 
 def read_options(block: Block) -> NodeOptions:
-    """What the arguments say; each may come more than once, and the last counts."""
+    """Parse the block's options. If one is repeated, the last value counts."""
     settings: dict[str, Any] = {"max_inflight": INFLIGHT_DEFAULT, "logs": True}
     voters: list[MemberId] = []
     learners: list[MemberId] = []
@@ -87,7 +87,7 @@ def read_options(block: Block) -> NodeOptions:
 
 
 def _begun(snapshot: Snapshot) -> Snapshot:
-    """The snapshot of a group that has begun in term 1; an empty one stays as it is."""
+    """Return the snapshot with term 1, as after bootstrap. An empty snapshot is unchanged."""
     if snapshot == Snapshot():
         return snapshot
     if snapshot.index <= 1:
@@ -96,7 +96,9 @@ def _begun(snapshot: Snapshot) -> Snapshot:
 
 
 def _check(config: NodeConfig) -> None:
-    """What etcd would not start a node with (etcd-io/raft ``raft.go``, ``Config.validate``)."""
+    """Reject a configuration that etcd would reject (etcd-io/raft ``raft.go``,
+    ``Config.validate``).
+    """
     if config.heartbeat_timeout <= 0:
         raise CannotParse("heartbeat-tick must be greater than 0")
     if config.election_timeout <= config.heartbeat_timeout:

@@ -1,4 +1,4 @@
-"""What a script's commands print: indented, and only from the chosen log level on."""
+"""Collects the output of a script's commands, with indentation and a log level."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from wavetank.model.raft.notes import DEBUG, LEVELS, Note
 
 
 class Output:
-    """Collects text; at level NONE nothing but errors (etcd-io/raft ``rafttest``)."""
+    """Collects text. At level NONE it keeps only errors (etcd-io/raft ``rafttest``)."""
 
     def __init__(self) -> None:
         self.level = LEVELS.index(DEBUG)
@@ -17,27 +17,27 @@ class Output:
 
     @property
     def is_quiet(self) -> bool:
-        """Whether all output is off."""
+        """Whether all output is turned off."""
         return self.level == len(LEVELS) - 1
 
     def write(self, text: str) -> None:
-        """Text as it is: a line ends only where the text says so."""
+        """Write text without adding a newline."""
         if text and not self.is_quiet:
             self._text.append(text)
 
     def line(self, text: str) -> None:
-        """A line of text."""
+        """Write a line of text."""
         self.write(f"{text}\n")
 
     def notes(self, notes: tuple[Note, ...]) -> None:
-        """A node's notes, as far as the level lets them through."""
+        """Write a node's log lines that are at or above the log level."""
         for note in notes:
             if LEVELS.index(note.level) >= self.level:
                 self.line(note.sentence())
 
     @contextmanager
     def indented(self) -> Iterator[None]:
-        """What is written meanwhile is two columns further in, and its last line has an end."""
+        """Indent the text written in the block by two columns, and end its last line."""
         outer, self._text = self._text, []
         try:
             yield
@@ -49,7 +49,9 @@ class Output:
             self._text = outer
 
     def take(self, error: str | None = None) -> str:
-        """All that was written, and an ``error`` that no level hides; ``ok`` when nothing was."""
+        """Return and clear the text, or ``ok`` if there is none. ``error`` is included at every
+        level.
+        """
         text = "".join(self._text)
         self._text = []
         if error is not None:

@@ -1,7 +1,7 @@
-"""Commit indexes and votes of quorums (etcd-io/raft ``quorum/datadriven_test.go``).
+"""Interpreter for commit index and vote scripts (etcd-io/raft ``quorum/datadriven_test.go``).
 
-What is known to give the same answer another way is computed that way too. Where the two differ,
-the other answer is printed before the real one, as the suite itself does.
+As upstream, each result is also computed in other ways that must be equivalent. If one of them
+differs, it is printed before the real result.
 """
 
 from __future__ import annotations
@@ -27,9 +27,9 @@ VOTES = {"_": 0, "n": 1, "y": 2}
 
 @frozen
 class Case:
-    """What the arguments say. ``joint``: there is a second majority, which may be empty.
+    """The parsed arguments. ``joint`` says that there is a second majority, which may be empty.
 
-    ``indexes`` and ``votes`` are in the order of the voters; 0 stands for nothing known.
+    ``indexes`` and ``votes`` are in the order of the voters; 0 means unknown.
     """
 
     voters: tuple[MemberId, ...] = ()
@@ -40,15 +40,15 @@ class Case:
 
     @property
     def ids(self) -> tuple[MemberId, ...]:
-        """Everybody, in the order of the arguments, once."""
+        """The distinct member IDs, in the order of the arguments."""
         return tuple(dict.fromkeys((*self.voters, *self.outgoing)))
 
     def configuration(self) -> Configuration:
-        """The two halves as a joint configuration."""
+        """Return the two majorities as a joint configuration."""
         return Configuration(_ascending(self.voters), _ascending(self.outgoing))
 
     def swapped(self) -> Configuration:
-        """The same with its halves interchanged."""
+        """Return the joint configuration with its two majorities swapped."""
         return Configuration(_ascending(self.outgoing), _ascending(self.voters))
 
 
@@ -57,7 +57,7 @@ def _ascending(ids: tuple[MemberId, ...]) -> tuple[MemberId, ...]:
 
 
 def _with_value(case: Case, key: str, value: str) -> Case:
-    """The case with one more value of an argument."""
+    """Return the case with one more value of an argument."""
     if key == "cfg":
         return evolve(case, voters=(*case.voters, MemberId(parse_uint(value))))
     if key == "cfgj":
@@ -89,7 +89,7 @@ def _read(block: Block) -> Case:
 
 
 def run_quorum(block: Block) -> str:
-    """What ``committed`` or ``vote`` prints."""
+    """Return the output of a ``committed`` or ``vote`` command."""
     case = _read(block)
     given: tuple[int, ...] = case.votes if block.command == "vote" else case.indexes
     if len(given) != len(case.ids):
@@ -140,7 +140,7 @@ def _committed(case: Case, acknowledged: Mapping[MemberId, Index]) -> Iterator[s
             yield f"{_index(Index(other))} <-- via {how}\n"
     for node in voters:
         acked = acknowledged.get(node, 0)
-        if 0 < acked < index:  # what is committed does not depend on how far behind it is
+        if 0 < acked < index:  # the commit index must not depend on how far this voter lags
             lowered = committed_index(voters, {**acknowledged, node: Index(acked - 1)})
             if lowered != index:
                 yield f"{_index(lowered)} <-- overlaying {node}->{acked}"
@@ -151,7 +151,7 @@ def _committed(case: Case, acknowledged: Mapping[MemberId, Index]) -> Iterator[s
 
 
 def count_committed(voters: tuple[MemberId, ...], acknowledged: Mapping[MemberId, Index]) -> int:
-    """The highest acknowledged index that more than half have reached, found by counting."""
+    """Return the highest index that a majority has acknowledged, computed by counting."""
     if not voters:
         return UNBOUNDED
     reached = [
@@ -167,7 +167,9 @@ def _index(index: Index) -> str:
 
 
 def describe(ids: tuple[MemberId, ...], acknowledged: Mapping[MemberId, Index]) -> str:
-    """The acknowledged indexes by voter, each with a bar: how many voters are behind it."""
+    """Format each voter's acknowledged index, with a bar that shows how many voters are behind
+    it.
+    """
     if not ids:
         return "<empty majority quorum>"
     width = len(ids)

@@ -1,4 +1,4 @@
-"""etcd's own scripts against the model, line for line: what ``wavetank conform raft`` does."""
+"""Finds etcd's Raft test scripts and runs them on the model."""
 
 from __future__ import annotations
 
@@ -22,15 +22,19 @@ COMMANDS_OF = {
     "quorum": ("committed", "vote"),
     "confchange": ("simple", "enter-joint", "leave-joint"),
 }
-"""The suites that are known by their commands; every other script drives whole nodes."""
+"""The kinds of script that are recognised by their commands. Any other script drives whole
+nodes.
+"""
 
 TEMPORARY = re.compile(r"\..*|.*~|#.*#")
-"""Files that editors leave behind."""
+"""Matches the temporary files of editors."""
 
 
 @frozen
 class Outcome(Result):
-    """One case, and what the model printed. ``crash``: what ended the script, or nothing."""
+    """A block and the model's output. ``crash`` describes the exception that ended the script, or
+    is "".
+    """
 
     block: Block
     printed: str
@@ -38,11 +42,11 @@ class Outcome(Result):
 
     @property
     def agrees(self) -> bool:
-        """Whether that is exactly what was expected."""
+        """Whether the output is exactly the expected one."""
         return not self.crash and self.printed == self.block.expected
 
     def difference(self) -> str:
-        """A unified diff from what was expected to what was printed."""
+        """Return a unified diff from the expected output to the model's."""
         block = self.block
         where = f"{block.file}:{block.line}: {block.directive}"
         return "".join(
@@ -65,7 +69,7 @@ class Outcome(Result):
 
 @frozen
 class ScriptResult:
-    """A script, the suite that it belongs to, and its cases in order."""
+    """A script, its kind, and the results of its blocks in order."""
 
     path: Path
     suite: str
@@ -73,20 +77,20 @@ class ScriptResult:
 
     @property
     def differ(self) -> int:
-        """In how many cases the model differs."""
+        """The number of blocks in which the model differs."""
         return sum(not outcome.agrees for outcome in self.outcomes)
 
     @property
     def agree(self) -> int:
-        """In how many it does not."""
+        """The number of blocks in which the model agrees."""
         return len(self.outcomes) - self.differ
 
 
 def find_scripts(path: Path) -> list[Path]:
-    """The scripts below a directory, or the one that ``path`` is.
+    """Return the scripts below a directory, or ``path`` itself if it is a file.
 
-    In a checkout of etcd-io/raft they are in directories ``testdata``; elsewhere every ``.txt``
-    file counts. Raises :class:`BadInput` when there are none.
+    In a checkout of etcd-io/raft only the ``testdata`` directories count; elsewhere every ``.txt``
+    file does. Raises :class:`BadInput` if there are none.
     """
     if path.is_file():
         return [path]
@@ -109,7 +113,7 @@ def _is_temporary(path: Path) -> bool:
 
 
 def suite_of(blocks: tuple[Block, ...]) -> str:
-    """``raft``, ``quorum`` or ``confchange``: it shows in a script's first command."""
+    """Return ``raft``, ``quorum`` or ``confchange``, depending on the script's first command."""
     first = blocks[0].command if blocks else ""
     return next((suite for suite, known in COMMANDS_OF.items() if first in known), "raft")
 
@@ -121,10 +125,10 @@ def _interpreter(suite: str) -> Callable[[Block], str]:
 
 
 def run_script(path: Path) -> ScriptResult:
-    """Run the cases of a script in order.
+    """Run the blocks of a script in order. Raises :class:`BadInput` if the script is malformed.
 
-    A case in which the model itself fails differs, and so does every later one, which has nothing
-    left to run on. Raises :class:`BadInput` where the script is none.
+    A block in which the model raises an exception differs. So does every later block, because there
+    is no state left to run it on.
     """
     blocks = read_script(path)
     if not blocks:
@@ -150,6 +154,6 @@ def run_script(path: Path) -> ScriptResult:
 
 
 def _named(error: Exception) -> str:
-    """The exception, and where it was raised."""
+    """Format the exception with the place where it was raised."""
     last = extract_tb(error.__traceback__)[-1]
     return f"{type(error).__name__}: {error} ({Path(last.filename).name}:{last.lineno})"

@@ -1,9 +1,9 @@
-"""Data-driven scripts: a command, its input, ``----``, the expected output.
+"""Parser for data-driven scripts: a command, its input, ``----``, and the expected output.
 
-The format is that of cockroachdb/datadriven, which etcd-io/raft uses. Comments begin with ``#``. A
-command line is a word and arguments ``key``, ``key=value`` or ``key=(value, ...)``; a backslash at
-its end continues it. The output ends at a blank line, or, when it begins with a second ``----``,
-at two lines ``----``. ``subtest NAME`` and ``subtest end`` only group.
+The format is that of cockroachdb/datadriven, which etcd-io/raft uses. Comments start with ``#``. A
+command line is a word followed by arguments ``key``, ``key=value`` or ``key=(value, ...)``; a
+trailing backslash continues it. The output ends at a blank line or, if it starts with a second
+``----``, at two lines ``----``. ``subtest NAME`` and ``subtest end`` only group blocks.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ SEPARATOR = "----"
 
 @frozen
 class Block:
-    """One case of a script; ``line`` is where its command is, from 1."""
+    """One test case of a script. ``line`` is the line of its command, counted from 1."""
 
     file: str
     line: int
@@ -33,26 +33,26 @@ class Block:
     expected: str
 
     def bad(self, why: object) -> BadInput:
-        """What is wrong with this case, to be raised."""
+        """Return an error about this block, with its file and line."""
         return BadInput(f"{self.file}:{self.line}: {self.directive}: {why}")
 
     def first(self) -> MemberId:
-        """The number that is the first argument."""
+        """Return the first argument as a number."""
         if not self.arguments:
             raise self.bad("expected a number as the first argument")
         return MemberId(parse_int(self.arguments[0].key, "Atoi"))
 
     def numbers(self) -> tuple[MemberId, ...]:
-        """The arguments without a value, all of which must be numbers."""
+        """Return the arguments without a value, which must all be numbers."""
         nodes = (each.key for each in self.arguments if not each.values)
         return tuple(MemberId(parse_int(node, "Atoi")) for node in nodes)
 
     def options(self) -> tuple[tuple[str, str], ...]:
-        """Each value of the arguments that have some, with its key, in order."""
+        """Return (key, value) for every value of the arguments, in order."""
         return tuple((each.key, value) for each in self.arguments for value in each.values)
 
     def value(self, key: str) -> str:
-        """The one value of the first argument ``key``."""
+        """Return the single value of the first argument named ``key``."""
         values = next((each.values for each in self.arguments if each.key == key), None)
         if values is None or len(values) != 1:
             raise self.bad(f"expected one argument {key}=VALUE")
@@ -60,7 +60,7 @@ class Block:
 
 
 def read_script(path: Path) -> tuple[Block, ...]:
-    """The cases of a script, in order. Raises :class:`BadInput` where it is no such script."""
+    """Return the blocks of a script, in order. Raises :class:`BadInput` if it is malformed."""
     try:
         text = path.read_bytes().decode("utf-8-sig")
     except (OSError, UnicodeDecodeError) as error:
@@ -71,7 +71,7 @@ def read_script(path: Path) -> tuple[Block, ...]:
 
 @mutable
 class _Reader:
-    """Reads the lines of one file; ``position``: of the next line, from 0."""
+    """Parses the lines of one file. ``position`` is the index of the next line."""
 
     file: str
     lines: tuple[str, ...]
@@ -93,7 +93,7 @@ class _Reader:
         return tuple(found)
 
     def _block(self) -> Block | None:
-        """The case that begins at the next line; None when that line only groups."""
+        """Parse the block that starts at the next line. Return None for a ``subtest`` line."""
         number = self.position + 1
         where = f"{self.file}:{number}"
         directive = self._directive()
@@ -141,7 +141,7 @@ class _Reader:
                 raise BadInput(f"{where}: expected the end of subtest {began!r}")
 
     def _expected(self, where: str) -> str:
-        """The output that begins at the next line."""
+        """Parse the expected output that starts at the next line."""
         begin = self.position
         if self.lines[begin : begin + 1] == (SEPARATOR,):
             return self._expected_with_blank_lines(where)

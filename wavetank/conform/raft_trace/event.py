@@ -1,7 +1,7 @@
-"""One event of a state trace, as a value (etcd-io/raft ``state_trace.go``, ``TracingEvent``).
+"""The events of a state trace (etcd-io/raft ``state_trace.go``, ``TracingEvent``).
 
-Rules of this file: values and their words. An event names what a node has just done and shows the
-node then: term, vote, commit index, role, last index, voters; for a message also its fields.
+An event names what a node has just done, and gives the node's term, vote, commit index, role, last
+index and voters at that point. An event about a message also has the message's fields.
 """
 
 from __future__ import annotations
@@ -33,13 +33,15 @@ NAMES = (
     "Bootstrap",
     "Advance",
 )
-"""The names that are written. Only some versions of the tracer write the last two."""
+"""The event names. Only some versions of the tracer write the last two."""
 
 ALSO_CALLED = {
     "SendSnapshot": "SendAppendEntriesRequest",
     "ReceiveSnapshot": "ReceiveAppendEntriesRequest",
 }
-"""A snapshot is traced as any MsgApp is; the tracer has these names for it, too."""
+"""Alternative event names. A snapshot is traced like a MsgApp, but the tracer also has these names
+for it.
+"""
 
 ROLES = ("StateFollower", "StatePreCandidate", "StateCandidate", "StateLeader")
 
@@ -52,17 +54,19 @@ MESSAGE_TYPES = (
     "MsgHeartbeat",
     "MsgHeartbeatResp",
 )
-"""The messages that are traced; all others (PreVote, proposals, reads, transfers) are not."""
+"""The message types that are traced. PreVote, proposals, reads, transfers and all others are
+not.
+"""
 
 ACTIONS = ("AddNewServer", "RemoveServer", "AddLearner")
-"""What ChangeConf says of one member."""
+"""The actions of a ChangeConf event, each for one member."""
 
 
 @frozen
 class TraceMessage:
-    """The fields of a message that are traced; of its entries only how many there are.
+    """The traced fields of a message. ``entries`` is only the number of entries.
 
-    Of a snapshot ``entries`` is the index, and ``index`` and ``log_term`` are 0.
+    For a snapshot, ``entries`` is the snapshot's index, and ``index`` and ``log_term`` are 0.
     """
 
     type: str
@@ -78,7 +82,7 @@ class TraceMessage:
     reject_hint: Index = Index(0)
 
     def sentence(self) -> str:
-        """``MsgApp 2->1 term 2 index 3 logTerm 1 entries 1 commit 3``."""
+        """Format the message: ``MsgApp 2->1 term 2 index 3 logTerm 1 entries 1 commit 3``."""
         words = [f"{self.type} {self.source}->{self.target} term {self.term}"]
         for name in ("index", "log_term", "entries", "commit"):
             if getattr(self, name):
@@ -95,18 +99,18 @@ JSON_NAMES = {
     "reject_hint": "rejectHint",
     "node": "nid",
 }
-"""Fields whose name in the file is another."""
+"""The fields that have another name in the file."""
 
 
 @frozen
 class Place:
-    """Where an event was read."""
+    """The file and line of an event."""
 
     file: str
     line: int
 
     def sentence(self) -> str:
-        """``trace.ndjson:12``."""
+        """Format the location: ``trace.ndjson:12``."""
         return f"{self.file}:{self.line}"
 
 
@@ -114,10 +118,11 @@ class Place:
 class Event:
     """One line of a trace.
 
-    ``conf``: the voters, and the outgoing voters while the configuration is joint. ``changes``:
-    what ChangeConf proposes, as (member, action). ``newconf``: the voters that ApplyConfChange
-    leads to. ``match``, ``next``: the sender's own progress, with a MsgApp. ``applied``: only some
-    versions of the tracer write it.
+    - ``conf``: the voters, and the outgoing voters of a joint configuration.
+    - ``changes``: the changes that ChangeConf proposes, as (member, action).
+    - ``newconf``: the voters after ApplyConfChange.
+    - ``match``, ``next``: the sender's own progress, for a MsgApp.
+    - ``applied``: the applied index, which only some versions of the tracer write.
     """
 
     name: str
@@ -137,13 +142,15 @@ class Event:
     place: Place | None = field(default=None, eq=False)
 
     def state(self) -> str:
-        """``term 2, vote 2, commit 3, StateLeader, log 5, voters (1 2 3)``."""
+        """Format the node's state:
+        ``term 2, vote 2, commit 3, StateLeader, log 5, voters (1 2 3)``.
+        """
         words = f"term {self.term}, vote {self.vote}, commit {self.commit}, {self.role}"
         words += f", log {self.log}, voters {_ids(self.conf[0])}"
         return words + (f" and {_ids(self.conf[1])}" if self.conf[1] else "")
 
     def sentence(self) -> str:
-        """What happened, and the node then."""
+        """Format the event with the node's state."""
         words = f"node {self.node} {self.name}"
         if self.message is not None:
             words += f" {self.message.sentence()}"
@@ -176,23 +183,31 @@ MESSAGE_FIELDS = (
 
 
 def agrees(logged: Event, possible: Event) -> bool:
-    """Whether the trace says what the model would write; ``applied`` only where it is traced."""
+    """Return whether the logged event equals the model's. ``applied`` is compared only if it was
+    logged.
+    """
     return logged == possible and (logged.applied is None or logged.applied == possible.applied)
 
 
 def differences(logged: Event, possible: Event) -> Iterator[str]:
-    """``commit 5 logged; possible: 4``, for each field that differs."""
+    """Yield a line such as ``commit 5 logged; possible: 4`` for each field that differs."""
     for name in FIELDS:
         yield from _difference(name, getattr(logged, name), getattr(possible, name))
     if logged.applied is not None:
         yield from _difference("applied", logged.applied, possible.applied)
-    theirs, ours = logged.message, possible.message
-    if theirs is None or ours is None:
-        if theirs is not ours:
-            yield from _difference("msg", theirs and theirs.sentence(), ours and ours.sentence())
+    logged_message, possible_message = logged.message, possible.message
+    if logged_message is None or possible_message is None:
+        if logged_message is not possible_message:
+            yield from _difference(
+                "msg",
+                logged_message and logged_message.sentence(),
+                possible_message and possible_message.sentence(),
+            )
         return
     for name in MESSAGE_FIELDS:
-        yield from _difference(f"msg {name}", getattr(theirs, name), getattr(ours, name))
+        yield from _difference(
+            f"msg {name}", getattr(logged_message, name), getattr(possible_message, name)
+        )
 
 
 def _difference(name: str, logged: object, possible: object) -> Iterator[str]:

@@ -1,7 +1,7 @@
-"""Which input of a node could make it write an event: one function for each name.
+"""Enumerates the inputs that could make a node write an event, with one function per event name.
 
-Rules of this file: an option is the node after an input of the model, with all that the tracer
-writes meanwhile. Whether that is what the trace says is decided elsewhere.
+An option is the node after one input of the model, with all the events that the tracer writes
+meanwhile. The search decides whether those match the trace.
 """
 
 from __future__ import annotations
@@ -43,9 +43,10 @@ from wavetank.model.sorts import Index, MemberId, Term
 
 @frozen
 class Option:
-    """What may have happened: the node afterwards, and all that is written meanwhile.
+    """One possible step: the node afterwards, and the events written during it.
 
-    ``messages`` leave with it; ``received``: the message that it handled, when another node's.
+    ``messages`` has the messages that it releases. ``received`` is the message that it handled, if
+    that came from another node.
     """
 
     member: Member
@@ -56,9 +57,9 @@ class Option:
 
 @frozen
 class Situation:
-    """What an option may depend on: the event and those of the same node that follow it.
+    """The context on which options depend: the event, and the same node's later events.
 
-    ``senders``: with a snapshot that was received, the states that its sender can be in.
+    If the event is the receipt of a snapshot, ``senders`` has the possible states of its sender.
     """
 
     event: Event
@@ -73,7 +74,7 @@ Options = Iterator[Option]
 
 
 def options(member: Member, here: Situation) -> Options:
-    """All that a running node can do, and that begins with an event of this name."""
+    """Yield every step of a running node that starts with an event of this name."""
     found = BY_NAME.get(here.event.name)
     if found is not None:
         yield from found(member, here)
@@ -83,7 +84,7 @@ def _received(member: Member, here: Situation) -> Options:
     message = here.event.message
     assert message is not None
     if message.source == member.node.id and message.type != MessageType.SNAP.value:
-        # Nothing else is sent to oneself but by way of Advance.
+        # Any other message to the node itself is delivered by Advance.
         yield from _advanced(member, here)
         return
     for sent in here.network.matching(message) or _sent_by_the_application(message, here):
@@ -92,8 +93,10 @@ def _received(member: Member, here: Situation) -> Options:
 
 
 def _sent_by_the_application(message: TraceMessage, here: Situation) -> Iterator[Sent]:
-    """An application may send its snapshot without having been asked (``send-snapshot`` of
-    etcd-io/raft ``rafttest``): any state that it has been in."""
+    """Yield snapshots that the sender's application may have sent on its own initiative.
+
+    It may send any state that it has been in (``send-snapshot`` in etcd-io/raft ``rafttest``).
+    """
     if message.type != MessageType.SNAP.value:
         return
     for snapshot in dict.fromkeys(
@@ -126,8 +129,8 @@ def _given(member: Member, here: Situation, message: Message) -> Options:
 
 
 def _candidate(member: Member, here: Situation) -> Options:
-    """The timer fires; or, with PreVote, the pre-candidate is granted what it asked for."""
-    yield from _advanced(member, here)  # the only voter of its group wins at once
+    """Yield the steps in which the election timer fires or, with PreVote, a pre-vote is won."""
+    yield from _advanced(member, here)  # a sole voter wins immediately
     node = member.node
     if node.role is Role.PRE_CANDIDATE:
         yield from _pre_votes(member, here, granted=True)
@@ -139,7 +142,7 @@ def _candidate(member: Member, here: Situation) -> Options:
 
 
 def _pre_votes(member: Member, here: Situation, *, granted: bool) -> Options:
-    """The answers to a pre-vote are not traced: as many of them as it takes."""
+    """Deliver as many untraced pre-vote responses as it takes to produce an event."""
     node = member.node
     if node.role is not Role.PRE_CANDIDATE:
         return
@@ -155,28 +158,28 @@ def _pre_votes(member: Member, here: Situation, *, granted: bool) -> Options:
 
 
 def _follower(member: Member, here: Situation) -> Options:
-    """A step back that no traced message is the reason of."""
+    """Yield the steps in which a node becomes a follower without a traced message."""
     node = member.node
     if node.term == 0 and node.log.last_index == 0 and here.event.term == 1:
         yield from _bootstrapped(member, here)
-        return  # it has asked nobody anything yet, so nobody answers
+        return  # it has sent no request yet, so there is no response
     if node.role is Role.LEADER and node.config.check_quorum:
-        asked = Message(MessageType.CHECK_QUORUM, node.id, node.id)
-        yield from _given(member, here, asked)
-        # An earlier look, which nobody saw, may have found the quorum active for the last time.
-        yield from _given(give(member, asked, here.dialect)[0], here, asked)
+        check = Message(MessageType.CHECK_QUORUM, node.id, node.id)
+        yield from _given(member, here, check)
+        # An earlier, untraced check may have been the last to find the quorum active.
+        yield from _given(give(member, check, here.dialect)[0], here, check)
     yield from _pre_votes(member, here, granted=False)
     term, network = here.event.term, here.network
     if term > node.term and term in (network.terms if node.config.pre_vote else network.led):
-        # The news of a newer term comes with a message that is not traced: with PreVote from
-        # anybody who refuses one, else from a leader.
+        # An untraced message brought the newer term: with PreVote from any node that rejects a
+        # pre-vote, otherwise from a leader.
         kind = MessageType.PRE_VOTE_RESP if node.config.pre_vote else MessageType.READ_INDEX_RESP
         news = Message(kind, NONE, node.id, term, reject=node.config.pre_vote)
         yield from _given(member, here, news)
 
 
 def _bootstrapped(member: Member, here: Situation) -> Options:
-    """The peers in the order in which they were added, as the following events show."""
+    """Bootstrap the node with its peers, in the order that the following events show."""
     peers: list[MemberId] = []
     for event in here.coming[1:]:
         if event.name != "ApplyConfChange" or len(peers) == event.log:
@@ -187,7 +190,7 @@ def _bootstrapped(member: Member, here: Situation) -> Options:
 
 
 def _proposed(member: Member, here: Situation) -> Options:
-    """A proposal: as many entries as the leader then acknowledges to itself."""
+    """Yield proposals with as many entries as the leader then acknowledges to itself."""
     node = member.node
     changes: list[tuple[tuple[int, str], ...]] = []
     count = written = 0
@@ -223,11 +226,14 @@ ACTIONS = {
 
 
 def possible_changes(changes: tuple[tuple[int, str], ...]) -> Iterator[ConfChange]:
-    """The trace does not show how a change is gone through."""
+    """Yield the change with each possible transition, because the trace does not show which was
+    used.
+    """
     singles = tuple(ConfChangeSingle(ACTIONS[action], MemberId(node)) for node, action in changes)
     for transition in Transition:
         if len(singles) == 1 or transition is not Transition.AUTO:
-            yield ConfChange(singles, transition)  # several at once always go through a joint one
+            # several changes always need a joint configuration
+            yield ConfChange(singles, transition)
 
 
 def _appended(member: Member, here: Situation, entries: tuple[Entry, ...]) -> Options:
@@ -236,9 +242,12 @@ def _appended(member: Member, here: Situation, entries: tuple[Entry, ...]) -> Op
 
 
 def _answered(member: Member, here: Situation) -> Options:
-    """A leader acknowledges what it appended without a word: the way out of a joint configuration,
-    or a change that only updates a member."""
-    yield from _advanced(member, here)  # where a leader proposes the way out by itself
+    """Yield the steps in which a leader acknowledges an entry whose append was not traced.
+
+    Such an entry leaves a joint configuration, or only updates a member.
+    """
+    # a leader may propose to leave the joint configuration itself
+    yield from _advanced(member, here)
     changes = [ConfChange()]
     if not member.node.configuration.is_joint:
         update = (ConfChangeSingle(ChangeType.UPDATE_NODE, member.node.id),)
@@ -248,7 +257,9 @@ def _answered(member: Member, here: Situation) -> Options:
 
 
 def _sent(member: Member, here: Situation) -> Options:
-    """A leader sends of its own accord: heartbeats, or what a transfer asks for."""
+    """Yield the steps in which a leader sends on its own initiative: heartbeats, or a leadership
+    transfer.
+    """
     message = here.event.message
     assert message is not None
     node = member.node
@@ -256,12 +267,14 @@ def _sent(member: Member, here: Situation) -> Options:
     if message.type == MessageType.HEARTBEAT.value:
         yield from _given(member, here, Message(MessageType.BEAT, node.id, node.id))
     else:
-        asked = Message(MessageType.TRANSFER_LEADER, message.target, node.id)
-        yield from _given(member, here, asked)
+        transfer = Message(MessageType.TRANSFER_LEADER, message.target, node.id)
+        yield from _given(member, here, transfer)
 
 
 def _applied(member: Member, _: Situation) -> Options:
-    """The application acts on a change; it may have chosen to ignore some before."""
+    """Yield the steps in which the application applies a change, possibly after ignoring earlier
+    ones.
+    """
     for skipped in range(len(member.to_apply)):
         after, events = apply_next(member, skipped)
         if events:
@@ -283,16 +296,16 @@ BY_NAME: Mapping[str, Callable[[Member, Situation], Options]] = {
     "ReceiveRequestVoteRequest": _received,
     "ReceiveRequestVoteResponse": _received,
 }
-"""By the first event of what happens; the other names never come first."""
+"""The option functions by the step's first event. The other event names never come first."""
 
 
 # -- starting -------------------------------------------------------------------------------------
 
 
 def restarts(member: Member, here: Situation) -> Options:
-    """A node that was running starts again: with or without what it was about to write.
+    """Yield the restarts of a known node, with or without its pending write.
 
-    What of an unfinished write survives may also be the first of its entries without the rest.
+    An unfinished write may also survive in part, with only its first entries.
     """
     whole = persisted(member).disk
     disks: list[tuple[Stable, tuple[int, ...]]] = [(whole, ())]
@@ -331,60 +344,61 @@ def restarts(member: Member, here: Situation) -> Options:
 
 
 def _configurations(member: Member) -> list[Configuration]:
-    """Those that its storage may have kept, the last first."""
+    """Return the configurations that the node's storage may have kept, latest first."""
     kept = [configuration for _, configuration in reversed(member.history)]
     return list(dict.fromkeys((*kept, member.node.configuration)))
 
 
 def _terms_of_its_log(following: Event, here: Situation) -> Iterator[Term]:
-    """The terms that the last entry of a log may have, of which nothing but its length is known.
+    """Yield the possible terms of the last entry of a log of which only the length is known.
 
-    None is later than the node's own, the latest first. A storage that was given a snapshot and no
-    hard state knows of no term yet; messages about that entry tell it.
+    They are at most the node's own term, latest first. A storage with a snapshot and no hard state
+    has no term yet; messages about that entry then reveal it.
     """
     if not here.event.log:
         yield Term(0)
     elif following.term:
         yield from map(Term, range(following.term, 0, -1))
     elif here.event.log == here.event.commit:
-        told = (
+        revealed = (
             event.message.log_term
             for event in here.coming
             if event.message is not None
             if event.message.index == here.event.log and event.message.log_term
         )
-        yield from dict.fromkeys((*told, Term(1)))
+        yield from dict.fromkeys((*revealed, Term(1)))
 
 
 def _learners(voters: tuple[MemberId, ...], here: Situation) -> Iterator[tuple[MemberId, ...]]:
-    """Learners are not traced, but a leader sends to them: those that there may be at the start.
+    """Yield the possible sets of initial learners. Learners are not traced, but a leader sends to
+    them.
 
-    They are known where the node leads before anything has changed.
+    The set is known exactly if the node becomes leader before any configuration change.
     """
-    told: set[MemberId] = set()
+    targets: set[MemberId] = set()
     unchanged = bool(voters)
     for number, event in enumerate(here.coming):
         if event.name == "SendAppendEntriesRequest" and event.message is not None:
-            told |= {event.message.target} - {*voters, *event.conf[0], *event.conf[1]}
+            targets |= {event.message.target} - {*voters, *event.conf[0], *event.conf[1]}
         if event.name in ("ApplyConfChange", "InitState") and number > 1:
             unchanged = False
         elif unchanged and event.name == "Ready" and event.role == "StateLeader":
-            yield tuple(sorted(told))
+            yield tuple(sorted(targets))
             return
-    told |= {here.event.node} - {*voters}
-    for count in range(min(len(told), 3) + 1 if voters else 1):
-        yield from combinations(sorted(told), count)
+    targets |= {here.event.node} - {*voters}
+    for count in range(min(len(targets), 3) + 1 if voters else 1):
+        yield from combinations(sorted(targets), count)
 
 
 LONGEST = 1_000_000
-"""No node begins with more entries than these that are in no snapshot."""
+"""Maximum number of entries beyond its snapshot with which a node may start."""
 
 
 def first_starts(here: Situation) -> Options:
-    """A node that the trace has not shown before: what it had on its disk is not known.
+    """Yield the starts of a node that is new in the trace, whose storage is therefore unknown.
 
-    The entries of a log that it begins with are taken to be of one term, the latest that they can
-    be of or an earlier one.
+    The entries of its initial log are assumed to have one term: the latest possible, or an earlier
+    one.
     """
     event = here.event
     following = next((e for e in here.coming[1:] if e.name == "BecomeFollower"), None)

@@ -1,8 +1,8 @@
-"""A node of the model with its application: its storage, and what it has to apply.
+"""A modelled Raft node with its application: its storage, and the changes still to be applied.
 
-Rules of this file: every function is one thing that can happen to a node. It returns the node
-afterwards, and the events that etcd's tracer would have written meanwhile. The application is one
-that uses Ready and Advance (not asynchronous storage writes).
+Each function is one thing that can happen to a node. It returns the new node and the events that
+etcd's tracer would have written. The application uses Ready and Advance, not asynchronous storage
+writes.
 """
 
 from __future__ import annotations
@@ -39,11 +39,14 @@ History = tuple[tuple[int, Configuration], ...]
 class Member:
     """A running node and its application.
 
-    ``out``: a Ready was handed out and not advanced yet; ``ready``: how many there were.
-    ``disk``: what is durable; ``writing``: what is once the last Ready is written, None when that
-    has been advanced. ``to_apply``: changes of the configuration that were handed out and not acted
-    on. ``history``: each configuration with the index from which on it holds. ``lost``: numbers of
-    the Readys that a crash has undone; nothing that waited for them can have been sent.
+    - ``out``: whether a Ready has been taken and not yet advanced.
+    - ``ready``: the number of Readys so far.
+    - ``disk``: the durable state.
+    - ``writing``: the durable state once the latest Ready is written, or None after Advance.
+    - ``to_apply``: the committed configuration changes that have not been applied yet.
+    - ``history``: each configuration with the index from which it applies.
+    - ``lost``: the numbers of the Readys that a crash has undone. No message that waited for them
+      can have been sent.
     """
 
     raw: RawNode
@@ -57,7 +60,7 @@ class Member:
 
     @property
     def node(self) -> Node:
-        """The node itself."""
+        """The Raft node."""
         return self.raw.node
 
 
@@ -65,13 +68,13 @@ Happened = tuple[Member, tuple[Event, ...]]
 
 
 def with_node(member: Member, node: Node) -> Member:
-    """The member with another node in it."""
+    """Return the member with its node replaced."""
     raw = member.raw
     return evolve(member, raw=RawNode(node, raw.soft_state, raw.hard_state, raw.steps_on_advance))
 
 
 def give(member: Member, message: Message, dialect: Dialect) -> Happened:
-    """The node handles a message, from another node or from its own application."""
+    """Step the node with a message from another node or from its own application."""
     before = member.raw.node
     after = step(before, message)
     return with_node(member, after), step_events(before, message, after, dialect)
@@ -87,7 +90,7 @@ def start(
     after: Member | None = None,
     lost: tuple[int, ...] = (),
 ) -> Happened:
-    """A node starts from what is on its disk; ``after``: the same one before it went down."""
+    """Start a node from its storage. ``after`` is the same member before it crashed."""
     node = start_node(id_, config, stable, applied)
     history = () if after is None else after.history
     if stable.snapshot.configuration not in [configuration for _, configuration in history]:
@@ -103,10 +106,10 @@ def start(
 
 
 def bootstrap(member: Member, peers: Iterable[MemberId], dialect: Dialect) -> Happened:
-    """A fresh node is given its first peers (etcd-io/raft ``bootstrap.go``).
+    """Give a new node its initial peers (etcd-io/raft ``bootstrap.go``).
 
-    They are committed entries from the beginning, and acted on at once; the application acts on
-    them once more when they are handed out.
+    The peers become committed entries and are applied immediately. The application applies them
+    again when they appear in a Ready.
     """
     node = become_follower(member.node, Term(1), NONE)
     events: tuple[Event, ...] = (node_event("BecomeFollower", node),)
@@ -127,7 +130,7 @@ def bootstrap(member: Member, peers: Iterable[MemberId], dialect: Dialect) -> Ha
 
 
 def take(member: Member) -> tuple[Member, tuple[Event, ...], tuple[Message, ...]]:
-    """The application takes a Ready; also the messages that it will send."""
+    """Take a Ready. Also returns the messages that the application will send."""
     ready, raw = take_ready(member.raw)
     history, to_apply = member.history, member.to_apply
     if ready.snapshot is not None:
@@ -147,7 +150,7 @@ def take(member: Member) -> tuple[Member, tuple[Event, ...], tuple[Message, ...]
 
 
 def _written(disk: Stable, ready: Ready) -> Stable:
-    """The disk once a Ready is written."""
+    """Return the durable state after a Ready is written."""
     snapshot, log = disk.snapshot, disk.log
     if ready.snapshot is not None:
         snapshot = ready.snapshot
@@ -159,12 +162,12 @@ def _written(disk: Stable, ready: Ready) -> Stable:
 
 
 def persisted(member: Member) -> Member:
-    """What the last Ready asked to write is durable."""
+    """Return the member with the latest Ready's writes made durable."""
     return member if member.writing is None else evolve(member, disk=member.writing)
 
 
 def advance(member: Member, dialect: Dialect) -> Happened:
-    """All of the last Ready is done: the node tells itself what it has promised to itself."""
+    """Finish the latest Ready, and deliver the node's pending messages to itself."""
     node = member.node
     events: tuple[Event, ...] = ()
     for message in member.raw.steps_on_advance:
@@ -177,9 +180,9 @@ def advance(member: Member, dialect: Dialect) -> Happened:
 
 
 def apply_next(member: Member, skipped: int = 0) -> Happened:
-    """The application acts on the next change that it was handed, having ignored ``skipped``.
+    """Apply the next configuration change, after ignoring ``skipped`` of them.
 
-    A change that has no meaning where it is applied is none: nothing happens, with no events.
+    A change that has no effect produces no events.
     """
     entry = member.to_apply[skipped]
     change = entry.change
@@ -194,13 +197,15 @@ def apply_next(member: Member, skipped: int = 0) -> Happened:
 
 
 def _since(history: History, index: Index, configuration: Configuration) -> History:
-    """The history with another configuration; entries are applied again after a restart."""
+    """Add a configuration to the history, unless it is there: entries are applied again after a
+    restart.
+    """
     fact = (index, configuration)
     return history if fact in history else (*history, fact)
 
 
 def configuration_at(member: Member, index: Index) -> Configuration:
-    """The configuration as of ``index``, as far as the application has acted on it."""
+    """Return the configuration as of ``index``, as far as the application has applied changes."""
     found = member.node.configuration
     best = -1
     for since, configuration in member.history:
@@ -210,8 +215,9 @@ def configuration_at(member: Member, index: Index) -> Configuration:
 
 
 def snapshot_at(member: Member, index: Index) -> Snapshot | None:
-    """The state of the application as of ``index``; None when it is not that far, or no longer
-    knows."""
+    """Return the application's snapshot as of ``index``, or None if that is not applied yet or
+    compacted.
+    """
     node = member.node
     if index == node.snapshot.index:
         return node.snapshot
@@ -222,9 +228,10 @@ def snapshot_at(member: Member, index: Index) -> Snapshot | None:
 
 
 def compacted(member: Member, index: Index, upto: Index) -> Member | None:
-    """The application has saved a snapshot up to ``index``, and its log ends to begin at ``upto``.
+    """Return the member with a snapshot at ``index`` and its log compacted up to ``upto``.
 
-    None when it cannot: it has not got so far, or the log no longer knows the term there.
+    Returns None if that is impossible: the index is not applied yet, or its term is no longer in
+    the log.
     """
     node = member.node
     term = node.log.term_at(index)
@@ -246,5 +253,5 @@ def compacted(member: Member, index: Index, upto: Index) -> Member | None:
 
 def _compacted_disk(disk: Stable, snapshot: Snapshot, upto: Index) -> Stable:
     if disk.log.term_at(snapshot.index) != snapshot.term:
-        return disk  # it is not that far yet
+        return disk  # the disk has not reached the snapshot yet
     return attrs_evolve(disk, log=disk.log.compact(upto), snapshot=snapshot)

@@ -1,7 +1,7 @@
-"""What was ever sent, as far as receivers are concerned.
+"""The set of all messages sent so far, from which nodes can receive.
 
-Rules of this file: a message can be received once the Ready that held it was taken; after that any
-number of times, in any order, or never: a network may lose, double, delay and reorder.
+A message can be received once the Ready that contains it has been taken. After that it can arrive
+any number of times, in any order, or never: the network may lose, duplicate, delay and reorder.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ HEARTBEATS = (MessageType.HEARTBEAT, MessageType.HEARTBEAT_RESP)
 
 @frozen
 class Sent:
-    """A message with the number of the Ready of its sender that it left with.
+    """A message, and the number of the sender's Ready that contained it.
 
-    ``durable``: it can have left only when all of that Ready was on disk.
+    ``durable`` says that it can have been sent only after that Ready was on disk.
     """
 
     message: Message
@@ -29,8 +29,7 @@ class Sent:
 
 
 def without_context(message: Message) -> Message:
-    """A heartbeat without the read that it confirms: reads are not traced, nor do they change
-    anything that is."""
+    """Drop the read context from a heartbeat. Reads are not traced and affect nothing that is."""
     return (
         evolve(message, context="") if message.type in HEARTBEATS and message.context else message
     )
@@ -38,9 +37,10 @@ def without_context(message: Message) -> Message:
 
 @define
 class Network:
-    """By what the trace shows of them, the messages that were sent; those that differ only in what
-    it does not show are kept apart. ``terms``: the terms that somebody has been in; ``led``: those
-    that somebody has led.
+    """The sent messages, indexed by their traced fields.
+
+    Messages that differ only in untraced fields are kept separately. ``terms`` has the terms that
+    any node has been in, and ``led`` those that had a leader.
     """
 
     sent: dict[TraceMessage, tuple[Sent, ...]] = field(factory=dict)
@@ -48,18 +48,21 @@ class Network:
     led: set[int] = field(factory=set)
 
     def add(self, messages: tuple[Message, ...], number: int, lost: tuple[int, ...]) -> None:
-        """They leave with the Ready of this number; crashes have undone the ones in ``lost``."""
+        """Add the messages of the Ready with this number. ``lost`` has the Readys that crashes have
+        undone.
+        """
         for message in map(without_context, messages):
             shown = trace_message(message)
             before = self.sent.get(shown, ())
-            # The earliest is enough, for it asks least of the disk, unless that was undone.
+            # The earliest copy suffices, because it requires the least on disk, unless a crash
+            # undid it.
             if all(each.message != message or each.ready in lost for each in before):
                 self.sent[shown] = (*before, Sent(message, number, ready.waits_for_sync(message)))
 
     def matching(self, shown: TraceMessage) -> tuple[Sent, ...]:
-        """What was sent that looks like this."""
+        """Return the sent messages with these traced fields."""
         return self.sent.get(shown, ())
 
     def fork(self) -> Network:
-        """A copy that goes its own way."""
+        """Return an independent copy."""
         return Network(dict(self.sent), set(self.terms), set(self.led))

@@ -1,7 +1,7 @@
-"""Reads a state trace: one JSON object a line, as the loggers of etcd's tests write them.
+"""Parser for state traces: one JSON object per line, as the loggers in etcd's tests write them.
 
-A line is an event, or an object with the event under ``event`` (with ``tag`` ``trace`` where it
-has a tag). Other objects are lines of an ordinary log, and are passed over.
+A line is an event, or an object with the event under ``event`` (and with ``tag`` equal to
+``trace``, if it has a tag). Other objects are ordinary log lines and are skipped.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ WITH_MESSAGE = tuple(name for name in NAMES if name.startswith(("Send", "Receive
 
 
 def read_trace(path: str, passed_over: Counter[str] | None = None) -> tuple[Event, ...]:
-    """The events of a file, in order. ``BadInput`` names the line and the field that are wrong.
+    """Return the events of a file, in order. Raises ``BadInput`` with the line and the field.
 
-    ``passed_over``: counts the events of names that etcd's tracer does not have, instead of
-    refusing them.
+    If ``passed_over`` is given, events with names unknown to etcd's tracer are counted in it
+    instead of being rejected.
     """
     try:
         lines = Path(path).read_text(encoding="utf-8-sig").split("\n")
@@ -46,7 +46,7 @@ def read_trace(path: str, passed_over: Counter[str] | None = None) -> tuple[Even
 def parse_trace(
     lines: Iterable[str], file: str, passed_over: Counter[str] | None = None
 ) -> tuple[Event, ...]:
-    """The events among ``lines``; ``file`` is the name that errors give."""
+    """Return the events in ``lines``. ``file`` is the name to use in errors."""
     events = []
     for number, line in enumerate(lines, start=1):
         if not line.strip():
@@ -69,7 +69,7 @@ def parse_trace(
 
 
 def _event_of(line: str, place: Place) -> Any:
-    """The event that a line holds, still as JSON; None when it holds none."""
+    """Return the event in a line as JSON data, or None if the line has none."""
     try:
         value = json.loads(line)
     except ValueError as error:
@@ -97,7 +97,7 @@ def _kind(value: object) -> str:
 
 
 class _Reader:
-    """Takes the fields of one line apart; knows where it is for the sake of errors."""
+    """Parses the fields of one line, and reports errors with its location."""
 
     def __init__(self, place: Place) -> None:
         self.place = place
@@ -124,7 +124,7 @@ class _Reader:
         return found
 
     def id(self, found: Any, where: str) -> MemberId:
-        """Ids are decimal numbers in quotes."""
+        """Parse a member ID, which is a decimal number in quotes."""
         if isinstance(found, str) and found.isascii() and found.isdigit():
             return MemberId(int(found))
         raise self.wrong(where, 'an id in quotes, like "1"', found)

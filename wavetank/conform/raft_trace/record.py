@@ -1,9 +1,8 @@
-"""Records a state trace of the model: a few nodes, a seeded schedule, everything that can happen.
+"""Records a state trace of the model, with a few nodes and a seeded random schedule.
 
-Rules of this file: the same plan gives the same trace. Messages may be lost, doubled and
-reordered; nodes crash with or without their last Ready on disk; the application changes the
-configuration, compacts, asks for reads and for transfers, all of which the tracer mostly does not
-show.
+The same plan always gives the same trace. Messages may be lost, duplicated and reordered. Nodes
+crash with or without their latest Ready on disk. The application changes the configuration,
+compacts, and requests reads and leadership transfers; the tracer shows little of that.
 """
 
 from __future__ import annotations
@@ -48,7 +47,7 @@ ANSWERS = (
     MessageType.PRE_VOTE_RESP,
     MessageType.READ_INDEX_RESP,
 )
-"""What a node takes only from its members (etcd-io/raft ``RawNode.Step``)."""
+"""The responses that a node accepts only from known members (etcd-io/raft ``RawNode.Step``)."""
 
 OFTEN = (
     ("work", 40),
@@ -58,18 +57,21 @@ OFTEN = (
     ("change_conf", 1),
     ("crash", 0.15),
 )
-"""How often an action is picked; others that a plan does not name: ``SELDOM``."""
+"""Default weights of the actions. Any other action that a plan does not name has the weight
+``SELDOM``.
+"""
 
 SELDOM = 0.3
 
 
 @frozen
 class Plan:
-    """What to record.
+    """The parameters of a recording.
 
-    ``nodes`` are there from the beginning, ``spares`` may join. ``snapshot``: what the storage of
-    the first ones begins with, instead of being given its peers. ``actions``: how many are tried.
-    ``often``: how often an action is picked, by name; with 0 it is not.
+    - ``nodes``, ``spares``: the number of initial nodes, and of nodes that may join.
+    - ``snapshot``: the snapshot from which the initial nodes start, instead of being bootstrapped.
+    - ``actions``: the number of actions to attempt.
+    - ``often``: the weights of actions by name. An action with weight 0 is never chosen.
     """
 
     seed: int = 0
@@ -83,7 +85,7 @@ class Plan:
 
 
 def record(plan: Plan) -> tuple[Event, ...]:
-    """The trace of a run of the model."""
+    """Run the model and return its trace."""
     recorder = _Recorder(plan, Random(plan.seed))
     recorder.start_all()
     actions: dict[str, Callable[[MemberId], None]] = {
@@ -102,8 +104,9 @@ def record(plan: Plan) -> tuple[Event, ...]:
 
 @define
 class _Recorder:
-    """The nodes, what is between them, and the events so far. An action that is of no use now is
-    none."""
+    """The nodes, the messages in flight, and the events so far. An inapplicable action does
+    nothing.
+    """
 
     plan: Plan
     rng: Random
@@ -139,10 +142,10 @@ class _Recorder:
     def leads(self, id_: MemberId) -> bool:
         return id_ in self.members and self.members[id_].node.role is Role.LEADER
 
-    # -- what the application does ------------------------------------------------------------
+    # -- application actions ------------------------------------------------------------------
 
     def do_work(self, id_: MemberId) -> None:
-        """The next step of the loop of Ready: take it, write, send, apply, advance."""
+        """Take the next step of the Ready loop: take, write, send, apply or advance."""
         member = self.members.get(id_)
         if member is None:
             return
@@ -164,7 +167,7 @@ class _Recorder:
             self.tell(id_, Message(MessageType.HUP, id_, id_))
 
     def do_idle(self, id_: MemberId) -> None:
-        """Nothing is heard from the leader for an election timeout."""
+        """Let an election timeout pass without contact from the leader."""
         if id_ in self.members:
             node = self.members[id_].node
             quiet = evolve(node, election_elapsed=node.config.election_timeout)
@@ -206,7 +209,7 @@ class _Recorder:
     def do_compact(self, id_: MemberId) -> None:
         if id_ in self.members:
             node, waiting = self.members[id_].node, self.members[id_].to_apply
-            # What a snapshot covers has been acted on.
+            # A snapshot may cover only applied changes.
             last = min(node.applied, waiting[0].index - 1) if waiting else node.applied
             if last > node.log.compacted:
                 index = self.rng.randint(node.log.compacted + 1, last)
@@ -221,7 +224,7 @@ class _Recorder:
             self.tell(id_, Message(MessageType.PROP, id_, id_, entries=(entry,)))
 
     def some_change(self, now: Configuration) -> ConfChange:
-        """A change that leaves at least two voters; the way out of a joint configuration."""
+        """Return a change that keeps at least two voters, or that leaves a joint configuration."""
         if now.is_joint:
             return ConfChange()
         singles: list[ConfChangeSingle] = []
@@ -236,10 +239,10 @@ class _Recorder:
             singles.append(ConfChangeSingle(kind, node))
         return ConfChange(tuple(singles), self.rng.choice(list(Transition)))
 
-    # -- what the network and the machines do -------------------------------------------------
+    # -- network and machine actions ----------------------------------------------------------
 
     def do_deliver(self, _: MemberId) -> None:
-        """Mostly in order; sometimes another one first, sometimes twice."""
+        """Deliver a message: usually the oldest, sometimes another, and sometimes twice."""
         if not self.flight:
             return
         at = self.rng.randrange(len(self.flight)) if self.rng.random() < 0.3 else 0

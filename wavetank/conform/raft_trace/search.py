@@ -1,13 +1,13 @@
-"""Whether the model can make the steps that a trace shows.
+"""Searches for a run of the model that produces the events of a trace.
 
-The search keeps every state of every node that is consistent with the events so far. A step of a
-node depends on nothing but the node and one message, so the states of different nodes are kept
-apart instead of as a product. What the trace does not show and what several nodes must agree on,
-the way a configuration change is gone through, makes worlds of their own.
+The search keeps every state of every node that is consistent with the events so far. A node's step
+depends only on the node and one message, so the states of different nodes are stored separately,
+not as a product. The transition type of a configuration change is not traced, but all nodes must
+agree on it; each possibility gets its own :class:`World`.
 
-Rules of this file: one event at a time, in the order of the file. An input of the model is chosen
-when its first event is met, with a look ahead at what the node writes next; what it writes after
-that is then compared event by event.
+Events are processed one at a time, in file order. An input of the model is chosen at its first
+event, with a look ahead at the node's next events. Its remaining events are then compared one by
+one.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ from wavetank.model.raft.node import NodeConfig
 from wavetank.model.sorts import Index
 
 AHEAD = 512
-"""So many events of a node are looked at to choose an input."""
+"""Number of a node's upcoming events that are used to choose an input."""
 
 
 APPENDING = ("ChangeConf", "Replicate", "SendAppendEntriesResponse")
-"""What a leader begins with when it appends; what exactly, all members must agree on."""
+"""The events with which a leader's append starts. All members must agree on what it appends."""
 
 
 @frozen(slots=False)
 class Candidate:
-    """A state that a node may be in; ``expected``: what it has to write before anything else."""
+    """A possible state of a node. ``expected`` has the events that it must write next."""
 
     member: Member
     expected: tuple[Event, ...] = ()
@@ -48,23 +48,25 @@ class Candidate:
 
 @define
 class World:
-    """The candidates of each node, and the network that they share."""
+    """One hypothesis about the cluster: the candidates of each node, and their shared network."""
 
     nodes: dict[int, tuple[Candidate, ...]] = field(factory=dict)
     network: Network = field(factory=Network)
 
     def fork(self) -> World:
-        """A copy that goes its own way."""
+        """Return an independent copy."""
         return World(dict(self.nodes), self.network.fork())
 
     @property
     def size(self) -> int:
-        """How many states of nodes it holds."""
+        """The number of node states."""
         return sum(len(candidates) for candidates in self.nodes.values())
 
 
 def written_by(events: Sequence[Event]) -> Iterator[Sequence[Event]]:
-    """For each event, itself and what the same node writes after it, all of it for a start."""
+    """Yield each event with the same node's next events: all of them after InitState, otherwise
+    :data:`AHEAD`.
+    """
     by_node: dict[int, list[Event]] = defaultdict(list)
     for event in events:
         by_node[event.node].append(event)
@@ -77,7 +79,7 @@ def written_by(events: Sequence[Event]) -> Iterator[Sequence[Event]]:
 
 @define
 class Search:
-    """The worlds that are consistent with the events so far."""
+    """The hypotheses that are consistent with the events so far."""
 
     config: NodeConfig
     dialect: Dialect
@@ -85,11 +87,11 @@ class Search:
 
     @property
     def size(self) -> int:
-        """How many states of nodes there are in all."""
+        """The total number of node states."""
         return sum(world.size for world in self.worlds)
 
     def situation(self, world: World, coming: Sequence[Event]) -> Situation:
-        """What an option of the next event may depend on."""
+        """Return the context for the options of the next event."""
         message = coming[0].message
         senders: tuple[Member, ...] = ()
         if message is not None and message.type == MessageType.SNAP.value:
@@ -97,7 +99,9 @@ class Search:
         return Situation(coming[0], coming, world.network, self.config, self.dialect, senders)
 
     def step(self, coming: Sequence[Event]) -> bool:
-        """Take the first of these events of one node; False, and no change, if nothing can."""
+        """Process the first of a node's events. If no state can write it, return False and change
+        nothing.
+        """
         found = [each for world in self.worlds for each in self.step_world(world, coming)]
         if not found:
             return False
@@ -106,13 +110,15 @@ class Search:
         return True
 
     def step_world(self, world: World, coming: Sequence[Event]) -> Iterator[World]:
-        """The world after the event; several where the trace does not show what they differ in."""
+        """Yield the hypothesis after the event, or several if they differ only in untraced
+        details.
+        """
         event = coming[0]
         before = world.nodes.get(event.node, ())
         here = self.situation(world, coming)
         going_on: tuple[Candidate, ...] = ()
         if event.name == "InitState":
-            # A node may go down in the middle of anything.
+            # A node may crash in the middle of any step.
             choice = Choice(coming)
             for member in dict.fromkeys(each.member for each in before):
                 choice.offer(restarts(member, here))
@@ -136,7 +142,7 @@ class Search:
         going_on: tuple[Candidate, ...],
         found: list[Option],
     ) -> Iterator[World]:
-        """The worlds in which one of these has happened."""
+        """Yield the hypotheses in which one of these options has happened."""
         alternatives = [found]
         if event.name in APPENDING and len(found) > 1:
             by_log: dict[Log, list[Option]] = defaultdict(list)
@@ -155,7 +161,9 @@ class Search:
         going_on: tuple[Candidate, ...],
         found: list[Option],
     ) -> bool:
-        """Change the world accordingly; False when the sender of a message cannot have sent it."""
+        """Update the hypothesis with these options. Return False if the sender cannot have sent the
+        message.
+        """
         received = [option.received for option in found if option.received is not None]
         if received:
             source = received[0].message.source
@@ -173,7 +181,7 @@ class Search:
         return True
 
     def settled(self, member: Member) -> Member:
-        """The member without what was assumed for one step only."""
+        """Return the member without the assumptions that were made for one step only."""
         node = member.node
         if node.config is self.config and not node.election_elapsed:
             return member
@@ -181,12 +189,12 @@ class Search:
 
 
 def distinct(candidates: tuple[Candidate, ...]) -> tuple[Candidate, ...]:
-    """Each once."""
+    """Remove duplicate candidates."""
     return candidates if len(candidates) == 1 else tuple(dict.fromkeys(candidates))
 
 
 def after_arrival(senders: tuple[Candidate, ...], received: list[Sent]) -> tuple[Candidate, ...]:
-    """The states that the sender can be in, now that one of these messages has arrived."""
+    """Return the sender's possible states, given that one of these messages has arrived."""
     return distinct(
         tuple(
             each if member is each.member else Candidate(member, each.expected)
@@ -198,9 +206,9 @@ def after_arrival(senders: tuple[Candidate, ...], received: list[Sent]) -> tuple
 
 
 def has_sent(member: Member, sent: Sent) -> Member | None:
-    """The sender, now that the message has arrived: what it waited for is durable.
+    """Return the sender's state given that the message has arrived, so that its Ready was durable.
 
-    None when a crash has undone that.
+    Returns None if a crash has undone that Ready.
     """
     if not sent.durable:
         return member
@@ -212,11 +220,11 @@ def has_sent(member: Member, sent: Sent) -> Member | None:
 
 
 class Fit(IntEnum):
-    """How well an option fits what a node wrote.
+    """How well an option matches a node's logged events.
 
-    ``BROKEN``: the trace says something else, or goes on with what only belongs to an input that
-    has written more. ``OPEN``: what follows may belong to it, or not. ``WHOLE``: what follows is
-    something new.
+    - ``BROKEN``: the trace differs, or continues with an event that only a longer step could write.
+    - ``OPEN``: the next event may or may not belong to the same step.
+    - ``WHOLE``: the next event starts a new step.
     """
 
     BROKEN = 0
@@ -225,7 +233,7 @@ class Fit(IntEnum):
 
 
 def fit(events: tuple[Event, ...], coming: Sequence[Event]) -> tuple[Fit, int]:
-    """How well the events fit what the node has written, and how many of them do."""
+    """Return how well the events match the logged ones, and how many of them match."""
     for number, (event, logged) in enumerate(zip(events, coming, strict=False)):
         if not agrees(logged, event):
             ended = number > 0 and logged.name == "InitState"
@@ -236,7 +244,7 @@ def fit(events: tuple[Event, ...], coming: Sequence[Event]) -> tuple[Fit, int]:
 
 
 def beginning(event: Event) -> Fit:
-    """Whether something new begins with the event: surely, perhaps, or never."""
+    """Return whether the event starts a new step: certainly, possibly, or never."""
     message, name = event.message, event.name
     if name in ("Commit", "BecomeLeader", "SendRequestVoteRequest", "SendRequestVoteResponse"):
         return Fit.BROKEN
@@ -249,7 +257,7 @@ def beginning(event: Event) -> Fit:
 
 @define
 class Choice:
-    """Options, and how well the best of them fits."""
+    """The best options so far, and how well they match."""
 
     coming: Sequence[Event]
     fit: Fit = Fit.BROKEN
@@ -257,7 +265,7 @@ class Choice:
     options: list[Option] = field(factory=list)
 
     def offer(self, found: Iterable[Option]) -> None:
-        """Keep what fits; as long as nothing does, what comes furthest."""
+        """Keep the options that match. While none does, keep those that match the most events."""
         for option in found:
             if not option.events:
                 continue
@@ -275,7 +283,7 @@ class Choice:
 
 
 def explanations(idle: Iterable[Member], here: Situation) -> Choice:
-    """What may have happened to one of the nodes that are at rest, as silently as necessary."""
+    """Return the steps that an idle candidate may have taken, with the fewest untraced steps."""
     every = Choice(here.coming)
     for member in idle:
         own = Choice(here.coming)
@@ -288,8 +296,9 @@ def explanations(idle: Iterable[Member], here: Situation) -> Choice:
 
 
 def merged(worlds: list[World]) -> list[World]:
-    """The worlds without those that differ only in how a change was gone through that all have
-    left behind."""
+    """Merge hypotheses that differ only in the transition of a change that all nodes have
+    applied.
+    """
     kept: dict[object, World] = {}
     for world in worlds:
         kept.setdefault(signature(world), world)
@@ -297,9 +306,9 @@ def merged(worlds: list[World]) -> list[World]:
 
 
 def signature(world: World) -> object:
-    """What makes a world another one from now on."""
-    everybody = [each for candidates in world.nodes.values() for each in candidates]
-    applied = min(each.member.node.applied for each in everybody)
+    """Return the parts of a hypothesis that can affect later events."""
+    all_candidates = [each for candidates in world.nodes.values() for each in candidates]
+    applied = min(each.member.node.applied for each in all_candidates)
     return tuple(
         (node, tuple((_visible(each.member, applied), each.expected) for each in candidates))
         for node, candidates in sorted(world.nodes.items())

@@ -1,8 +1,8 @@
-"""What may have happened to a node without a trace, just before an event.
+"""Untraced steps that a node may have taken just before an event.
 
-Rules of this file: a silent step is taken as late as possible, when an event needs it; where it
-would have made a difference to the state and not to what was written, it is one that is said to
-have been taken before. Each level is tried only when the one before explains nothing.
+An untraced step is taken as late as possible, when an event requires it. If its timing would have
+changed the state but not the trace, there is a variant that models it as taken earlier. Each level
+is tried only if the previous one explains nothing.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Members = Iterator[Member]
 
 
 def levels(member: Member, here: Situation) -> Iterator[list[Member]]:
-    """First the node as it is; then after one silent step; then after two."""
+    """Yield the node as it is, then its states after one untraced step, then after two."""
     yield [member]
     first = list(_once(member, here))
     yield first
@@ -47,7 +47,7 @@ def _once(member: Member, here: Situation) -> Members:
 
 
 def advanced(member: Member, here: Situation) -> Members:
-    """Advance, where that writes nothing."""
+    """Yield the node after Advance, if that writes no event."""
     if member.out:
         after, events = advance(member, here.dialect)
         if not events:
@@ -55,7 +55,7 @@ def advanced(member: Member, here: Situation) -> Members:
 
 
 def pre_candidate(member: Member, here: Situation) -> Members:
-    """The timer has fired, and with PreVote that is not traced."""
+    """Yield the node after its election timer has fired, which is not traced with PreVote."""
     node = member.node
     if node.config.pre_vote and here.event.role == "StatePreCandidate":
         after, events = give(member, Message(MessageType.HUP, node.id, node.id), here.dialect)
@@ -64,7 +64,7 @@ def pre_candidate(member: Member, here: Situation) -> Members:
 
 
 def group(here: Situation) -> Iterator[Event]:
-    """The events that the node writes in one go from here on, as far as it can be told."""
+    """Yield the events that the node writes in one step from here, as far as the trace shows."""
     yield here.event
     for event in here.coming[1:]:
         if event.name in ("Ready", "InitState") or event.name.startswith("Receive"):
@@ -73,7 +73,7 @@ def group(here: Situation) -> Iterator[Event]:
 
 
 def limited(member: Member, here: Situation) -> Members:
-    """A limit on the size of a message: sizes are not traced, how many entries it holds is."""
+    """Yield the node with a message size limit. The trace shows entry counts, not sizes."""
     if member.node.role is Role.FOLLOWER:
         return
     counts = set()
@@ -87,14 +87,14 @@ def limited(member: Member, here: Situation) -> Members:
 
 
 def quiet(member: Member) -> Members:
-    """Nothing was heard from the leader for so long that its lease is over."""
+    """Yield the node after the leader's lease has expired without contact."""
     node = member.node
     if node.config.check_quorum and node.election_elapsed < node.config.election_timeout:
         yield with_node(member, evolve(node, election_elapsed=node.config.election_timeout))
 
 
 def stepping_down(member: Member, here: Situation) -> Members:
-    """The node is configured to step down when it is removed."""
+    """Yield the leader configured to step down when it is removed."""
     node = member.node
     if here.event.name == "ApplyConfChange" and node.role is Role.LEADER:
         config = evolve(node.config, step_down_on_removal=True)
@@ -102,7 +102,9 @@ def stepping_down(member: Member, here: Situation) -> Members:
 
 
 def reported(member: Member, here: Situation) -> Members:
-    """The transport has reported peers as unreachable, or what became of a snapshot."""
+    """Yield the leader after the transport has reported unreachable peers or a snapshot's
+    status.
+    """
     node = member.node
     if here.event.name in ("Ready", "Advance", "BecomeFollower"):
         return
@@ -135,7 +137,9 @@ def _unreachable(member: Member, peers: list[MemberId], here: Situation) -> Memb
 
 
 def _unreachable_before(member: Member, peer: MemberId) -> Members:
-    """The report came before the last message, which was then a probe, and looked the same."""
+    """Yield the leader as if the report preceded its latest message, which was then an identical
+    probe.
+    """
     progress: Progress = member.node.progress[peer]
     if len(progress.inflights) == 1:
         probed = evolve(become_probe(progress), paused=True, sent_commit=progress.sent_commit)
@@ -144,9 +148,10 @@ def _unreachable_before(member: Member, peer: MemberId) -> Members:
 
 
 def shortened(member: Member, here: Situation) -> Members:
-    """The application has compacted its log: a snapshot is sent, or nothing can be sent at all.
+    """Yield the leader after a log compaction, so that it sends a snapshot or nothing at all.
 
-    How far it went is not traced: as far as it must have, or as far as it may have.
+    The compaction index is not traced. Both the lowest required and the highest possible index are
+    tried.
     """
     snapshots = [
         e.message.entries
@@ -160,11 +165,11 @@ def shortened(member: Member, here: Situation) -> Members:
         ends |= {1 + previous for previous in _would_follow(member, here)}
         places = [(index, end) for end in sorted(ends) if end <= index]
     else:
-        # A follower that was not heard from lately is sent no snapshot.
+        # A follower that has not been active recently is sent no snapshot.
         places = [(p.next, p.next) for p in followers if not p.active]
         message = here.event.message
         if message is not None and here.event.name == "ReceiveAppendEntriesResponse":
-            # Nor is one that has taken over a snapshot which no longer reaches the log.
+            # Nor is one that has installed a snapshot that the log no longer reaches.
             places.append((message.index + 1, message.index + 1))
     for index, end in dict.fromkeys(places):
         shorter = compacted(member, Index(index), Index(end))
@@ -173,7 +178,7 @@ def shortened(member: Member, here: Situation) -> Members:
 
 
 def _would_follow(member: Member, here: Situation) -> Iterator[Index]:
-    """The entries that the log would have to know for a MsgApp to be sent instead."""
+    """Yield the indexes that the log would need to contain to send a MsgApp instead."""
     message = here.event.message
     if message is None or not here.event.name.startswith("Receive"):
         return
@@ -184,14 +189,14 @@ def _would_follow(member: Member, here: Situation) -> Iterator[Index]:
 
 
 def staying(member: Member) -> Members:
-    """A transfer has taken too long and was given up."""
+    """Yield the leader after a leadership transfer has timed out."""
     node = abort_transfer(member.node)
     if node is not member.node:
         yield with_node(member, node)
 
 
 def transferring(member: Member) -> Members:
-    """A transfer is in progress, for which the way out of a joint configuration has to wait."""
+    """Yield the leader during a leadership transfer, which delays leaving a joint configuration."""
     node = member.node
     if node.configuration.auto_leave and node.transferee == NONE:
         for peer in node.configuration.voters:
@@ -201,7 +206,7 @@ def transferring(member: Member) -> Members:
 
 
 def counted(member: Member, here: Situation) -> Members:
-    """The leader has looked whether its quorum is active, and found that it is."""
+    """Yield the leader after a quorum check that found the quorum active."""
     node = member.node
     if node.config.check_quorum:
         asked = Message(MessageType.CHECK_QUORUM, node.id, node.id)
@@ -211,8 +216,10 @@ def counted(member: Member, here: Situation) -> Members:
 
 
 def asked(member: Member, here: Situation) -> Members:
-    """Reads were asked for before the leader could serve any: it goes on with them, and that it
-    does with heartbeats, once it commits."""
+    """Yield the leader with reads that arrived before it could serve any.
+
+    Once it commits an entry, it resumes those reads by sending heartbeats.
+    """
     node = member.node
     if here.event.name != "ReceiveAppendEntriesResponse" or may_serve_reads(node):
         return

@@ -1,11 +1,15 @@
-"""What etcd's tracer writes while a node of the model does something.
+"""Computes the events that etcd's tracer writes during a step of a modelled node.
 
-Rules of this file: pure functions of the node before, what it was given, and the node after. The
-order is that of the calls in etcd-io/raft ``raft.go``, ``rawnode.go`` and ``bootstrap.go``: the
-message that was received first, with the state before it; then the roles that were entered; then
-the commit index, whenever a leader looks whether it advances; then what is sent, with the state
-after it. Two exceptions: entries are traced before they are appended, and the answer to a vote
-before the vote is noted.
+These are pure functions of the node before, its input, and the node after. Events follow the order
+of the calls in etcd-io/raft ``raft.go``, ``rawnode.go`` and ``bootstrap.go``:
+
+1. The received message, with the state before it.
+2. The roles that were entered.
+3. The commit index, whenever a leader checks whether it advances.
+4. The sent messages, with the state after them.
+
+There are two exceptions: entries are traced before they are appended, and a vote response before
+the vote is recorded.
 """
 
 from __future__ import annotations
@@ -28,11 +32,13 @@ Events = tuple[Event, ...]
 
 @frozen
 class Dialect:
-    """In what the versions of the tracer differ.
+    """The differences between versions of the tracer.
 
-    ``conf_at_start``: a node that takes its configuration from its storage, or from a snapshot,
-    writes ApplyConfChange. ``one_replicate``: one Replicate for each append, whatever is appended,
-    instead of one for each ordinary entry. ``bootstrap``, ``advance``: events of that name exist.
+    - ``conf_at_start``: a node writes ApplyConfChange when it takes its configuration from storage
+      or from a snapshot.
+    - ``one_replicate``: there is one Replicate per append, whatever is appended, instead of one per
+      normal entry.
+    - ``bootstrap``, ``advance``: events with these names exist.
     """
 
     conf_at_start: bool = True
@@ -64,7 +70,7 @@ ACTION_WORDS = {
 
 
 def node_event(name: str, node: Node, message: TraceMessage | None = None, **more: Any) -> Event:
-    """An event that shows the node as it is, with ``more`` of the event's fields."""
+    """Return an event with the node's current state. ``more`` sets further fields."""
     configuration = node.configuration
     return Event(
         name,
@@ -82,7 +88,7 @@ def node_event(name: str, node: Node, message: TraceMessage | None = None, **mor
 
 
 def trace_message(message: Message) -> TraceMessage:
-    """What of a message is traced."""
+    """Return the traced fields of a message."""
     snapshot = message.snapshot if message.type is MessageType.SNAP else None
     return TraceMessage(
         message.type.value,
@@ -100,7 +106,7 @@ def trace_message(message: Message) -> TraceMessage:
 
 
 def step_events(before: Node, message: Message, after: Node, dialect: Dialect) -> Events:
-    """What is written while ``before`` handles ``message``, and becomes ``after``."""
+    """Return the events written while ``before`` handles ``message`` and becomes ``after``."""
     events: Events = ()
     received = RECEIVED.get(message.type)
     if received is not None:
@@ -122,9 +128,9 @@ def step_events(before: Node, message: Message, after: Node, dialect: Dialect) -
 
 
 def entered_newer_term(before: Node, message: Message, after: Node) -> bool:
-    """Whether the message alone brought the node into a newer term, as a follower.
+    """Return whether the message itself made the node a follower in a newer term.
 
-    A pre-vote, and one that is granted, speak of a term without anybody being in it.
+    A pre-vote request and a granted pre-vote carry a term that no node is in yet.
     """
     if message.term <= before.term or after.term < message.term:
         return False
@@ -135,7 +141,9 @@ def entered_newer_term(before: Node, message: Message, after: Node) -> bool:
 
 
 def role_events(now: Node, after: Node) -> Events:
-    """The role that was entered, if any; becoming a pre-candidate is not traced."""
+    """Return the event for the role that was entered, if any. Becoming a pre-candidate is not
+    traced.
+    """
     role = after.role
     if role is Role.LEADER and now.role is not Role.LEADER:
         return (node_event("BecomeLeader", evolve(after, log=now.log)),)
@@ -149,7 +157,7 @@ def role_events(now: Node, after: Node) -> Events:
 
 
 def snapshot_events(message: Message, before: Node, after: Node, dialect: Dialect) -> Events:
-    """The configuration of a snapshot that was taken over, coming after none at all."""
+    """Return the event for an installed snapshot's configuration, which replaces an empty one."""
     if message.type is not MessageType.SNAP or not dialect.conf_at_start:
         return ()
     if after.unstable.snapshot is None or after.unstable.snapshot is before.unstable.snapshot:
@@ -159,7 +167,7 @@ def snapshot_events(message: Message, before: Node, after: Node, dialect: Dialec
 
 
 def appended_events(now: Node, after: Node, dialect: Dialect) -> Events:
-    """What a leader appends to its own log, told before it is there."""
+    """Return the events for the entries that a leader appends, with its log before the append."""
     if after.role is not Role.LEADER or after.log is now.log:
         return ()
     leading = evolve(after, log=now.log)
@@ -177,7 +185,9 @@ def appended_events(now: Node, after: Node, dialect: Dialect) -> Events:
 
 
 def traced_changes(change: ConfChange) -> tuple[tuple[int, str], ...]:
-    """What is told of a change: not how it is gone through, nor members that are only updated."""
+    """Return the traced part of a change, which omits the transition and members that are only
+    updated.
+    """
     return tuple(
         (single.node, ACTION_WORDS[single.type])
         for single in change.changes
@@ -186,7 +196,9 @@ def traced_changes(change: ConfChange) -> tuple[tuple[int, str], ...]:
 
 
 def commit_events(now: Node, message: Message, after: Node) -> Events:
-    """A leader that hears of progress looks what is committed; traced also if nothing new is."""
+    """Return the Commit event of a leader that learns of progress, even if nothing new is
+    committed.
+    """
     if message.type is not MessageType.APP_RESP or message.reject or now.role is not Role.LEADER:
         return ()
     progress: Progress | None = now.progress.get(message.source)
@@ -200,14 +212,14 @@ def commit_events(now: Node, message: Message, after: Node) -> Events:
 
 
 def sent_events(before: Node, now: Node, after: Node) -> Events:
-    """The messages that were added to those that wait to be sent, in the order of the calls."""
+    """Return the events for the messages that were queued for sending, in call order."""
     at_once = after.outbox[len(before.outbox) :]
     later = after.after_append[len(before.after_append) :]
     if not at_once and not later:
         return ()
     messages = (*later, *at_once)
     if at_once and at_once[0].type is MessageType.VOTE:
-        # A candidate asks the voters in order, and answers itself where its turn comes.
+        # A candidate requests votes in voter order, and votes for itself when its own turn comes.
         messages = tuple(sorted(messages, key=lambda message: message.target))
     events = []
     for message in messages:
@@ -224,7 +236,7 @@ def sent_events(before: Node, now: Node, after: Node) -> Events:
 
 
 def applied_events(before: Node, after: Node) -> Events:
-    """What is written while a node acts on a change of the configuration."""
+    """Return the events written while a node applies a configuration change."""
     changed = evolve(before, configuration=after.configuration)
     events: Events = (
         node_event("ApplyConfChange", before, newconf=after.configuration.voters),
@@ -237,7 +249,9 @@ def applied_events(before: Node, after: Node) -> Events:
 
 
 def start_events(node: Node, dialect: Dialect) -> Events:
-    """What is written while a node starts from its storage: at first it knows only its log."""
+    """Return the events written while a node starts from storage. At first it knows only its
+    log.
+    """
     first = evolve(
         node,
         term=0,

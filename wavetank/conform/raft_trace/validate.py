@@ -1,4 +1,4 @@
-"""The verdict on a trace: the search, under each assumption that the trace leaves open."""
+"""Validates a state trace by running the search under each configuration that it leaves open."""
 
 from __future__ import annotations
 
@@ -20,16 +20,17 @@ from wavetank.model.raft.node import NodeConfig
 from wavetank.model.sorts import MemberId
 
 START = ("InitState", "ApplyConfChange", "BecomeFollower")
-"""What a node that starts writes before it does anything."""
+"""The events that a starting node writes before it does anything else."""
 
 
 @frozen
 class Assumptions:
-    """What the user knows of the nodes, and how long to search.
+    """What the user knows about the nodes, and the limit of the search.
 
-    ``check_quorum``: None when not known; both are tried. ``max_inflight``: of etcd's ``Config``,
-    None when not known: 256, and the smaller one that the trace may show.
-    ``states``: at how many states of nodes the search gives up.
+    - ``check_quorum``: etcd's ``Config.CheckQuorum``, or None to try both values.
+    - ``max_inflight``: etcd's ``Config.MaxInflightMsgs``, or None to try 256 and any smaller value
+      that the trace suggests.
+    - ``states``: the number of node states at which the search gives up.
     """
 
     check_quorum: bool | None = None
@@ -40,7 +41,9 @@ class Assumptions:
 def validate(
     events: Sequence[Event], file: str, assumptions: Assumptions = Assumptions()
 ) -> Verdict:
-    """Whether the model can make the steps of the trace; if not, the first that it cannot."""
+    """Return whether the model can produce the trace and, if not, the first event that it
+    cannot.
+    """
     started = perf_counter()
     verdicts = []
     for config in _configs(events, assumptions):
@@ -53,7 +56,7 @@ def validate(
 
 
 def _configs(events: Sequence[Event], assumptions: Assumptions) -> Iterator[NodeConfig]:
-    """The configurations that may have been in use; that of PreVote shows in the trace."""
+    """Yield the configurations that the nodes may have used. PreVote is visible in the trace."""
     pre_vote = any(event.role == "StatePreCandidate" for event in events)
     known = assumptions.check_quorum
     given = assumptions.max_inflight
@@ -66,7 +69,7 @@ def _configs(events: Sequence[Event], assumptions: Assumptions) -> Iterator[Node
 
 
 def dialect_of(events: Sequence[Event]) -> Dialect:
-    """Which version of the tracer has written the trace: the one that more of it agrees with."""
+    """Return the version of the tracer that best matches the trace."""
     before: dict[MemberId, Event] = {}
     run: dict[MemberId, list[str]] = defaultdict(list)
     starts_with_conf: Counter[bool] = Counter()
@@ -132,7 +135,7 @@ def _search(
 
 
 def begins_in_the_middle(events: Sequence[Event]) -> set[MemberId]:
-    """The nodes that are first shown with entries in their log, of which nothing is known."""
+    """Return the nodes that first appear with log entries whose terms are unknown."""
     seen: set[MemberId] = set()
     found = set()
     for event in events:
@@ -143,7 +146,7 @@ def begins_in_the_middle(events: Sequence[Event]) -> set[MemberId]:
 
 
 def _why(search: Search, coming: Sequence[Event]) -> tuple[str, tuple[Possible, ...]]:
-    """Why the event is not explained, and the states that the node could be in."""
+    """Return why the event is not explained, and the node's possible states."""
     event = coming[0]
     possible: list[Possible] = []
     for world in search.worlds:
@@ -167,7 +170,7 @@ def _why(search: Search, coming: Sequence[Event]) -> tuple[str, tuple[Possible, 
 def _instead(
     search: Search, world: World, candidate: Candidate, coming: Sequence[Event]
 ) -> Iterator[Possible]:
-    """What a state would have written instead: what comes nearest to the event."""
+    """Yield the event nearest to the logged one that the candidate could have written."""
     member, event = candidate.member, coming[0]
     if candidate.expected:
         yield Possible(candidate.expected[0].state(), candidate.expected[0])
@@ -193,12 +196,12 @@ def _instead(
         ]
     nearest = min(found, key=lambda other: len(list(differences(event, other))), default=None)
     if nearest is not None and agrees(event, nearest):
-        nearest = None  # the node could; it is the sender of the message that could not
+        nearest = None  # the node could write this, but the sender cannot have sent the message
     yield Possible(state, nearest)
 
 
 def _closest_start(search: Search, world: World, coming: Sequence[Event]) -> Iterator[Possible]:
-    """How a node that the trace has not shown before could have started."""
+    """Yield the ways in which a node that is new in the trace could have started."""
     if coming[0].name == "InitState":
         for option in first_starts(search.situation(world, coming)):
             yield Possible(option.events[0].state(), option.events[0])

@@ -1,4 +1,4 @@
-"""What came of a trace, as a value and in words."""
+"""The result of validating a state trace, and its text and JSON forms."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from wavetank.conform.raft_trace.event import Event, Place, differences
 from wavetank.conform.result import Result
 
 SHOWN = 5
-"""So many of the possible states are printed; all are in the JSON."""
+"""Number of possible states in the text output. The JSON output has all of them."""
 
 
 class Outcome(Enum):
-    """Whether the model can make the steps of a trace."""
+    """Whether the model can produce the events of a trace."""
 
     EXPLAINED = "explained"
     NOT_EXPLAINED = "not explained"
@@ -28,10 +28,10 @@ class Outcome(Enum):
 
 @frozen
 class Possible:
-    """A state that the node could be in before the event that nothing explains.
+    """A state that the node could be in before the unexplained event.
 
-    ``state``: the node then, in words. ``event``: what it would have written instead, None when it
-    can do nothing of that name.
+    ``state`` describes the node. ``event`` is what it would have written instead, or None if it
+    cannot write an event of that name.
     """
 
     state: str
@@ -40,11 +40,11 @@ class Possible:
 
 @frozen
 class Verdict(Result):
-    """The outcome, with what was covered.
+    """The result of validating one trace.
 
-    ``most``: the greatest number of states that were possible at once, of all nodes together.
-    ``event``, ``possible`` and ``why``: of the first event that nothing explains, or at which the
-    search gave up.
+    ``most`` is the largest number of states that were possible at once, over all nodes. ``event``,
+    ``possible`` and ``why`` describe the first unexplained event, or the one at which the search
+    gave up.
     """
 
     outcome: Outcome
@@ -60,7 +60,7 @@ class Verdict(Result):
 
     @property
     def place(self) -> Place | None:
-        """Where the event is."""
+        """The file and line of that event."""
         return None if self.event is None else self.event.place
 
     @property
@@ -83,7 +83,7 @@ class Verdict(Result):
 
 
 def describe(verdict: Verdict) -> Iterator[str]:
-    """The lines that tell where and why a trace ends to be one of the model."""
+    """Yield lines that say where and why the trace stops matching the model."""
     event = verdict.event
     if event is None:
         return
@@ -101,7 +101,7 @@ def describe(verdict: Verdict) -> Iterator[str]:
 
 
 def summary(verdict: Verdict) -> str:
-    """One line with the figures."""
+    """Return one line with the figures."""
     done = f"{verdict.events:,} events"
     if verdict.outcome is not Outcome.EXPLAINED:
         done = f"{verdict.explained:,} of {done} explained"
@@ -113,7 +113,7 @@ def summary(verdict: Verdict) -> str:
 
 
 def as_json(verdict: Verdict) -> dict[str, Any]:
-    """The verdict as plain data; what could not be explained is null when all was."""
+    """Return the result as JSON data. ``unexplained`` is null if the whole trace is explained."""
     event = verdict.event
     value: dict[str, Any] = {
         "file": verdict.file,

@@ -1,4 +1,4 @@
-"""Writes events as etcd's library would (etcd-io/raft ``state_trace.go``, the JSON tags)."""
+"""Writes events as etcd's Raft library does (the JSON tags in its ``state_trace.go``)."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from wavetank.conform.raft_trace.event import Event, TraceMessage
 
 
 def as_lines(events: Iterable[Event]) -> str:
-    """The trace as text, one event a line."""
+    """Return the trace as text, with one event per line."""
     return "".join(as_line(event) + "\n" for event in events)
 
 
 def as_line(event: Event) -> str:
-    """One event as a line, with the tag that the specification of the library looks for."""
+    """Return one event as a line, with the tag that the library's TLA+ specification expects."""
     return json.dumps({"tag": "trace", "event": _event(event)}, separators=(",", ":"))
 
 
