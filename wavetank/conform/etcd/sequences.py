@@ -198,9 +198,8 @@ _THEMES: tuple[Mapping[str, int], ...] = (
     {NOSPACE: 12},
     {CORRUPT: 12},
 )
-"""Weight overrides, of which a sequence uses one. Before 3.6 an alarm makes etcd skip permission
-checks and forget alarms of the other kind (etcd pull request 22386), so no theme combines two of
-these.
+"""Weight overrides, of which a sequence uses one. Before 3.6 an alarm makes etcd forget permissions
+and alarms of the other kind (etcd pull request 22386), so no theme combines two of these.
 """
 
 _kinds = [

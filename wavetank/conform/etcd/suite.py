@@ -1,6 +1,6 @@
 """The ``etcd`` suite: recorded requests to etcd, compared without a server.
 
-The comparison with a running etcd, which also makes these recordings, is in ``campaign.py``.
+:mod:`wavetank.conform.etcd.campaign` compares with a running etcd and makes these recordings.
 """
 
 from __future__ import annotations

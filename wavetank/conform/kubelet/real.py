@@ -38,8 +38,8 @@ APART = 6
 """Seconds between the starts of two scenarios."""
 
 STALL, ATTEMPTS = 2, 3
-"""A scenario is recorded again if a busy machine stalled the recorder for more than ``STALL``
-seconds, with ``ATTEMPTS`` attempts in all.
+"""Seconds for which a busy machine may stall the recorder before a scenario is recorded again, and
+the maximum number of attempts.
 """
 
 TICK = 0.25

@@ -73,9 +73,7 @@ class TypedClient:
         if isinstance(typed, requests.Update) and (
             cached := server.cache.list(route.row.name).get(route.key)
         ):
-            managers = cached.obj.metadata.rest.get(
-                "managedFields"
-            )  # which no recording sends back
+            managers = cached.obj.metadata.rest.get("managedFields")  # recordings never send these
             typed = evolve(typed, obj=with_managers(typed.obj, managers))
         store = written if written and isinstance(typed, requests.Get) else server.store
         self._written, _, answer = handle(store, server.mint, typed, server.now, server.cache)

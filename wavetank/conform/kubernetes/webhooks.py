@@ -1,6 +1,4 @@
-"""The admission webhooks that recorded sequences configure. The real server and the model share
-them.
-"""
+"""The admission webhooks of recorded sequences, shared by the real server and the model."""
 
 from __future__ import annotations
 

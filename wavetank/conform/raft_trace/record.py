@@ -57,9 +57,7 @@ OFTEN = (
     ("change_conf", 1),
     ("crash", 0.15),
 )
-"""Default weights of the actions. Any other action that a plan does not name has the weight
-``SELDOM``.
-"""
+"""Default weights of the actions. Any other action that a plan does not name has :data:`SELDOM`."""
 
 SELDOM = 0.3
 
