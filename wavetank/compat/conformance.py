@@ -86,3 +86,6 @@ BY_FIELD: Mapping[str, Questions] = {
     "role": load_suite("scenes").trials,
     "decisions": load_suite("scheduler").trials,
 }
+
+LOOKING_ON = "back_offs kubelet_work kubelets needs node_pressure pod_statuses terminations"
+"""The former files of the kubelet's invariants, which are now in ``invariants/kube/kubelet/``."""
