@@ -1,22 +1,21 @@
-"""A program that waits for an answer, as a value.
+"""Programs: resumable generators whose suspended state is an immutable value.
 
-A handler of the API server, a reconcile, a user with kubectl: each asks somebody else, and goes on
-when the answer has come. Each is written as the generator function that one would write anyway::
+An API server handler, a reconcile and a kubectl command each send a request and continue when the
+response arrives. Each is written as an ordinary generator function::
 
     @program
     def evict(pod: Pod) -> Program[Request, Response, str]:
         answer = yield Delete("Pod", key_of(pod))
         return "gone" if answer.ok else answer.reason
 
-and is in the world as a :class:`Waiting`: which program, on which arguments, with which answers so
-far. Anything can happen before the next answer comes, the end of whoever waits included.
+In the model's state it is a :class:`Waiting`: the function's name, its arguments and the responses
+so far. Anything can happen before the next response, including a crash of the waiting process.
 
-Rules of this file: a program is a function of its arguments and of the answers, nothing else: it
-can be run again from its start, and then asks the same. So the value alone says where it stands.
-That going straight on costs nothing, the generator that runs already is kept beside the value (by
-identity, a bounded number); whoever goes back to an older value has it run again. A program is
-named by module and name and looked up when it is run, so that a defect can replace it. It asks
-nothing on its way out (no ``yield`` in ``finally``): a crash drops it without a word.
+A program must depend only on its arguments and responses, so that re-running it from the start
+repeats its requests and the value alone determines its position. As an optimization, a bounded
+cache keeps the live generator of each recent value; resuming any other value re-runs the program.
+Programs are looked up by module and name on each run, so that a defect can replace one. A program
+must not ``yield`` in a ``finally`` block, because a crash discards it silently.
 """
 
 from __future__ import annotations
@@ -43,32 +42,32 @@ Arguments = TypeVarTuple("Arguments")
 Function = TypeVar("Function", bound=Callable[..., Generator[Any, Any, Any]])
 
 Program: TypeAlias = Generator[Asked, Answer, Result]
-"""What a program's function returns: it yields what it asks, is sent answers, returns a result."""
+"""The return type of a program: it yields requests, is sent responses and returns a result."""
 
 _KEPT_RUNNING = 256
 
 ASKS_MOST = 10_000
-"""Answers that one program gets at most: one that asks for more never comes to its end."""
+"""The maximum number of responses to one program; beyond it the program counts as endless."""
 
 
 class ProgramError(Exception):
-    """A program has raised; the text begins with file and line."""
+    """A program raised an exception. The message starts with the file and line."""
 
 
 class NeverEnds(ProgramError):
-    """A program has asked so often that it does not seem to come to its end."""
+    """A program has exceeded the limit on requests, and appears not to terminate."""
 
 
 class NoProgram(ProgramError):
-    """What should be a program is none, and breaks what is agreed with whoever runs it.
+    """A function violates the contract of a program.
 
-    The text begins with file and line, and says what would be right.
+    The message starts with the file and line, and says what is expected.
     """
 
 
 @cache
 def _arguments_of(program: str, given: int) -> Any:
-    """Of the first so many: a program may be begun without those that have a default."""
+    """Return the types of the first ``given`` arguments; the others may have defaults."""
     function = _function(program)
     try:
         hints = get_type_hints(function, include_extras=True)
@@ -80,16 +79,18 @@ def _arguments_of(program: str, given: int) -> Any:
 
 
 def _as_the_program_says(waiting: Any) -> Any:
-    """The annotations of the program's arguments, for whoever asks what they stand for."""
+    """Return the annotations of the program's arguments, which give their sorts."""
     return _arguments_of(waiting.program, len(waiting.arguments))
 
 
 @frozen(slots=False)
 class Waiting(Generic[Asked, Answer, Result]):
-    """A program that waits for an answer.
+    """A suspended program that is waiting for a response.
 
-    ``program``: ``module:function``; ``arguments``: what it was begun with; ``answers``: those that
-    it has had, in order. ``asked``: what it wants to know next, which follows from the others.
+    - ``program``: its function, as ``module:function``.
+    - ``arguments``: the arguments that it was started with.
+    - ``answers``: the responses that it has received, in order.
+    - ``asked``: its pending request, which follows from the other fields.
     """
 
     program: str = field(metadata={"digest": FUNCTION_NAME})
@@ -100,18 +101,18 @@ class Waiting(Generic[Asked, Answer, Result]):
 
 @frozen(slots=False)
 class Finished(Generic[Result]):
-    """A program has come to its end, with this result.
+    """A program that has returned.
 
-    ``result``: what it has returned.
+    ``result``: its return value.
     """
 
     result: Result
 
 
 def program(function: Function) -> Function:
-    """Declares a program; the function stays what it is.
+    """Check that a function is a valid program, and return it unchanged.
 
-    Raises :class:`NoProgram` when it could not be found again by its name, or never asks.
+    Raises :class:`NoProgram` if it is not a top-level function or not a generator.
     """
     code = function.__code__
     at = f"{code.co_filename}:{code.co_firstlineno}"
@@ -131,9 +132,9 @@ def program(function: Function) -> Function:
 def begin(
     function: Callable[[*Arguments], Generator[Asked, Answer, Result]], *arguments: *Arguments
 ) -> Waiting[Asked, Answer, Result] | Finished[Result]:
-    """Run a program on hashable arguments until it first asks, or to its end.
+    """Run a program with hashable arguments until its first request or its end.
 
-    Raises :class:`ProgramError` when it raises.
+    Raises :class:`ProgramError` if the program raises.
     """
     name = f"{function.__module__}:{function.__qualname__}"
     return _go_on(name, arguments, (), _started(name, arguments), None)
@@ -142,9 +143,9 @@ def begin(
 def resume(
     waiting: Waiting[Asked, Answer, Result], answer: Answer
 ) -> Waiting[Asked, Answer, Result] | Finished[Result]:
-    """Give a program the answer that it waits for, and run it until it asks again.
+    """Send a program its response, and run it until its next request or its end.
 
-    Raises :class:`ProgramError` when it raises.
+    Raises :class:`ProgramError` if the program raises.
     """
     if len(waiting.answers) >= ASKS_MOST:
         name = waiting.program.partition(":")[2]
@@ -157,7 +158,7 @@ def resume(
 
 
 def place_of(waiting: Waiting[Any, Any, Any]) -> str:
-    """``file:line`` of the yield at which the program waits, the innermost one."""
+    """Return ``file:line`` of the innermost ``yield`` at which the program is suspended."""
     running = _running.take(waiting)
     if running is None:
         running = _run_again(waiting)
@@ -169,33 +170,33 @@ def place_of(waiting: Waiting[Any, Any, Any]) -> str:
 
 
 def place_of_start(name: str) -> str:
-    """``file:line`` of the program that a value calls ``module:function``."""
+    """Return ``file:line`` of the definition of the program ``module:function``."""
     code = _function(name).__code__
     return f"{code.co_filename}:{code.co_firstlineno}"
 
 
 class _Running:
-    """The generators that wait already, by the identity of their value, oldest first."""
+    """A cache of suspended generators, keyed by the identity of their value, oldest first."""
 
     def __init__(self, most: int) -> None:
         self._most = most
         self._kept: dict[int, tuple[ref[Any], Generator[Any, Any, Any]]] = {}
 
     def keep(self, waiting: Waiting[Any, Any, Any], running: Generator[Any, Any, Any]) -> None:
-        """Keep it until the value is gone, or too many others have come."""
+        """Cache a generator until its value is garbage-collected or the entry is evicted."""
         kept, key = self._kept, id(waiting)
         if len(kept) >= self._most:
             del kept[next(iter(kept))]
-        # No Python code runs in the callback: an interrupt that came there would be lost.
+        # The callback must run no Python code, because an interrupt raised there would be lost.
         kept[key] = (ref(waiting, partial(kept.pop, key)), running)
 
     def take(self, waiting: Waiting[Any, Any, Any]) -> Generator[Any, Any, Any] | None:
-        """The generator of this very value, which from now on is its caller's."""
+        """Remove and return the generator of this exact value, or None."""
         found = self._kept.pop(id(waiting), None)
         return None if found is None else found[1]
 
     def cache_clear(self) -> None:
-        """Forget all: each is run again when it is needed."""
+        """Drop all generators. Each program is re-run when it is next resumed."""
         self._kept.clear()
 
 
@@ -203,7 +204,7 @@ _running = _Running(_KEPT_RUNNING)
 
 
 def _function(name: str) -> Any:
-    """The function that this program is now."""
+    """Return the function that currently has this ``module:function`` name."""
     module_name, _, function_name = name.partition(":")
     module = sys.modules.get(module_name)
     if module is None:
@@ -218,7 +219,7 @@ def _function(name: str) -> Any:
 
 
 def _started(name: str, arguments: tuple[Any, ...]) -> Generator[Any, Any, Any]:
-    """The program's generator, not yet run."""
+    """Return a new generator of the program, not yet advanced."""
     started = _function(name)(*arguments)
     if not isinstance(started, GeneratorType):
         raise NoProgram(
@@ -229,7 +230,7 @@ def _started(name: str, arguments: tuple[Any, ...]) -> Generator[Any, Any, Any]:
 
 
 def _run_again(waiting: Waiting[Any, Any, Any]) -> Generator[Any, Any, Any]:
-    """A generator that has come to where the value stands."""
+    """Re-run a program with its recorded responses, and return the suspended generator."""
     running = _started(waiting.program, waiting.arguments)
     try:
         asked = next(running)
@@ -265,7 +266,7 @@ def _go_on(
 
 
 def _blame(running: Generator[Any, Any, Any], error: Exception) -> str:
-    """Which line of the program has raised what."""
+    """Describe an exception with the line of the program that raised it."""
     code = running.gi_code  # type: ignore[attr-defined]
     frames = traceback.extract_tb(error.__traceback__)
     own = [frame for frame in frames if frame.filename == code.co_filename] or frames

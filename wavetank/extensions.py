@@ -1,9 +1,9 @@
-"""What users bring: invariants, faults, controllers and worlds from their own files.
+"""Loads extensions: the user's own invariants, faults, controllers and models.
 
-A file or module is imported by name (``--with``, in pytest ``--tank-invariants``) or found
-through the entry point group ``wavetank.invariants``. Its ``@always``... invariants declare
-themselves when it is imported; ``wavetank.own`` has what it may import and call. A file is known
-again by where it is, by its name or by its content, however it is written on the command line.
+A file or module is imported by name (``--with``; in pytest ``--tank-invariants``) or found through
+the entry point group ``wavetank.invariants``. Its invariants register themselves on import, and
+``wavetank.own`` is its API. A trace recognizes a file by its path, its name or its content, however
+it is spelled on the command line.
 """
 
 from __future__ import annotations
@@ -35,15 +35,16 @@ from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.worlds import SHIPPED, invariants_of, is_extended, layer_named, world_names
 
 GROUP = "wavetank.invariants"
-"""The entry points under which packages announce modules of theirs."""
+"""The entry point group in which installed packages list their extension modules."""
 
 
 @frozen
 class Extension:
-    """A file or module of the user's own that has been loaded.
+    """A loaded extension file or module.
 
-    ``given``: as the user wrote it; ``path``: the file, None for a module; ``content``: a digest
-    of the file.
+    - ``given``: its name as the user wrote it.
+    - ``path``: the file, or None for a module.
+    - ``content``: a digest of the file.
     """
 
     given: str
@@ -52,7 +53,7 @@ class Extension:
 
     @classmethod
     def of(cls, given: str) -> Extension:
-        """Of the file or module that the user named; it need not be there."""
+        """Describe the file or module that the user named. It need not exist."""
         if Path(given).suffix != ".py":
             return cls(given)
         path = shipped(Path(given))
@@ -63,7 +64,9 @@ class Extension:
         return cls(given, path.resolve(), content)
 
     def is_meant_by(self, name: str, content: str) -> bool:
-        """Whether a trace that names ``name``, with that content if it says so, means this one."""
+        """Return whether a trace's extension ``name``, with digest ``content`` or "", is this
+        one.
+        """
         if self.path is None:
             return name == self.given
         same = self.path in (Path(name).resolve(), Path(name))
@@ -74,9 +77,9 @@ _loaded: list[Extension] = []
 
 
 def _may_announce(place: str) -> bool:
-    """Whether a package in this directory of ``sys.path`` may announce something.
+    """Return whether a package in this ``sys.path`` entry may list an extension.
 
-    ``importlib.metadata`` reads all that is installed, a tenth of what a short command takes.
+    This avoids ``importlib.metadata``, whose scan takes a tenth of the time of a short command.
     """
     folder = Path(place)
     if folder.is_file() or folder.suffix == ".egg":
@@ -87,7 +90,7 @@ def _may_announce(place: str) -> bool:
 
 @cache
 def _installed() -> tuple[str, ...]:
-    """The modules that installed packages announce: each is looked into, so this is asked once."""
+    """Return the extension modules of installed packages. Cached, because the scan is slow."""
     if not any(map(_may_announce, sys.path)):
         return ()
     from importlib.metadata import entry_points
@@ -96,14 +99,14 @@ def _installed() -> tuple[str, ...]:
 
 
 def load_extensions(names: Iterable[str] = ()) -> None:
-    """Import the modules or files that the user named, and those that are installed.
+    """Import the installed extensions and the named files or modules.
 
-    Raises ``BadInput`` naming file and line when one cannot be imported, or breaks the contract.
+    Raises ``BadInput`` with file and line if one cannot be imported or violates the contract.
     """
-    brought = (*_installed(), *names)
-    if brought:
+    extension_names = (*_installed(), *names)
+    if extension_names:
         _import_shipped()
-    for name in brought:
+    for name in extension_names:
         before = set(declared())
         _import(name)
         check_invariants(inv for inv in declared() if inv not in before)
@@ -113,7 +116,7 @@ def load_extensions(names: Iterable[str] = ()) -> None:
 
 
 def _import_shipped() -> None:
-    """All that wavetank declares, so that a name that is taken is told at the user's own line."""
+    """Import the built-in invariants first, so that a name clash is reported at the user's line."""
     for module in dict.fromkeys(
         module for world in SHIPPED for module in invariants_of(world.name)
     ):
@@ -125,12 +128,12 @@ def _key(extension: Extension) -> str:
 
 
 def loaded_extensions() -> tuple[Extension, ...]:
-    """What has been loaded, in that order."""
+    """Return the loaded extensions, in loading order."""
     return tuple(_loaded)
 
 
 def place_in_loaded(trace: TracebackType | None) -> str | None:
-    """``file:line`` of the innermost frame within a user's own file; None when there is none."""
+    """Return ``file:line`` of the innermost frame in an extension, or None."""
     files = {str(path) for path in _files}
     for extension in _loaded:
         module = sys.modules.get(extension.given)
@@ -141,7 +144,7 @@ def place_in_loaded(trace: TracebackType | None) -> str | None:
 
 
 def missing_extensions(needed: Iterable[tuple[str, str]]) -> tuple[str, ...]:
-    """Those that have not been loaded, of files and modules given as (name, content)."""
+    """Return the names of the ``(name, content)`` extensions that are not loaded."""
     return tuple(
         name
         for name, content in needed
@@ -152,7 +155,7 @@ def missing_extensions(needed: Iterable[tuple[str, str]]) -> tuple[str, ...]:
 def extensions_behind(
     layer: str, invariant: Invariant, actions: Iterable[Action]
 ) -> tuple[Extension, ...]:
-    """The user's own files that a counterexample cannot be replayed without."""
+    """Return the extensions that are needed to replay a counterexample."""
     own = (
         not invariant.check.__module__.startswith("wavetank.invariants.")
         or any(not type(action).__module__.startswith("wavetank.model.") for action in actions)
@@ -180,7 +183,7 @@ def _import(name: str) -> None:
 
 
 def _broken(name: str, error: BaseException) -> BadInput:
-    """What is wrong with a user's module, and where."""
+    """Return the error for an extension that failed to import, with file and line."""
     if isinstance(error, SyntaxError):
         return BadInput(f"{error.filename}:{error.lineno}: cannot be imported: {error.msg}")
     if isinstance(error, NoProgram):
@@ -193,7 +196,7 @@ def _broken(name: str, error: BaseException) -> BadInput:
 
 
 _files: dict[Path, str] = {}
-"""The module that each file has been imported as."""
+"""The module name under which each extension file was imported."""
 
 
 def module_name_for(path: Path) -> str:
@@ -225,10 +228,10 @@ def _import_file(path: Path) -> None:
 
 
 def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invariant, ...]:
-    """All invariants that apply to the layer, shipped and the user's own.
+    """Return the built-in and user-defined invariants that apply to a model.
 
-    Those that an anomaly makes false of real systems are in it only for that ``anomaly`` (its
-    id), or for None.
+    An invariant that real systems violate because of an anomaly is included only if ``anomaly`` is
+    that anomaly's ID, or None.
     """
     parts = [component.name for component in layer.components]
     for module in invariants_of(layer.name):
@@ -241,7 +244,7 @@ def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invaria
 
 
 def invariant_named(layer: Layer[Any], name: str) -> Invariant:
-    """The invariant of this name. Raises ``BadInput`` with the nearest names."""
+    """Return the invariant of this name. Raises ``BadInput`` with the closest names."""
     known = {inv.name: inv for inv in (*invariants_for(layer, None), *OF_EVERY_WORLD)}
     if name not in known and RENAMED_INVARIANTS.get(name) in known:
         warn_deprecated(f"the invariant name {name}", RENAMED_INVARIANTS[name])
@@ -264,5 +267,5 @@ def invariant_named(layer: Layer[Any], name: str) -> Invariant:
 
 
 def has(world: str, name: str) -> bool:
-    """Whether the world of this name has an invariant of that name."""
+    """Return whether the model named ``world`` has an invariant of this name."""
     return any(inv.name == name for inv in invariants_for(layer_named(world), None))

@@ -1,7 +1,7 @@
-"""Which wavetank this is.
+"""The version of wavetank.
 
-In a module of its own: in the folder that holds an editable clone, Python takes the clone itself
-for the package ``wavetank``, finds all modules in it, and never runs the package's own lines.
+It has its own module because, in the folder that contains an editable clone, Python takes the clone
+for a namespace package ``wavetank`` and never runs ``wavetank/__init__.py``.
 """
 
 __version__ = "0.2.0"

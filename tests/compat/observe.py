@@ -28,12 +28,12 @@ def _without_local_constants():
 
     collect = providers._get_local_constants
     providers._get_local_constants = providers.Constants
-    providers.CONSTANTS_CACHE.clear()
+    providers.CONSTANTS_CACHE.cache.clear()
     try:
         yield
     finally:
         providers._get_local_constants = collect
-        providers.CONSTANTS_CACHE.clear()
+        providers.CONSTANTS_CACHE.cache.clear()
 
 
 def hunted_actions(world, driver, seed, steps, defect=None):

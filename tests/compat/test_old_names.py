@@ -13,7 +13,6 @@ import pytest
 
 from tests.apart import apart
 from tests.compat.fixtures import RELEASES, frozen
-from tests.compat.removed_names import REMOVED
 from tests.paths import ROOT
 from wavetank.compat.imports import aliases
 
@@ -47,8 +46,9 @@ def unresolved(module, names):
 
 
 def test_every_name_resolves_except_those_listed_as_removed(run):
-    groups = (group.items() for group in REMOVED.values())
-    removed = {(module, name) for each in groups for module, of in each for name in of.split()}
+    lines = (ROOT / "tests" / "compat" / "removed_names.txt").read_text().splitlines()
+    rows = (line.split() for line in lines if line and not line.startswith("#"))
+    removed = {(module, name) for module, *names in rows for name in names}
 
     def check():
         missing = set()

@@ -1,7 +1,7 @@
-"""Ways to rare situations and to counterexamples, kept from one hunt to the next.
+"""The corpus: action sequences that reach rare coverage targets or violations, kept across hunts.
 
-A corpus is plain data: it goes to workers and into files as it is. It only ever says where to
-look: a way is run again, with all invariants, and what the model of today cannot do is passed over.
+A corpus is JSON data, so it goes to workers and files unchanged. It only guides the search: each
+sequence is run again with all invariants, and actions that are no longer possible are skipped.
 """
 
 from __future__ import annotations
@@ -19,36 +19,38 @@ from wavetank.traces.codec import build, plain
 from wavetank.traces.trace_file import replace_file
 
 Way: TypeAlias = list[dict[str, Any]]
-"""Actions, as a trace file has them."""
+"""A sequence of actions, in the format of a trace file."""
 
 Corpus: TypeAlias = dict[str, dict[str, list[Way]]]
-"""By world and configuration, then by situation or broken invariant: the ways there."""
+"""Action sequences by model and configuration, then by coverage target or violated invariant."""
 
 FORMAT = "wavetank corpus"
 
 WAYS = 2
-"""Kept for each situation: the shortest that is known, and the latest."""
+"""The number of sequences kept for each target: the shortest and the latest."""
 
 
 def shelf_of(layer: Layer[Any], config: Any) -> str:
-    """Under which name the ways of a configuration are kept, also that of their file."""
+    """Return the corpus key of a configuration, which is also the stem of its file name."""
     return f"{layer.name}-{digest(config)}"
 
 
 def way_of(layer: Layer[Any], actions: Sequence[Action]) -> Way:
-    """The actions as data."""
+    """Return the actions as JSON data."""
     return [{"do": layer.name_of(action), **plain(action)} for action in actions]
 
 
 def ways_in(corpus: Corpus, layer: Layer[Any], config: Any) -> Iterator[list[Action]]:
-    """The ways that are known in this configuration; what was come to last is first."""
+    """Yield the sequences of a configuration, the most recently reached target first."""
     shelf = corpus.get(shelf_of(layer, config), {}) if corpus else {}
     for way in [way for ways in reversed(shelf.values()) for way in ways]:
         yield actions_of(layer, way)
 
 
 def actions_of(layer: Layer[Any], way: Way) -> list[Action]:
-    """Those that the layer knows; others are of another release, or of a user's own file."""
+    """Decode a sequence, skipping unknown actions, such as those of an extension that is not
+    loaded.
+    """
     kinds = {row.name: row.action for row in layer.rules}
     actions = []
     for item in way:
@@ -59,7 +61,7 @@ def actions_of(layer: Layer[Any], way: Way) -> list[Action]:
 
 
 def merged(older: Corpus, newer: Corpus) -> Corpus:
-    """Both in one; neither is changed."""
+    """Return the union of two corpora, without changing either."""
     whole = dict(older)
     for name, shelf in newer.items():
         both = whole[name] = dict(older.get(name, {}))
@@ -71,7 +73,7 @@ def merged(older: Corpus, newer: Corpus) -> Corpus:
 
 
 def read_corpus(folder: Path, layer: str) -> Corpus:
-    """What the folder has of a world; it need not be there. Raises ``BadInput``."""
+    """Read a model's corpus from ``folder``, which need not exist. Raises ``BadInput``."""
     return {path.stem: _read(path) for path in sorted(folder.glob(f"{layer}-*.corpus"))}
 
 
@@ -90,7 +92,7 @@ def _read(path: Path) -> dict[str, list[Way]]:
 
 
 def write_corpus(folder: Path, corpus: Corpus) -> None:
-    """Add to what the folder has; each file appears whole. Raises ``BadInput``."""
+    """Merge a corpus into the files of ``folder``, each atomically. Raises ``BadInput``."""
     for name, shelf in corpus.items():
         path = folder / f"{name}.corpus"
         both = merged({name: _read(path)} if path.exists() else {}, {name: shelf})

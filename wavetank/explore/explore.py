@@ -1,4 +1,4 @@
-"""An exhaustive search as a whole: the quickest method that passes its checks, and a trace."""
+"""Runs an exhaustive search with the fastest method that passes its self-checks."""
 
 from __future__ import annotations
 
@@ -36,12 +36,14 @@ SYMMETRIC = ("symmetry", "spot checks")
 
 @frozen
 class Method:
-    """The shortcuts of a search.
+    """The optimizations and reductions of a search.
 
-    ``tables``: the kinds that are left to try, the first in use: ``group``, ``parts``.
-    ``symmetry``: the names of what is interchangeable. ``confluence``: silent steps are passed
-    over. ``given_up``: which shortcuts do not apply and why, in words. ``spot_checks``: not all
-    worlds are held against their twins.
+    - ``tables``: the kinds of transition table left to try (``group``, ``parts``); the first is in
+      use.
+    - ``symmetry``: the names of the symmetries in use.
+    - ``confluence``: whether silent steps are skipped.
+    - ``given_up``: messages on the reductions that do not apply, with the reasons.
+    - ``spot_checks``: symmetry is verified for only a sample of the states.
     """
 
     tables: list[str]
@@ -51,13 +53,17 @@ class Method:
     spot_checks: bool = False
 
     def without(self, what: str, why: str) -> Method:
-        """The next method, when a check has failed: without that, or else without any shortcut."""
-        there = [each for each in ("confluence", "symmetry", "tables") if getattr(self, each)]
-        if not there:
+        """Return the method to try after a check of ``what`` has failed.
+
+        If ``what`` is not in use, another reduction is dropped. Raises ``BadInput`` if none is
+        left.
+        """
+        in_use = [each for each in ("confluence", "symmetry", "tables") if getattr(self, each)]
+        if not in_use:
             raise BadInput(
                 f"{why}; expected steps and invariants that depend on their arguments alone"
             )
-        what = what if what in there else there[0]
+        what = what if what in in_use else in_use[0]
         if what == "confluence":
             left = evolve(self, confluence=False)
         elif what == "symmetry":
@@ -71,11 +77,14 @@ class Method:
 
 @frozen
 class Explored:
-    """What a search has shown.
+    """The result of an exhaustive search.
 
-    ``question``: what it was about. ``searched``: how far it came. ``how``: the way of searching in
-    words, ``method`` its shortcuts, with so many ``renamings``. ``collision``: the chance at most
-    that two worlds were taken for one. ``trace``: the counterexample, None for none.
+    - ``question``: what was searched.
+    - ``searched``: the counts, and why the search stopped.
+    - ``how``, ``method``: a description of the search method, and its reductions.
+    - ``renamings``: the number of symmetry permutations.
+    - ``collision``: an upper bound on the probability that two states shared a fingerprint.
+    - ``trace``: the counterexample, or None.
     """
 
     question: Question
@@ -99,15 +108,16 @@ def explore(
     means: Means = ALONE,
     on_progress: Progress = lambda searched: None,
 ) -> Explored:
-    """Search with the ``defect`` put back, if there is one.
+    """Search a state space, with ``defect`` injected if given.
 
-    ``exact``: places are known again by all of them, not by a fingerprint. ``how``: by ``tables``
-    where there are any, world by world (``plain``), or by tables and ``symmetry``, perhaps with
-    ``spot checks`` only. ``confluence``: silent steps are passed over. ``liveness``: the question's
-    ``eventually`` invariants are asked too. A shortcut that fails its check is given up, and the
-    search begins again.
+    - ``exact``: compare whole states instead of fingerprints.
+    - ``how``: with ``tables`` where the model has them, state by state (``plain``), or with tables
+      and ``symmetry``, optionally verified by ``spot checks`` only.
+    - ``confluence``: skip silent steps.
+    - ``liveness``: also check the ``eventually`` invariants.
 
-    Raises ``BadInput`` for what does not go together, and for a checkpoint of something else.
+    If a reduction fails its self-check, it is dropped and the search restarts. Raises ``BadInput``
+    for incompatible options and for a checkpoint of a different search.
     """
     _check(limits, means, how, exact=exact, confluence=confluence, liveness=liveness)
     with put_back(defect), ExitStack() as stack:
@@ -185,7 +195,9 @@ def _check(
 
 
 def _start(question: Question) -> Any:
-    """The world where the search begins; the initial one if something breaks before."""
+    """Return the state where the search begins, or the initial state if its prefix has a
+    violation.
+    """
     try:
         return beginning(question).world
     except Broken:
@@ -193,7 +205,7 @@ def _start(question: Question) -> Any:
 
 
 def _method(question: Question, how: How, confluence: bool) -> Method:
-    """The one that is tried first."""
+    """Return the method to try first."""
     layer = question.layer
     tables = ["group"] * (layer.name == "raft") + ["parts"] * bool(layer.parts)
     method = Method([] if how == "plain" else tables, confluence=confluence)
@@ -235,7 +247,7 @@ def _space(question: Question, method: Method, renamings: Renamings | None) -> S
 
 
 def _about(question: Question, defect: Defect | None) -> dict[str, Any]:
-    """All on which it depends what a search finds, for its checkpoint."""
+    """Return everything that the result of a search depends on, to identify its checkpoint."""
     further = [(bound.name, bound.most) for bound in question.at_most]
     invariants, files = [inv.name for inv in question.invariants], own_files(question)
     sources = code_digest(("model", "invariants", "defects", "explore"), files)
@@ -252,7 +264,7 @@ def _about(question: Question, defect: Defect | None) -> dict[str, Any]:
 def _trace(
     question: Question, way: tuple[Action, ...], loop: tuple[Action, ...], defect: Defect | None
 ) -> Trace:
-    """The way to what is broken as a run, in which the invariants are asked again."""
+    """Run the path to a violation with the invariants checked again, and return its trace."""
     checker: Checker[Any] = Checker.of(question.layer, question.invariants)
     with watched():
         run = Run(question.layer, question.config, checker)

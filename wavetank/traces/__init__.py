@@ -1,1 +1,1 @@
-"""Traces as values and as files."""
+"""Traces: recording, saving, loading and replaying counterexamples."""

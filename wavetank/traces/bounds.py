@@ -1,7 +1,6 @@
-"""Whether a configuration from a file is one that a run can be made of, and in reasonable time.
+"""Validates the limits in a configuration that was read from a file.
 
-A file may say anything; numbers below 0 or beyond all reason, and budgets of faults that there
-are none of, are refused before a world is built.
+Negative or excessive numbers and budgets for unknown faults are rejected before a state is built.
 """
 
 from __future__ import annotations
@@ -15,39 +14,39 @@ from wavetank.model.world import Layer
 from wavetank.support.errors import BadInput, nearest
 
 MOST = 10_000
-"""Of anything in a configuration that is counted: members, clients, requests, rounds."""
+"""The maximum for any count in a configuration: members, clients, requests or rounds."""
 
 
 def check_config(layer: Layer[Any], config: Any, where: str) -> None:
-    """Raises ``BadInput`` naming the file and the path of the first value that is out of bounds."""
+    """Raise ``BadInput`` with the file and JSON path of the first value that is out of bounds."""
     names = {row.fault for row in layer.rules if row.fault is not None}
     _check(config, layer.config(), names, where, "$.config")
 
 
-def _check(config: Any, usual: Any, faults: set[str], where: str, path: str) -> None:
-    """The numbers of a configuration, and of those within it; objects of the API are not looked at.
+def _check(config: Any, defaults: Any, faults: set[str], where: str, path: str) -> None:
+    """Check the numbers of a configuration and of nested configurations, but not of API objects.
 
-    A number that is the usual one is always right.
+    A value that equals the default is always accepted.
     """
     for field in attrs.fields(type(config)):
         value = getattr(config, field.name)
-        normal = getattr(usual, field.name, None)
-        here = f"{path}.{field.name}"
-        if value == normal:
+        default = getattr(defaults, field.name, None)
+        field_path = f"{path}.{field.name}"
+        if value == default:
             continue
         if isinstance(value, int) and not isinstance(value, bool):
-            _check_number(value, where, here)
+            _check_number(value, where, field_path)
         elif field.name == "faults" and isinstance(value, FrozenMap):
             for name, number in value.items():
-                if name not in faults and name not in (normal or ()):
+                if name not in faults and name not in (default or ()):
                     known = ", ".join(sorted(faults))
                     raise BadInput(
-                        f"{where}: {here}: unknown fault {name!r}{nearest(name, faults)}; "
+                        f"{where}: {field_path}: unknown fault {name!r}{nearest(name, faults)}; "
                         f"there are: {known}"
                     )
-                _check_number(number, where, f"{here}.{name}")
-        elif attrs.has(type(value)) and attrs.has(type(normal)):
-            _check(value, normal, faults, where, here)
+                _check_number(number, where, f"{field_path}.{name}")
+        elif attrs.has(type(value)) and attrs.has(type(default)):
+            _check(value, default, faults, where, field_path)
 
 
 def _check_number(value: int, where: str, path: str) -> None:

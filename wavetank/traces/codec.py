@@ -1,9 +1,9 @@
-"""Values of the model to plain JSON data and back, strictly.
+"""Strict conversion between model values and JSON data.
 
-attrs classes are objects, ``FrozenMap`` and tuples are objects and arrays, enums their values; an
-API object is what it is in a manifest.
-A field that may hold one of several classes carries the class's name under ``kind``. Nothing in a
-file is executed: classes come from the annotations of the model, never from the file.
+attrs instances and ``FrozenMap`` become objects, tuples become arrays and enums their values. An
+API object is written as in a manifest. A field that may hold one of several classes stores the
+class name under ``kind``. Nothing in a file is executed: classes come only from the model's
+annotations.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ _API_CLASSES = frozenset(row.cls for row in ROWS)
 
 
 def plain(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
-    """``value`` as JSON data. ``terse``: fields that have their default are left out.
+    """Return ``value`` as JSON data. With ``terse``, fields that have their default are omitted.
 
-    ``hint`` is the annotation under which it stands; of a union of classes, an object says which.
+    ``hint`` is the value's annotation. If it is a union of classes, the object records its class.
     """
     if _is_api_class(type(value)):
         return encode_object(value, terse=terse)
@@ -57,7 +57,7 @@ def plain(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
 
 
 def _default(field: attrs.Attribute[Any]) -> Any:
-    """The default of a field; an object that equals nothing when it has none."""
+    """Return a field's default, or an object that equals nothing if it has none."""
     if field.default is attrs.NOTHING:
         return object()
     factory = getattr(field.default, "factory", None)
@@ -65,7 +65,7 @@ def _default(field: attrs.Attribute[Any]) -> Any:
 
 
 def _tuple_args(hint: Any) -> tuple[Any, ...]:
-    """The arguments of ``tuple[...]``, also where None may stand instead."""
+    """Return the arguments of a ``tuple[...]`` annotation, which may be optional."""
     if typing.get_origin(hint) is tuple:
         return typing.get_args(hint)
     alternatives = typing.get_args(hint) if _is_union(hint) else ()
@@ -82,16 +82,16 @@ def _hints(kind: Any) -> dict[str, Any]:
 
 
 def _classes(hint: Any) -> list[Any]:
-    """The attrs classes among the alternatives of a union."""
+    """Return the attrs classes among the members of a union."""
     if _is_union(hint):
         return [each for each in typing.get_args(hint) if attrs.has(each)]
     return []
 
 
 def build(kind: Any, data: Any, where: str, path: str) -> Any:
-    """A value of the class or annotation ``kind`` from JSON ``data``.
+    """Build a value of the class or annotation ``kind`` from JSON ``data``.
 
-    ``where`` and ``path`` say where the data stands: the file, and the JSON path in it.
+    ``where`` and ``path`` are the file and the JSON path, for error messages.
     """
     kind = without_sort(kind)
     origin = typing.get_origin(kind)
@@ -129,12 +129,12 @@ def build(kind: Any, data: Any, where: str, path: str) -> Any:
 
 
 def _is_api_class(kind: Any) -> bool:
-    """Whether the class is of whole API objects, which are written as Kubernetes writes them."""
+    """Return whether ``kind`` is a class of top-level API objects, which use the wire format."""
     return kind is KubeObject or kind is CustomResource or kind in _API_CLASSES
 
 
 def _build_api_object(kind: Any, data: Any, where: str, path: str) -> Any:
-    """An API object, its defaults filled in; ``kind``: its class, or any kind's protocol."""
+    """Build an API object with its defaults. ``kind`` is its class, or ``KubeObject`` for any."""
     try:
         row = row_of(data, undefined=True)
         struct = openapi.struct_of(data["apiVersion"], row.kind)
@@ -174,13 +174,13 @@ def _build_scalar(kind: Any, data: Any, where: str, path: str) -> Any:
         names = {int: "a whole number", str: "a string", bool: "true or false"}
         raise BadInput(f"{where}: {path}: expected {names.get(kind, kind)}, found {shown(data)}")
     if isinstance(data, str):
-        is_a_key = path.endswith((".key", ".range_end"))  # of etcd, where a zero means something
+        is_a_key = path.endswith((".key", ".range_end"))  # etcd keys may contain NUL
         check_text(data.replace("\0", "") if is_a_key else data, where, path)
     return data
 
 
 def check_text(text: str, where: str, path: str) -> None:
-    """Refuse what must not reach a terminal: control characters and half characters."""
+    """Reject text that is unsafe to print: control characters and lone surrogates."""
     for letter in text:
         if unicodedata.category(letter) in ("Cc", "Cs") and letter not in "\n\t":
             raise BadInput(f"{where}: {path}: expected text, found the character {letter!r}")

@@ -1,4 +1,4 @@
-"""Saves what a hunt has found; where that cannot be written, says so and loses nothing else."""
+"""Saves the traces of a hunt, and reports a failure to write instead of raising it."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from wavetank.traces.trace_file import save_trace
 
 @frozen
 class Kept:
-    """What has become of some counterexamples.
+    """The result of saving some traces.
 
-    ``paths``: the file of each trace, in order; None where it could not be written.
-    ``complaint``: why not, in words; empty when all were saved or nothing was to be.
+    - ``paths``: the file of each trace, in order; None if it was not written.
+    - ``complaint``: the error message; empty if all were saved or saving was off.
     """
 
     paths: tuple[Path | None, ...]
@@ -26,12 +26,12 @@ class Kept:
 
     @property
     def saved(self) -> tuple[Path, ...]:
-        """Those that were written."""
+        """The files that were written."""
         return tuple(path for path in self.paths if path is not None)
 
 
 def keep(traces: Sequence[Trace], folder: Path | None) -> Kept:
-    """Save each trace in ``folder``; None saves nothing."""
+    """Save each trace in ``folder``. Nothing is saved if it is None."""
     if folder is None:
         return Kept((None,) * len(traces))
     paths: list[Path | None] = []
@@ -46,35 +46,35 @@ def keep(traces: Sequence[Trace], folder: Path | None) -> Kept:
 
 
 class Meanwhile:
-    """What is saved in ``folder`` while a hunt goes on, lest it be killed."""
+    """Saves provisional traces during a hunt, so that they survive if the process is killed."""
 
     def __init__(self, folder: Path | None) -> None:
         self._folder = folder
         self._made: set[Path] = set()
 
     def save(self, trace: Trace) -> None:
-        """One more; a file that was there already is not ours."""
+        """Save a provisional trace. A file that already existed is never deleted later."""
         if self._folder is not None:
             before = set(self._folder.glob("*.json"))
             self._made |= set(keep((trace,), self._folder).saved) - before
 
     def give_way_to(self, traces: Sequence[Trace]) -> None:
-        """These are what the hunt tells in the end: once they are saved, our others go."""
+        """Save the final traces and, if that succeeds, delete the other provisional ones."""
         kept = keep(traces, self._folder)
         for path in () if kept.complaint else self._made - set(kept.saved):
             path.unlink(missing_ok=True)
 
 
 def why_not_writable(folder: Path) -> str | None:
-    """Why no trace could be saved in ``folder`` (which need not exist yet); None: it could.
+    """Return why traces cannot be saved in ``folder``, or None if they can.
 
-    Looks and writes nothing.
+    The folder need not exist. Nothing is written.
     """
-    there = folder
-    while not os.path.lexists(there) and there != there.parent:
-        there = there.parent
-    if not there.is_dir():
-        return f"{folder}: cannot be a folder of traces: {there} is a file"
-    if not os.access(there, os.W_OK | os.X_OK):
-        return f"{folder}: cannot be written: {there} is read-only here"
+    existing = folder
+    while not os.path.lexists(existing) and existing != existing.parent:
+        existing = existing.parent
+    if not existing.is_dir():
+        return f"{folder}: cannot be a folder of traces: {existing} is a file"
+    if not os.access(existing, os.W_OK | os.X_OK):
+        return f"{folder}: cannot be written: {existing} is read-only here"
     return None

@@ -1,4 +1,4 @@
-"""From a run that has findings to the trace that records it."""
+"""Builds the trace of a run that has violated an invariant."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from wavetank.version import __version__
 
 
 def made_by(extensions: Sequence[Extension] = ()) -> dict[str, str]:
-    """The versions of what makes a trace, and the user's own files that it needs.
+    """Return a trace's ``made_by``: the versions in use and the extensions that it needs.
 
-    The files by the names that the user gave, in order, and by digests of what is in them.
+    Extensions are listed in order, by the names that the user gave and by digests of their content.
     """
     versions = {"wavetank": __version__, "python": python_version()}
     if not extensions:
@@ -30,9 +30,9 @@ def made_by(extensions: Sequence[Extension] = ()) -> dict[str, str]:
 def trace_of(
     run: Run[Any], defect: Defect | None, driver: str, seed: int | None, *, digested: bool = True
 ) -> Trace:
-    """The trace of a run that has findings. Call it with the defect put back.
+    """Return the trace of a run that has findings. The defect must be injected during the call.
 
-    ``digested``: with the digests along the way, for which all of it is run once more.
+    ``digested``: also compute the state digests, which runs all actions once more.
     """
     finding = run.findings[0]
     verdict = "violated" if run.calm is None else run.calm.verdict

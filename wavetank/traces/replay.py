@@ -1,8 +1,8 @@
-"""Runs a trace again, exactly, and says what has become of it.
+"""Replays a trace and reports whether it still reproduces.
 
-Four things can have happened since it was saved: it still shows the same broken invariant, it
-breaks another one, everything holds now, or the model has changed so that a step is not possible
-any more. Where the digests along the way differ, the first such step is named as well.
+There are four outcomes: the same invariant is violated, another one is, all hold, or the model has
+changed so that a step is no longer enabled. The first step whose state differs from the saved
+digest is also reported.
 """
 
 from __future__ import annotations
@@ -42,12 +42,14 @@ from wavetank.worlds import layer_named
 
 @frozen
 class Replay:
-    """What a replay showed.
+    """The result of a replay.
 
-    ``outcome``: ``same`` (the invariant of the trace breaks), ``other`` (another one does),
-    ``holds``, or ``not_enabled``. ``step``: the 1-based number of the step where that was seen.
-    ``why``: the reason in words. ``drifted``: the first step whose digest differs, if any (0: the
-    start).
+    - ``outcome``: ``same`` (the trace's invariant is violated), ``other`` (another one is),
+      ``holds`` or ``not_enabled``.
+    - ``step``: the step at which that was seen, counted from 1.
+    - ``why``: a description of the outcome.
+    - ``findings``: the violations.
+    - ``drifted``: the first step whose digest differs (0 for the initial state), or None.
     """
 
     outcome: str
@@ -59,10 +61,10 @@ class Replay:
 
 @frozen
 class Moment:
-    """One step of a replay: the action, the world before and what came of it.
+    """One step of a replay: the action, the state before it and its result.
 
-    ``small``: the small steps that it stands for, one for a plain action; up to the one at which
-    something broke.
+    ``small``: the small steps of a compound action, up to the first violation; one for a simple
+    action.
     """
 
     number: int
@@ -74,7 +76,7 @@ class Moment:
 
 
 def defect_of(trace: Trace) -> Defect | None:
-    """The defect that the trace was found with."""
+    """Return the defect that the trace was found with, or None."""
     return None if trace.defect is None else defect_named(trace.defect)
 
 
@@ -84,10 +86,10 @@ def _asked(trace: Trace, layer: Layer[Any], *, only: bool) -> tuple[Invariant, .
 
 
 def replay(trace: Trace) -> Replay:
-    """Run the trace with its defect in place and see whether it breaks what it says it breaks.
+    """Replay a trace with its defect injected, and check whether its invariant is still violated.
 
-    Where its own invariant holds now, all others are asked as well: the calm lasts until the last
-    of them is reached, and its own may be missing again by then.
+    If that invariant holds, the trace is replayed with all invariants. The calm phase then lasts
+    until all of them are satisfied, and by then the trace's own may be unsatisfied again.
     """
     with put_back(defect_of(trace)), watched(_patience(trace)):
         own = _replay(trace, only=True)
@@ -98,15 +100,14 @@ def replay(trace: Trace) -> Replay:
 
 
 def _patience(trace: Trace) -> float:
-    """Seconds between two looks at a step: fewer for a trace whose last step is known to hang."""
+    """Return the watchdog's interval in seconds, shorter for a trace that is known to hang."""
     return SURELY_HANGS_AFTER if trace.invariant == NO_STEP_HANGS.name else HANGS_AFTER
 
 
 def replay_clean(trace: Trace) -> Replay | None:
-    """Run the trace without its defect: it must hold. None for a trace of the clean model.
+    """Replay a trace without its defect; it should hold. Returns None if it has no defect.
 
-    Steps that the clean model does not allow are passed over, for without the defect a message
-    may never have been sent.
+    Steps that are not enabled are skipped, because the clean model may never have sent a message.
     """
     defect = defect_of(trace)
     if defect is None or isinstance(defect, Anomaly):
@@ -114,13 +115,13 @@ def replay_clean(trace: Trace) -> Replay | None:
     layer = layer_named(trace.layer)
     run = as_far_as_possible(trace, trace.config, _asked(trace, layer, only=True))
     if run.findings:
-        said = "; ".join(run.findings[0].evidence)
-        return Replay("other", len(run.actions), f"the clean model breaks it too: {said}")
+        evidence = "; ".join(run.findings[0].evidence)
+        return Replay("other", len(run.actions), f"the clean model breaks it too: {evidence}")
     return Replay("holds", len(run.actions), "the invariant holds")
 
 
 def as_far_as_possible(trace: Trace, config: Any, asked: Sequence[Invariant]) -> Run[Any]:
-    """Those of its steps that are possible in ``config``, and its calm, until something breaks."""
+    """Run a trace's enabled steps and its calm phase in ``config``, until a violation."""
     layer = layer_named(trace.layer)
     run = Run(layer, config, Checker.of(layer, asked))
     if not run.findings and not run.follow(trace.actions) and _is_liveness(trace, layer):
@@ -165,9 +166,9 @@ def _judged(trace: Trace, findings: tuple[Finding, ...], step: int, drifted: int
 
 
 def story(trace: Trace) -> Iterator[Moment | CalmVerdict[Any]]:
-    """The trace step by step (its defect must be put back), then the calm phase if it has one.
+    """Yield each step of a trace, then its calm phase if it has one. The defect must be injected.
 
-    Ends early where a step is not enabled. Only the invariant of the trace is asked.
+    Stops at a step that is not enabled. Only the trace's own invariant is checked.
     """
     layer = layer_named(trace.layer)
     checker = Checker.of(layer, _asked(trace, layer, only=True))
@@ -203,17 +204,19 @@ def story(trace: Trace) -> Iterator[Moment | CalmVerdict[Any]]:
 
 
 def _longer_calm(trace: Trace, layer: Layer[Any]) -> CalmVerdict[Any] | None:
-    """The calm that waits for all invariants, if that of the trace is missing at its end."""
+    """Return the calm phase that waits for all invariants, if it ends with the trace's
+    unsatisfied.
+    """
     run = Run(layer, trace.config, Checker.of(layer, _asked(trace, layer, only=False)))
     findings = run.follow(trace.actions) or run.settle(trace.loop)
     return run.calm if any(each.invariant.name == trace.invariant for each in findings) else None
 
 
 def rebase(trace: Trace) -> Trace | None:
-    """An equivalent trace for the model of today: the same invariant broken, or None.
+    """Return a trace that violates the same invariant in the present model, or None.
 
-    Steps that are not possible any more are left out; the rest is tried with fair steps in
-    between, and shrunk.
+    Steps that are no longer enabled are dropped. The rest is tried with fault-free steps in
+    between, and then shrunk.
     """
     defect = defect_of(trace)
     layer = layer_named(trace.layer)
@@ -244,6 +247,6 @@ def rebase(trace: Trace) -> Trace | None:
 
 
 def _plain_steps(layer: Layer[Any], world: Any) -> list[Action]:
-    """One enabled step of each kind that is no fault."""
+    """Return one enabled action of each kind that is not a fault."""
     first = (next(rule.enabled(world), None) for rule in layer.rules if rule.fault is None)
     return [action for action in first if action is not None]

@@ -1,7 +1,7 @@
-"""A trace: everything needed to run one counterexample again, exactly.
+"""The trace: everything needed to reproduce one counterexample exactly.
 
-The actions alone decide the states, so a trace holds actions and no states; the digests along
-the way tell when the model has changed under it. One trace is one JSON file (``trace_file``).
+The actions determine the states, so a trace stores actions and no states. State digests reveal when
+the model has changed since it was saved. ``trace_file`` stores a trace as one JSON file.
 """
 
 from __future__ import annotations
@@ -18,20 +18,24 @@ TRACE_VERSION = 2
 
 @frozen
 class Trace:
-    """One run of a layer from its start, and what it shows.
+    """One run of a model from its initial state, and the violation that it shows.
 
-    ``layer``: name of the layer; ``config``: its configuration (the layer's attrs class).
-    ``defect``: id of the defect that was put back, or None for the clean model.
-    ``actions``: what happened, in order, while faults could strike.
-    ``invariant``: name of the invariant that the last step breaks; for an ``eventually``
-    invariant, the one that is not reached within its bound of fair rounds after the actions.
-    ``evidence``: the sentences that it yielded. ``verdict``: ``violated``, or for ``eventually``
-    ``livelock`` (a state repeats) or ``not_reached`` (the bound was hit without a repetition);
-    ``held`` for a session with real clients that is kept although nothing was broken.
-    ``digests``: stable digests of the world: at the start, then after each action.
-    ``made_by``: versions of what made it, by name. ``driver`` and ``seed``: how it was found.
-    ``manifests``: paths of the manifests that the configuration came from, if any.
-    ``loop``: of a livelock in another fair order than the layer's rounds, the steps that repeat.
+    - ``layer``, ``config``: the model's name and its configuration.
+    - ``defect``: the ID of the injected defect, or None for the clean model.
+    - ``actions``: the actions taken before the calm phase, in order.
+    - ``invariant``: the invariant that the last step violates. An ``eventually`` invariant is
+      instead not satisfied within its bound of fair rounds after the actions.
+    - ``evidence``: the messages that the invariant yielded.
+    - ``verdict``: ``violated``; for ``eventually``, ``livelock`` (a state repeats) or
+      ``not_reached`` (the bound was hit without a repetition); or ``held``, for a recorded session
+      without a violation.
+    - ``digests``: the digests of the initial state and of the state after each action; may be
+      empty.
+    - ``driver``, ``seed``: how the trace was found.
+    - ``made_by``: the versions of wavetank and Python, and the extensions that the trace needs.
+    - ``manifests``: the paths of the manifests that the configuration came from, if any.
+    - ``version``: the format, which determines how ``digests`` were computed.
+    - ``loop``: the repeating steps of a livelock whose fair order differs from the model's rounds.
     """
 
     layer: str

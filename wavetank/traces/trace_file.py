@@ -1,8 +1,8 @@
-"""Trace files: one trace, one JSON file, one action a line.
+"""Trace files: one trace per JSON file, with one action per line.
 
-Reading is strict: an unknown or missing field, a wrong type, a foreign or truncated file is one
-``BadInput`` that names the file and the JSON path and says what would be right. Writing is
-atomic, and never overwrites a file with other content.
+Reading is strict. An unknown or missing field, a wrong type, or a truncated or unrelated file
+raises one ``BadInput`` with the file, the JSON path and the expected form. Traces of earlier
+releases are migrated on load. Writing is atomic and never overwrites a file with different content.
 """
 
 from __future__ import annotations
@@ -60,11 +60,11 @@ VERDICTS = ("violated", "livelock", "not_reached", "held")
 
 
 class NeedsExtensions(BadInput):
-    """The trace speaks of something that the user's own files declare, and they are not loaded."""
+    """The trace needs extensions that are not loaded."""
 
 
 def dump_trace(trace: Trace) -> str:
-    """The trace as the text of its file."""
+    """Return the text of a trace's file."""
     layer = layer_named(trace.layer)
     actions, loop = (
         [{"do": layer.name_of(a), **plain(a)} for a in each] for each in (trace.actions, trace.loop)
@@ -97,7 +97,7 @@ def dump_trace(trace: Trace) -> str:
 
 
 def load_trace(text: str, where: str) -> Trace:
-    """The trace in ``text``; ``where`` names the file in errors."""
+    """Parse a trace from ``text``. ``where`` names the file in error messages."""
     try:
         parts = json.loads(text, object_pairs_hook=lambda pairs: _object(pairs, where))
     except json.JSONDecodeError as error:
@@ -131,7 +131,7 @@ def load_trace(text: str, where: str) -> Trace:
 
 
 def needed_extensions(made_by: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
-    """The user's own files that a trace needs: name, and digest of the content ("" if unknown)."""
+    """Return the name and content digest ("" if unknown) of each extension that a trace needs."""
     names = made_by.get("extensions", "")
     contents = made_by.get("extension_contents", "").split(", ")
     given = names.split(", ") if names else []
@@ -139,7 +139,7 @@ def needed_extensions(made_by: Mapping[str, str]) -> tuple[tuple[str, str], ...]
 
 
 def _object(pairs: list[tuple[str, Any]], where: str) -> dict[str, Any]:
-    """A JSON object; a name that is there twice would hide what it says first."""
+    """Build a JSON object, rejecting duplicate keys, which would silently hide a value."""
     found: dict[str, Any] = {}
     for name, value in pairs:
         if name in found:
@@ -149,7 +149,7 @@ def _object(pairs: list[tuple[str, Any]], where: str) -> dict[str, Any]:
 
 
 def _load(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
-    """The trace in fields that are there and of the right types."""
+    """Build the trace from JSON fields whose presence and types have been checked."""
     invariant = _known(where, "invariant", lambda: invariant_named(layer, parts["invariant"]))
     if parts["verdict"] not in ("violated", "held") and invariant.kind is not Kind.EVENTUALLY:
         raise BadInput(
@@ -189,7 +189,7 @@ def _load(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
 
 
 def _actions(parts: dict[str, Any], name: str, layer: Layer[Any], where: str) -> tuple[Any, ...]:
-    """The actions in the field of this name."""
+    """Parse the actions in the field ``name``."""
     kinds = {rule.name: rule.action for rule in layer.rules}
     actions = []
     for position, item in enumerate(parts[name]):
@@ -208,7 +208,7 @@ def _actions(parts: dict[str, Any], name: str, layer: Layer[Any], where: str) ->
 
 
 def _known(where: str, field: str, find: Callable[[], T]) -> T:
-    """What a field names; an unknown name is an error that says where it stands."""
+    """Return ``find()``, adding the file and field to the error for an unknown name."""
     try:
         return find()
     except BadInput as error:
@@ -252,7 +252,7 @@ def _check_fields(parts: dict[str, Any], where: str) -> None:
 
 
 def read_trace(path: Path) -> Trace:
-    """The trace in the file at ``path``."""
+    """Read the trace in the file at ``path``."""
     try:
         content = shipped(path).read_bytes()
         text = content.decode(json.detect_encoding(content))  # allows a BOM and UTF-16
@@ -264,7 +264,11 @@ def read_trace(path: Path) -> Trace:
 
 
 def trace_name(trace: Trace) -> str:
-    """``raft-R1-leader_completeness-1a2b3c4d``: layer, defect, invariant and a short digest."""
+    """Return a name like ``raft-R1-leader_completeness-1a2b3c4d``.
+
+    Its parts are the model, the defect, the invariant and a digest of the configuration and
+    actions.
+    """
     what = json.dumps(
         [
             trace.layer,
@@ -278,10 +282,10 @@ def trace_name(trace: Trace) -> str:
 
 
 def save_trace(trace: Trace, folder: Path) -> Path:
-    """Write the trace into ``folder`` and say where; the same trace again is the same file.
+    """Save a trace in ``folder`` and return its path. The same trace always gets the same file.
 
-    The file appears whole or not at all, and a file with other content is never replaced.
-    Raises ``BadInput`` when nothing can be written there.
+    The file is created atomically, and a file with different content is never replaced. Raises
+    ``BadInput`` if the folder cannot be written.
     """
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -300,7 +304,7 @@ def save_trace(trace: Trace, folder: Path) -> Path:
 
 
 def _written(text: str, folder: Path) -> Path:
-    """A file of another name with this text."""
+    """Write ``text`` to a new temporary file in ``folder`` and return its path."""
     handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
     with os.fdopen(handle, "w", encoding="utf-8") as file:
         file.write(text)
@@ -309,13 +313,13 @@ def _written(text: str, folder: Path) -> Path:
 
 
 def _claimed(path: Path, temporary: Path) -> bool:
-    """Give the written file its name, unless the name is taken."""
+    """Give the temporary file the name ``path``. Returns False if that name is taken."""
     try:
         os.link(temporary, path)
     except FileExistsError:
         return False
     except OSError:
-        # A file system without links: reserve the name first, then put the file in its place.
+        # Without hard links, reserve the name first and then move the file into place.
         try:
             path.touch(exist_ok=False)
         except FileExistsError:
@@ -325,15 +329,15 @@ def _claimed(path: Path, temporary: Path) -> bool:
 
 
 def refresh_trace(trace: Trace, path: Path) -> None:
-    """Replace the file of a trace by the same counterexample with the digests of today.
+    """Replace a trace's file with the same counterexample and its present digests.
 
-    A symbolic link stays one. Raises ``BadInput`` when it cannot be written.
+    A symbolic link is followed. Raises ``BadInput`` if the file cannot be written.
     """
     replace_file(path, dump_trace(trace))
 
 
 def replace_file(path: Path, text: str) -> None:
-    """The file has this text, all at once. Raises ``BadInput`` when it cannot be written."""
+    """Replace a file's content atomically. Raises ``BadInput`` if it cannot be written."""
     place = path.resolve()
     try:
         place.parent.mkdir(parents=True, exist_ok=True)
@@ -343,7 +347,7 @@ def replace_file(path: Path, text: str) -> None:
 
 
 def _same_story(path: Path, trace: Trace) -> bool:
-    """Whether the file holds the same counterexample, whoever found it and when."""
+    """Return whether the file holds the same counterexample, regardless of how it was found."""
     try:
         other = read_trace(path)
     except BadInput:
