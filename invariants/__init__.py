@@ -25,7 +25,7 @@ __all__ = [
     "transition",
 ]
 
-if __name__ == "invariants":  # in a clone: replace this second copy by an alias of wavetank.invariants
+if __name__ == "invariants":  # imported from a clone: replace this copy by an alias
     import sys
     from importlib import import_module
 

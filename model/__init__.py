@@ -1,6 +1,6 @@
 """The system model: pure values and functions, with no I/O, clock or randomness."""
 
-if __name__ == "model":  # in a clone: replace this second copy by an alias of wavetank.model
+if __name__ == "model":  # imported from a clone: replace this copy by an alias
     import sys
     from importlib import import_module
 
