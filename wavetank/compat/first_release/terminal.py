@@ -2,12 +2,10 @@
 
 from functools import partial
 
-from rich.console import Console
-
 from wavetank.cli import terminal
 
 REPLACEMENTS = {"": "wavetank.cli.terminal"}
 
-console = Console(highlight=False, soft_wrap=True)
-errors = Console(stderr=True, highlight=False, soft_wrap=True)
+console = terminal._console()
+errors = terminal._console(stderr=True)
 progress = partial(terminal.progress, "hunt")
