@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import Any
+from collections.abc import Iterator
 
 from attrs import evolve
 
@@ -11,9 +10,12 @@ from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.purposes import more_load_brings_more_pods
+from wavetank.inventory.admission import Admission
 from wavetank.inventory.workloads import Workload, about, with_at_most, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
 from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.frozen_map import FrozenMap
 
@@ -23,6 +25,7 @@ TWO_SCALERS = "two autoscalers have one target"
 def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
     """What keeps autoscalers from scaling."""
     scaled = {(each.namespace, each.scaled_by): each for each in workloads(manifests)}
+    admission = Admission(manifests)
     firsts: dict[tuple[str, ...], HorizontalPodAutoscaler] = {}
     for scaler in manifests.of_kind("HorizontalPodAutoscaler"):
         meta, spec, to = scaler.metadata, scaler.spec, scaler.spec.scale_target_ref
@@ -31,8 +34,8 @@ def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
         if target is not None and first is not scaler:
             yield _two(first, scaler, target)
         if target is not None:
-            limits = manifests.of_kind("LimitRange")
-            yield from _unmeasured(scaler, target, _given(limits, meta.namespace))
+            admitted = admission.review(Pod(ObjectMeta(namespace=meta.namespace), target.spec))
+            yield from _unmeasured(scaler, evolve(target, spec=admitted.spec))
         if spec.min_replicas == spec.max_replicas:
             yield Cause(
                 "an autoscaler never scales",
@@ -61,9 +64,7 @@ def _two(first: HorizontalPodAutoscaler, other: HorizontalPodAutoscaler, target:
     )
 
 
-def _unmeasured(
-    scaler: HorizontalPodAutoscaler, target: Workload, given: set[str]
-) -> Iterator[Cause]:
+def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[Cause]:
     """A share of what is requested can be told only where every container requests something."""
     for metric in scaler.spec.metrics:
         of = metric.get("resource") or metric.get("containerResource") or {}
@@ -82,7 +83,7 @@ def _unmeasured(
         if only is None and whole is not None and resource in (*whole.requests, *whole.limits):
             continue
         silent = [each.name for each in asked if resource not in (*each.requests, *each.limits)]
-        if resource and "averageUtilization" in wanted and silent and resource not in given:
+        if resource and "averageUtilization" in wanted and silent:
             meta = scaler.metadata
             yield Cause(
                 "an autoscaler cannot measure",
@@ -96,17 +97,6 @@ def _unmeasured(
                 blames=(f"requests.{resource}",),
                 experiment=_under_load(scaler, target, resource),
             )
-
-
-def _given(limit_ranges: Sequence[Any], namespace: str) -> set[str]:
-    """The resources of which containers request something without saying so."""
-    return {
-        resource
-        for each in limit_ranges
-        if each.metadata.namespace == namespace
-        for limit in each.spec.rest.get("limits") or ()
-        for resource in (*(limit.get("defaultRequest") or ()), *(limit.get("default") or ()))
-    }
 
 
 def _under_load(scaler: HorizontalPodAutoscaler, target: Workload, of: str = "cpu") -> Experiment:

@@ -9,15 +9,16 @@ from attrs import evolve
 
 from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, drain
+from wavetank.checks.outcomes import COUNTS_NOBODY
 from wavetank.checks.references import has_labels, nearest_to
 from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.days import a_drain_ends
 from wavetank.invariants.operations.purposes import a_budget_guards_somebody, a_budget_keeps_a_pod
+from wavetank.inventory.budgets import WITHOUT_SCALE, Owned, blocks_drains, describe_limit, needs
 from wavetank.inventory.workloads import Workload, about, behind, scaler_of, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import matches
-from wavetank.model.controllers.scaling import resolve_int_or_percent
 
 
 def budget_causes(manifests: Manifests) -> Iterator[Cause]:
@@ -83,18 +84,18 @@ def _guards_nobody(manifests: Manifests, budget: Any) -> Iterator[Cause]:
     )
 
 
+def _owned(guarded: Sequence[Workload]) -> list[Owned]:
+    return [Owned(each.kind, each.replicas, each.replicas) for each in guarded]
+
+
 def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
     """A budget that allows no disruption although all its pods are healthy, or any."""
-    expected = sum(each.replicas for each in guarded)
-    least, most = budget.spec.min_available, budget.spec.max_unavailable
-    if most is not None:
-        lost = resolve_int_or_percent(most, expected, round_up=True)
-        desired, limit = max(expected - lost, 0), f"maxUnavailable {most}"
-    elif least is not None:
-        desired = resolve_int_or_percent(least, expected, round_up=True)
-        limit = f"minAvailable {least}"
-    else:
-        desired, limit = expected, "neither minAvailable nor maxUnavailable"
+    if needs(budget, _owned(guarded)) is None:  # a Job has no scale, but its pods come to an end
+        guarded = [each for each in guarded if each.kind != "Job"] or guarded
+    expected, owned = sum(each.replicas for each in guarded), _owned(guarded)
+    status = needs(budget, owned)
+    least, limit = budget.spec.min_available, describe_limit(budget)
+    desired = status.desired_healthy if status is not None and status.expected_pods else None
     if expected > 1 and desired == 0:
         yield Cause(
             "a budget guards nothing",
@@ -104,7 +105,7 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
             about=about(budget),
             experiment=Experiment(a_budget_keeps_a_pod, (*(w.as_scaled for w in guarded), budget)),
         )
-    if expected == 0 or expected > desired:
+    if expected == 0 or not blocks_drains(budget, owned):
         return
     meta = budget.metadata
     pods = "the only pod" if expected == 1 else f"all {expected:,} pods"
@@ -113,7 +114,10 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
     )
     healthy = "is healthy" if expected == 1 else "are healthy"
     where = "its node" if expected == 1 else "any node with one of them"
-    more = f", or more than {counted(desired, 'replica')}" if isinstance(least, int) else ""
+    more = f", or more than {counted(least, 'replica')}" if isinstance(least, int) else ""
+    suggestion = f"allow one disruption: maxUnavailable 1{more}"
+    if any(each.kind in (*WITHOUT_SCALE, "Pod") for each in guarded) and desired is None:
+        suggestion = COUNTS_NOBODY.suggestion
     yield Cause(
         "a budget blocks every drain",
         (
@@ -125,7 +129,7 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
                 if w.scaled_by
             ),
         ),
-        f"allow one disruption: maxUnavailable 1{more}",
+        suggestion,
         about=about(budget),
         blames=(limit.split()[0], *("minReplicas" for each in guarded if each.scaled_by and least)),
         experiment=Experiment(

@@ -23,7 +23,7 @@ from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.needs import need_causes
 from wavetank.checks.outcomes import ALL_AT_ONCE, CHURN, NOT_LET_IN, joined
 from wavetank.checks.parts import is_large, parts
-from wavetank.checks.placing.questions import Question, ask
+from wavetank.checks.placing.questions import Question, find_placement
 from wavetank.checks.ports import port_causes
 from wavetank.checks.quotas import quota_causes
 from wavetank.checks.references import reference_causes
@@ -106,7 +106,7 @@ def static_causes(
 def _placement_causes(manifests: Manifests, config: KubeConfig, ends: float) -> Iterator[Cause]:
     """What the nodes have no room for, now or while something is rolled out."""
     wanted = Wanted(manifests, config.nodes)
-    answer = ask(wanted, Question(), lambda: ends - time.monotonic()).answer
+    answer = find_placement(wanted, Question(), lambda: ends - time.monotonic()).answer
     if isinstance(answer, Infeasible):
         for reasons in (answer.reasons, *answer.further):
             yield Cause(

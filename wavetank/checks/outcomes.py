@@ -188,9 +188,8 @@ def _explains(cause: Cause, outcome: Outcome) -> bool:
         return True
     said, space = " ".join(outcome.evidence), outcome.about.split()[1].partition("/")[0]
     if IS_REFUSED in said:
-        return cause.name == REFUSED and (
-            is_same or cause.about.startswith(f"ResourceQuota {space}/")
-        )
+        is_its_quota = "quota" in said and cause.about.startswith(f"ResourceQuota {space}/")
+        return cause.name == REFUSED and (is_same or is_its_quota)
     if cause.name == NO_VOLUME:
         return f"{cause.about} gets no volume" in said
     if cause.name == SHARED_VOLUME:

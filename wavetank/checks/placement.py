@@ -9,7 +9,12 @@ from attrs import evolve, frozen
 from wavetank.checks.placing.confirm import confirm
 from wavetank.checks.placing.cron_jobs import with_next_jobs
 from wavetank.checks.placing.questions import Question, ask
-from wavetank.checks.placing.remarks import assumptions, bound_elsewhere, not_looked_at
+from wavetank.checks.placing.remarks import (
+    assumptions,
+    bound_elsewhere,
+    has_smaller_replacements,
+    not_looked_at,
+)
 from wavetank.invariants.feasibility import (
     Answer,
     Feasible,
@@ -100,6 +105,11 @@ def decide(wanted: Wanted, question: Question, left: Left) -> Placement:
         reasons = " ".join(outcome.answer.reasons)
         if moved := sorted(each for each in bound_elsewhere(wanted, question) if each in reasons):
             why = f"the pods of {some(moved)} have no place as they are; see whatif for new ones"
+            outcome = evolve(outcome, answer=Undecided(why))
+        elif not (wanted.rejected or outcome.answer.by == "admission") and has_smaller_replacements(
+            wanted, question
+        ):
+            why = "the pods have no place as they are; a LimitRange makes new ones smaller (whatif)"
             outcome = evolve(outcome, answer=Undecided(why))
     if isinstance(outcome.answer, Feasible) and busy is not wanted:
         then = ask(busy, question, left).answer

@@ -24,8 +24,8 @@ from wavetank.invariants.operations.purposes import what_is_asked_for_runs
 from wavetank.inventory.demand import Wanted
 from wavetank.inventory.workloads import Workload, about, behind, daemons, workloads
 from wavetank.manifests import Manifests
-from wavetank.model.api.objects import encode_object
 from wavetank.model.api.service import Service
+from wavetank.model.controllers.daemon_set.placing import surge
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.same import once
 
@@ -122,8 +122,7 @@ def surging_daemons(manifests: Manifests) -> Iterator[Cause]:
     """Suspicions: a new daemon is to start beside the old one, which has its ports."""
     for workload in daemons(manifests):
         owner, by = workload.template_of, _of_the_host(workload)
-        rolling = encode_object(owner)["spec"].get("updateStrategy", {}).get("rollingUpdate", {})
-        if by and rolling.get("maxSurge") not in (None, 0, "0%"):
+        if by and surge(owner, 1):
             yield Cause(
                 "a rollout never completes",
                 (

@@ -57,6 +57,23 @@ def needs(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> PodDisruptionB
     )
 
 
+def blocks_drains(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> bool:
+    """Return whether the budget allows no disruption even when all these pods are healthy."""
+    status, healthy = needs(budget, owned), sum(each.pods for each in owned)
+    return status is None or not arithmetic.disruptions_allowed(
+        status.expected_pods, healthy, status.desired_healthy
+    )
+
+
+def describe_limit(budget: PodDisruptionBudget) -> str:
+    """Return the budget's limit for messages, such as ``maxUnavailable 1``."""
+    if budget.spec.max_unavailable is not None:
+        return f"maxUnavailable {budget.spec.max_unavailable}"
+    if budget.spec.min_available is not None:
+        return f"minAvailable {budget.spec.min_available}"
+    return "neither minAvailable nor maxUnavailable"
+
+
 def is_unready(pod: Pod) -> bool:
     """Whether it says so; a dump may leave conditions out."""
     return any(said.type == READY and said.status != "True" for said in pod.status.conditions)

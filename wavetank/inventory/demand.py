@@ -6,8 +6,9 @@ placed. Those of a DaemonSet can be on their node alone, and are there before th
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from itertools import islice
 from typing import Any
 
@@ -22,6 +23,7 @@ from wavetank.invariants.feasibility.problem import (
     Label,
     affinity_of,
     anchors,
+    named,
     node_terms_of,
     selector_allows,
     spreads_of,
@@ -29,9 +31,10 @@ from wavetank.invariants.feasibility.problem import (
 )
 from wavetank.invariants.feasibility.words import some
 from wavetank.inventory.admission import Admission
-from wavetank.inventory.workloads import PLACED, Workload, daemons, workloads
+from wavetank.inventory.creation import Creation, PodCreator, is_unapplied
+from wavetank.inventory.workloads import PLACED, Workload, all_workloads, daemons
 from wavetank.manifests import Manifests
-from wavetank.model.api.meta import Condition, controller_of, is_deleting, key_of
+from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import READY, Pod, PodStatus, is_active
 from wavetank.model.api.selectors import LabelSelector, matches
@@ -47,6 +50,9 @@ REVISIONS = {
 }
 """The label by which each kind tells the pods of one template from those of the next."""
 
+PODS_MAX = 150_000
+"""The number of a StatefulSet's members up to which their claims are admitted."""
+
 
 class Wanted:
     """The ``problem`` of the manifests on some nodes.
@@ -54,14 +60,19 @@ class Wanted:
     ``pods``: those of the manifests; ``strays``: names of nodes that some are on and that are not
     there, whose pods are taken to wait. ``refused``: why pods of DaemonSets have no room.
     ``lacking``: workloads with the pods that they are yet to make.
+    ``creator``: has been charged with all pods that exist or are admitted. ``rejected``: the
+    workloads and pods that the API server rejects pods of, by title. Rejected pods stay in the
+    problem, so that a lack of capacity is reported too.
     """
 
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
         self.manifests, self.nodes = manifests, list(map(_with_hostname, nodes))
         self.admission, self.storage = Admission(manifests), Storage(manifests.objects)
-        self.workloads, self.daemons = workloads(_unowned(manifests)), daemons(manifests)
+        self.workloads = tuple(each for each in all_workloads(manifests) if each.kind in PLACED)
+        self.daemons = daemons(manifests)
         self._named = {(w.kind, w.namespace, w.name): w for w in (*self.workloads, *self.daemons)}
         self.strays: list[str] = []
+        self.creator = PodCreator(self.admission)
         self.pods = list(self._pods())
         alike: dict[tuple[str, FrozenMap[str, str]], list[Pod]] = defaultdict(list)
         for pod in filter(is_active, self.pods):
@@ -84,6 +95,65 @@ class Wanted:
         self.daemon_steps = [step for each in self.daemons for step in self._daemon_steps(each)]
         if self.daemon_steps:
             self._place_daemons()
+        self.rejected: dict[str, Creation] = {}
+        if self.admission.has_policy:
+            self.rejected = {title: c for title, c in self._create_pods() if c.rejections}
+
+    def _create_pods(self) -> Iterator[tuple[str, Creation]]:
+        """Create every pod that does not exist yet. Yield the result by workload or pod."""
+        creator, pods = self.creator, [pod for pod in self.pods if not is_deleting(pod)]
+        creator.add_existing([self.as_admitted(pod) for pod in pods if not is_unapplied(pod)])
+        for pod in filter(is_unapplied, pods):
+            title = named(pod.kind, pod.metadata.namespace, pod.metadata.name)
+            yield title, creator.create_pod(pod)
+        counts = Counter(step.group.name for step in self.daemon_steps)
+        for workload, group in self.lacking:
+            counts[workload.title] += group.count
+        for workload in creator.in_creation_order((*self.workloads, *self.daemons)):
+            count = counts[workload.title]
+            if count or workload.kind == "Deployment":
+                yield workload.title, self.create_pods(creator, workload, count)
+
+    def create_pods(self, creator: PodCreator, workload: Workload, count: int) -> Creation:
+        """Create ``count`` more pods of the workload from its template, charging ``creator``."""
+        obj, existing = workload.template_of, self.pods_of(workload)
+        pod, rejection = self.new_pod(workload)
+        ordinals: list[int] = []
+        if workload.kind == "StatefulSet":
+            names = {each.metadata.name for each in existing}
+            every = range(obj.spec.start, obj.spec.start + min(workload.replicas, PODS_MAX))
+            ordinals = [n for n in every if f"{workload.name}-{n}" not in names]
+        return creator.create_pods(
+            obj, pod, rejection, count, existing=len(existing), ordinals=ordinals
+        )
+
+    def new_pod(self, workload: Workload) -> tuple[Pod, str]:
+        """Return an admitted pod of the workload's template, and why it is rejected ("" if not)."""
+        meta = ObjectMeta(workload.name, workload.namespace)
+        review = self.admission.review(Pod(meta, workload.template_of.spec.template.spec))
+        return Pod(meta, review.spec), review.rejection
+
+    def replacement_of(self, pod: Pod) -> tuple[Pod, str]:
+        """Return an admitted copy of the pod, and why it is rejected ("" if not)."""
+        workload = self.workload_of(pod)
+        review = self.creator.review_copy(self.as_admitted(pod), workload and workload.template_of)
+        return Pod(pod.metadata, review.spec), review.rejection
+
+    @cached_property
+    def replaced_differently(self) -> list[Pod]:
+        """The movable pods whose replacement admission would reject or give other resources."""
+        creator, found = self.creator, []
+        for pod in self.pods if self.admission.has_policy else ():
+            if creator.is_governed(pod.metadata.namespace):
+                workload = self.workload_of(pod)
+                owner = workload and workload.template_of
+                if not creator.is_replaced_unchanged(self.as_admitted(pod), owner):
+                    found.append(pod)
+        return [p for p in found if p.spec.node_name and is_active(p) and not is_tied(p)]
+
+    def as_admitted(self, pod: Pod) -> Pod:
+        """Return a pod of the input as it is stored. One without a UID has not been mutated yet."""
+        return pod if pod.metadata.uid else evolve(pod, spec=self.admission.review(pod).spec)
 
     def _pods(self) -> Iterator[Pod]:
         names = {"", *(node.metadata.name for node in self.nodes)}
@@ -155,7 +225,7 @@ class Wanted:
     def _missing(self, workload: Workload) -> Iterator[PodGroup]:
         there = self.pods_of(workload)
         self._owners.update(dict.fromkeys(map(id, there), workload))
-        missing = _at_once(workload) - len(there)
+        missing = workload.active_replicas - len(there)
         if missing <= 0:
             return
         newest = max(there, key=lambda pod: pod.metadata.creation_timestamp, default=None)
@@ -209,21 +279,6 @@ class Wanted:
         ]
 
 
-def _unowned(manifests: Manifests) -> Manifests:
-    """What an operator or a CronJob has made wants pods too; a Deployment speaks for its own."""
-    deployments = set(map(key_of, manifests.of_kind("Deployment")))
-
-    def freed(obj: Any) -> Any:
-        owner = controller_of(obj) if obj.kind in PLACED else None
-        if owner is None or (
-            owner.kind == "Deployment" and f"{obj.metadata.namespace}/{owner.name}" in deployments
-        ):
-            return obj
-        return evolve(obj, metadata=evolve(obj.metadata, owner_references=()))
-
-    return Manifests(tuple(freed(obj) for obj in manifests.objects if obj.kind != "Pod"))
-
-
 def _with_hostname(node: Node) -> Node:
     """Every kubelet gives its node this label."""
     meta = node.metadata
@@ -235,16 +290,3 @@ def _with_hostname(node: Node) -> Node:
 def _claim_templates(workload: Workload) -> dict[str, Any]:
     templates = getattr(workload.template_of.spec, "volume_claim_templates", ())
     return {(each.get("metadata") or {}).get("name", ""): each for each in templates}
-
-
-def _at_once(workload: Workload) -> int:
-    """How many pods it wants now: a Job none beyond its completions, and none when it rests."""
-    obj = workload.template_of
-    if workload.kind != "Job":
-        return workload.replicas
-    said = {each.type for each in obj.status.conditions if each.status == "True"}
-    if obj.spec.suspend or said & {"Complete", "Failed"}:
-        return 0
-    if obj.spec.completions is None:
-        return 0 if obj.status.succeeded else workload.replicas
-    return int(min(workload.replicas, obj.spec.completions - obj.status.succeeded))

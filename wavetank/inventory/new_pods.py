@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, islice
 
-from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.inventory.admission import Review
 from wavetank.inventory.assumptions import asks_for_more, is_replaced_by_another
 from wavetank.inventory.pod_index import Facts, Owner
 from wavetank.model.api import defaults
@@ -24,44 +24,87 @@ PODS_MOST = 150_000
 
 
 def admitted(facts: Facts, pod: Pod) -> PodSpec:
-    """The spec of a new pod with default requests, priority and overhead."""
-    meta = pod.metadata
-    group = PodGroup("", 1, meta.namespace, meta.labels, defaults.pod(pod).spec)
-    return evolve(facts.admission.admit(group, is_new=True).spec, affinity=pod.spec.affinity)
+    """Return the spec of a new pod after defaulting and mutating admission."""
+    return facts.admission.review(defaults.pod(pod)).spec
 
 
-def _template(facts: Facts, owner: Owner) -> PodSpec:
-    return admitted(facts, Pod(_metadata(facts, owner), facts.workloads[owner].spec.template.spec))
+def _review_template(facts: Facts, owner: Owner) -> Review:
+    template = facts.workloads[owner].spec.template.spec
+    return facts.admission.review(defaults.pod(Pod(_metadata(facts, owner), template)))
 
 
 def more_pods(facts: Facts, owner: Owner, number: int) -> list[Pod]:
-    """So many further pods of the owner, enrolled; copies of one that runs, where there is one.
+    """Create ``number`` more pods of the owner. Enrol and return those that are admitted.
 
-    Raises ``BadInput`` for too many, and for a StatefulSet of which only pods are known.
+    The pods are copies of an existing one, where there is one. Rejections are recorded in
+    ``facts.rejected``. Raises ``BadInput`` for too many pods, and for a StatefulSet of which the
+    input has only pods.
     """
-    if number <= 0:
-        return []
     if number > PODS_MOST:
         raise BadInput(f"{owner}: {number:,} more pods; expected at most {PODS_MOST:,}")
-    made = _members(facts, owner) if owner.kind == "StatefulSet" else _replicas(facts, owner)
-    pods = list(islice(made, number))
+    if number <= 0:
+        if owner.kind == "Deployment" and owner in facts.workloads:  # it still gets a ReplicaSet
+            facts.creator.create_replica_set(facts.workloads[owner], owner in facts.members)
+        facts.rejected.pop(owner, None)
+        return []
+    is_stateful = owner.kind == "StatefulSet"
+    candidates, rejection = _members(facts, owner) if is_stateful else _replicas(facts, owner)
+    pods = _create(facts, owner, list(islice(candidates, number)), rejection)
+    for pod in pods if is_stateful else ():
+        new_claims = claims.claims_of(facts.workloads[owner], members.ordinal_of(pod))
+        facts.objects["PersistentVolumeClaim"][:0] = new_claims
+    return pods
+
+
+def _create(facts: Facts, owner: Owner, pods: list[Pod], rejection: str) -> list[Pod]:
+    """Pass equal pods through the API server. Enrol and return those that it admits."""
+    if pods and facts.admission.has_policy:
+        creation = facts.creator.create_pods(
+            facts.workloads.get(owner),
+            pods[0],
+            rejection,
+            len(pods),
+            existing=len(facts.members.get(owner, ())),
+            ordinals=list(map(members.ordinal_of, pods)) if owner.kind == "StatefulSet" else (),
+        )
+        facts.rejected.pop(owner, None)
+        if creation.rejections:
+            facts.rejected[owner] = creation
+        pods = pods[: creation.admitted]
     for pod in pods:
         facts.enrol(pod, owner)
     return pods
 
 
-def _replicas(facts: Facts, owner: Owner) -> Iterator[Pod]:
-    there = [facts.pods[key] for key in facts.members.get(owner, ())]
-    template = _template(facts, owner) if owner in facts.workloads else PodSpec(())
-    if there := [pod for pod in there if not asks_for_more(template, pod.spec)]:
-        newest = max(there, key=lambda pod: pod.metadata.creation_timestamp)
-        meta, spec = newest.metadata, evolve(newest.spec, node_name=template.node_name)
+def _replicas(facts: Facts, owner: Owner) -> tuple[Iterator[Pod], str]:
+    """Return an endless supply of new pods, and the reason for rejecting them ("" for none)."""
+    workload = facts.workloads.get(owner)
+    spec, rejection = Review(PodSpec(())) if workload is None else _review_template(facts, owner)
+    current = [facts.pods[key] for key in facts.members.get(owner, ())]
+    if workload is not None:
+        written = workload.spec.template.spec
+        current = [pod for pod in current if not asks_for_more(spec, pod.spec)]
+        if facts.creator.is_governed(owner.namespace):
+            current = [pod for pod in current if _has_limits_of(written, pod.spec)]
+    if current:
+        newest = max(current, key=lambda pod: pod.metadata.creation_timestamp)
+        copied = facts.creator.review_copy(newest, workload)
+        meta, spec = newest.metadata, evolve(copied.spec, node_name=spec.node_name)
+        rejection = rejection or copied.rejection
     else:
-        meta, spec = _metadata(facts, owner), template
-    for number in count(1):
-        pod = Pod(evolve(meta, name=f"{owner.name}-{number}"), spec)
-        if key_of(pod) not in facts.pods:
-            yield pod
+        meta = _metadata(facts, owner)
+    pods = (Pod(evolve(meta, name=f"{owner.name}-{number}"), spec) for number in count(1))
+    return (pod for pod in pods if key_of(pod) not in facts.pods), rejection
+
+
+def _has_limits_of(template: PodSpec, spec: PodSpec) -> bool:
+    """Return whether the pod has every limit that the template states."""
+    limits = {each.name: each.limits for each in spec.containers}
+    return all(
+        each.limits.items() <= limits[each.name].items()
+        for each in template.containers
+        if each.name in limits
+    )
 
 
 def _metadata(facts: Facts, owner: Owner) -> ObjectMeta:
@@ -72,40 +115,53 @@ def _metadata(facts: Facts, owner: Owner) -> ObjectMeta:
     )
 
 
-def _members(facts: Facts, owner: Owner) -> Iterator[Pod]:
+def _members(facts: Facts, owner: Owner) -> tuple[Iterator[Pod], str]:
+    """Return the missing members of a StatefulSet by ordinal, and the reason for rejecting them."""
     if owner not in facts.workloads:
         raise BadInput(f"{owner}: only its pods are known; add statefulsets to the dump")
-    workload = facts.workloads[owner]
-    template = evolve(workload.spec.template, spec=_template(facts, owner))
-    for ordinal in count(workload.spec.start):
-        pod = members.new_pod(workload, template, owner.name, ordinal)
-        if key_of(pod) not in facts.pods:
-            facts.objects["PersistentVolumeClaim"][:0] = claims.claims_of(workload, ordinal)
-            yield pod
+    workload, (spec, rejection) = facts.workloads[owner], _review_template(facts, owner)
+    template = evolve(workload.spec.template, spec=spec)
+    pods = (members.new_pod(workload, template, owner.name, n) for n in count(workload.spec.start))
+    return (pod for pod in pods if key_of(pod) not in facts.pods), rejection
 
 
 def daemon_pods(facts: Facts, owner: Owner, nodes: Sequence[Node]) -> list[Pod]:
-    """Those of a DaemonSet, enrolled, each with the name of its node."""
-    meta, spec = _metadata(facts, owner), _template(facts, owner)
+    """Create a DaemonSet's pods for these nodes. Enrol and return those that are admitted."""
+    meta, (spec, rejection) = _metadata(facts, owner), _review_template(facts, owner)
     spec = evolve(spec, tolerations=stood_by(spec))
     names = (node.metadata.name for node in nodes if should_run(facts.workloads[owner], node)[0])
     pods = [Pod(evolve(meta, name=f"{owner.name}-{n}"), evolve(spec, node_name=n)) for n in names]
-    for pod in pods:
-        facts.enrol(pod, owner)
-    return pods
+    return _create(facts, owner, pods, rejection)
+
+
+def missing_daemon_pods(facts: Facts, owner: Owner, nodes: Iterable[Node]) -> list[Pod]:
+    """Create a DaemonSet's pods for those of the nodes that have none."""
+    served = {node_of_daemon(facts.pods[key]) for key in facts.members.get(owner, ())}
+    return daemon_pods(facts, owner, [node for node in nodes if node.metadata.name not in served])
 
 
 def successor(facts: Facts, pod: Pod, *, is_made: bool = True) -> PodSpec:
-    """Of the pod that is made in its place, or would be: the same, unless its template is new."""
+    """Return the spec of the pod's replacement. See :func:`review_successor`."""
+    return review_successor(facts, pod, is_made=is_made).spec
+
+
+def review_successor(facts: Facts, pod: Pod, *, is_made: bool = True) -> Review:
+    """Admit the pod's replacement, ignoring quotas. It is a copy unless the template has changed.
+
+    ``is_made``: the replacement is really created, so a changed template is noted as an assumption.
+    """
     key = key_of(pod)
     owner = facts.owners[key]
+    workload = facts.workloads.get(owner)
     if facts.stays(key):
-        return pod.spec
-    if owner not in facts.workloads or not is_replaced_by_another(facts.workloads[owner], pod):
-        return evolve(pod.spec, node_name="")
+        return facts.creator.review_copy(pod, workload)
+    if workload is None or not is_replaced_by_another(workload, pod):
+        spec, rejection = facts.creator.review_copy(pod, workload)
+        return Review(evolve(spec, node_name=""), rejection)
     if is_made:
         facts.assume("pods are made anew from their template, which is not as they are", str(owner))
-    return evolve(_template(facts, owner), rest=pod.spec.rest)
+    spec, rejection = _review_template(facts, owner)
+    return Review(evolve(spec, rest=pod.spec.rest), rejection)
 
 
 def node_of_daemon(pod: Pod) -> str:

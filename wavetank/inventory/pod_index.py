@@ -10,6 +10,7 @@ from attrs import define, evolve, field
 
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.budgets import WITHOUT_SCALE, Owned, needs
+from wavetank.inventory.creation import Creation, PodCreator
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
@@ -44,7 +45,8 @@ class Facts:
     keys by pod. ``least_priority``: of all pods. ``assumptions``: sentences, and about whom.
     ``unserved``: by node, the keys of daemons that wait for it from the start.
     ``written_off``: pods that never end terminating, and that nobody misses.
-    ``excess``: by namespace, once asked: quotas that are overdrawn, and by how much.
+    ``creator``: admits new pods and tracks quota usage. ``rejected``: by owner, the latest attempt
+    to create pods, if the API server rejected some.
     """
 
     config: SchedulerConfig
@@ -64,7 +66,12 @@ class Facts:
     assumptions: dict[str, list[str]] = field(factory=dict)
     unserved: dict[str, list[str]] = field(factory=dict)
     written_off: set[str] = field(factory=set)
-    excess: dict[str, list[tuple[Any, str, int]]] = field(factory=dict)
+    creator: PodCreator = field()
+    rejected: dict[Owner, Creation] = field(factory=dict)
+
+    @creator.default
+    def _new_creator(self) -> PodCreator:
+        return PodCreator(self.admission)
 
     def assume(self, sentence: str, *about: str) -> None:
         """Note what is taken for granted; each sentence is told once."""

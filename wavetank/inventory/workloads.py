@@ -7,7 +7,6 @@ selects. Nothing is judged here.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Any
 
 from attrs import evolve, frozen
@@ -63,45 +62,67 @@ class Workload:
         obj = self.template_of
         return evolve(obj, spec=evolve(obj.spec, replicas=self.replicas)) if self.scaled_by else obj
 
+    @property
+    def active_replicas(self) -> int:
+        """The number of pods it wants now: none for a suspended or finished Job."""
+        obj = self.template_of
+        if self.kind != "Job":
+            return self.replicas
+        conditions = {each.type for each in obj.status.conditions if each.status == "True"}
+        if obj.spec.suspend or conditions & {"Complete", "Failed"}:
+            return 0
+        if obj.spec.completions is None:
+            return 0 if obj.status.succeeded else self.replicas
+        return int(min(self.replicas, obj.spec.completions - obj.status.succeeded))
+
     def is_selected_by(self, selector: LabelSelector | None, namespace: str) -> bool:
         """Whether its pods are selected by somebody in a namespace."""
         return self.namespace == namespace and matches(selector, self.labels)
 
 
 @once
-def workloads(manifests: Manifests) -> tuple[Workload, ...]:
-    """Everything that wants pods, but DaemonSets: of those see :func:`daemons`."""
-    spaces = namespace_labels(manifests)
-    return tuple(
-        evolve(each, spec=near_by_name(each.spec, spaces)) for each in _workloads(manifests)
-    )
+def all_workloads(manifests: Manifests) -> tuple[Workload, ...]:
+    """Return every object that makes a controller create pods. All other lists derive from this.
 
-
-def _workloads(manifests: Manifests) -> Iterator[Workload]:
+    It includes DaemonSets, and workloads that an operator or a CronJob owns. A ReplicaSet whose
+    Deployment is in the input is left to that Deployment.
+    """
+    namespaces = namespace_labels(manifests)
+    deployments = set(map(key_of, manifests.of_kind("Deployment")))
     scalers = {
         (s.metadata.namespace, s.spec.scale_target_ref.kind, s.spec.scale_target_ref.name): s
         for s in manifests.of_kind("HorizontalPodAutoscaler")
     }
-    for kind in PLACED:
-        for obj in manifests.of_kind(kind):
-            if controller_of(obj) is not None:
-                continue
-            meta, spec = obj.metadata, obj.spec
-            replicas = _at_once(spec) if kind == "Job" else spec.replicas
-            scaler = scalers.get((meta.namespace, kind, meta.name))
-            if scaler is not None and replicas:
-                replicas = max(replicas, scaler.spec.min_replicas)
-            yield Workload(
-                kind,
+    found = []
+    for obj in (obj for kind in (*PLACED, "DaemonSet") for obj in manifests.of_kind(kind)):
+        meta, spec, owner = obj.metadata, obj.spec, controller_of(obj)
+        if owner and owner.kind == "Deployment" and f"{meta.namespace}/{owner.name}" in deployments:
+            continue
+        scaler = scalers.get((meta.namespace, obj.kind, meta.name)) if obj.kind in PLACED else None
+        replicas = _at_once(spec) if obj.kind == "Job" else getattr(spec, "replicas", 0)
+        if scaler is not None and replicas:
+            replicas = max(replicas, scaler.spec.min_replicas)
+        found.append(
+            Workload(
+                obj.kind,
                 meta.namespace,
                 meta.name,
                 replicas,
                 spec.template.labels,
-                spec.template.spec,
+                near_by_name(spec.template.spec, namespaces),
                 spec.selector,
                 obj,
                 "" if scaler is None else scaler.metadata.name,
             )
+        )
+    return tuple(found)
+
+
+@once
+def workloads(manifests: Manifests) -> tuple[Workload, ...]:
+    """Return the workloads that have no controller, except DaemonSets (see :func:`daemons`)."""
+    every = all_workloads(manifests)
+    return tuple(w for w in every if w.kind in PLACED and controller_of(w.template_of) is None)
 
 
 def _at_once(spec: Any) -> int:
@@ -113,20 +134,7 @@ def _at_once(spec: Any) -> int:
 @once
 def daemons(manifests: Manifests) -> tuple[Workload, ...]:
     """DaemonSets; ``replicas`` is 0, for it is the nodes that decide."""
-    spaces = namespace_labels(manifests)
-    return tuple(
-        Workload(
-            obj.kind,
-            obj.metadata.namespace,
-            obj.metadata.name,
-            0,
-            obj.spec.template.labels,
-            near_by_name(obj.spec.template.spec, spaces),
-            obj.spec.selector,
-            obj,
-        )
-        for obj in manifests.of_kind("DaemonSet")
-    )
+    return tuple(each for each in all_workloads(manifests) if each.kind == "DaemonSet")
 
 
 @once
@@ -218,6 +226,7 @@ def with_at_most(obj: Any, replicas: int) -> Any:
 # -- namespace selectors ----------------------------------------------------------------------
 
 
+@once
 def namespace_labels(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
     """The labels of each namespace that is there or that something is in."""
     found = dict.fromkeys((o.metadata.namespace for o in manifests.objects), FrozenMap[str, str]())

@@ -15,7 +15,6 @@ from wavetank.invariants.feasibility import (
     problem_of,
 )
 from wavetank.inventory.assumptions import is_replaced_by_another
-from wavetank.inventory.quotas import overdrawn
 from wavetank.model.api.meta import key_of
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.spread import HARD
@@ -69,7 +68,7 @@ def beyond_feasibility(cluster: Cluster) -> set[str]:
             workload = facts.workloads.get(owner)
             if (
                 pod.spec.rest.get("resourceClaims")
-                or overdrawn(facts, owner.namespace)
+                or not facts.creator.is_replaced_unchanged(pod, workload)
                 or (owner.kind == "StatefulSet" and cluster.held_back(pod))
                 or (workload is not None and is_replaced_by_another(workload, pod))
             ):

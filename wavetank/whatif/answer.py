@@ -49,8 +49,9 @@ class Step(NamedTuple):
 class Problem:
     """One thing that stands in the way.
 
-    ``kind``: budget, unschedulable, unmanaged, unreachable or quota. ``about``: the object that it
-    concerns. ``title``, ``why``, ``advice``: in words. ``pods``: keys. ``schedule``: what shows it.
+    ``kind``: budget, unschedulable, unmanaged, unreachable, quota or admission. ``about``: the
+    object that it concerns.
+    ``title``, ``why``, ``advice``: in words. ``pods``: keys. ``schedule``: what shows it.
     """
 
     kind: str

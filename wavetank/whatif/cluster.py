@@ -13,9 +13,8 @@ from copy import copy
 from itertools import chain, islice
 from typing import Any, Self
 
-from wavetank.inventory.new_pods import successor
+from wavetank.inventory.new_pods import review_successor
 from wavetank.inventory.pod_index import Facts, Owner
-from wavetank.inventory.quotas import not_made_anew
 from wavetank.inventory.volumes import bound
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import Condition, key_of
@@ -70,6 +69,8 @@ class Cluster:
     ``healthy``: ready pods by budget; ``ready``: by owner. ``refused``: pods that a drain cannot
     evict. ``outages``: owners that were without a ready pod. ``replaced``: keys of pending pods
     that stand for one that ran. ``only``: the pods that anything happens to, None for all.
+    ``rejected``: by key, why admission rejects a replacement regardless of quotas.
+    ``quota_change``: the change of quota usage so far. A replacement is charged when it is bound.
     """
 
     def __init__(self, facts: Facts, snapshot: Snapshot) -> None:
@@ -81,6 +82,8 @@ class Cluster:
         self.refused: dict[str, Pod] = {}
         self.outages: list[Owner] = []
         self.replaced: set[str] = set()
+        self.rejected: dict[str, str] = {}
+        self.quota_change: Counter[tuple[str, str]] = Counter()
         self.only: Collection[str] | None = None
         self.order = next(iter(ORDERS))
         self.fresh: deque[str] = deque()
@@ -95,6 +98,7 @@ class Cluster:
         other = copy(self)
         for name in ("pending", "healthy", "ready", "replaced", "fresh", "_failed_on"):
             setattr(other, name, getattr(self, name).copy())
+        other.rejected, other.quota_change = dict(self.rejected), self.quota_change.copy()
         other.steps, other.outages, other.refused = [], [], {}
         return other
 
@@ -165,12 +169,17 @@ class Cluster:
         key, node = key_of(pod), pod.spec.node_name
         self.snapshot = with_node(self.snapshot, without_pod(self.node(node), pod))
         self._count(pod, -1)
+        if key in self.facts.owners and (usage := self.facts.creator.quotas.usage_of(pod)):
+            self.quota_change.subtract(usage)
         if key in self.facts.written_off:
             return
         if verb:
             self.steps.append(Step(verb, node, key, why))
         if anew and key in self.facts.owners:
-            self.pending[key] = Pod(pod.metadata, successor(self.facts, pod), WAITS)
+            spec, rejection = review_successor(self.facts, pod)
+            self.pending[key] = Pod(pod.metadata, spec, WAITS)
+            if rejection:
+                self.rejected[key] = rejection
             self.replaced.add(key)
 
     def _count(self, pod: Pod, change: int) -> None:
@@ -211,12 +220,21 @@ class Cluster:
         facts = self.facts
         if is_held_back(facts.profile_of(pod), pod):
             return "it is gated"
-        own = key_of(pod)
-        gone = (facts.pods[key] for key in self.replaced if key != own)
-        if own in self.replaced and (why := not_made_anew(facts, pod, gone)):
-            return why
+        if key_of(pod) in self.replaced and (why := self._why_not_created(pod)):
+            return f"it cannot be created: {why}"
         first = self.waits_for(pod)
         return first and f"its StatefulSet waits for {first} to be ready (OrderedReady)"
+
+    def _why_not_created(self, pod: Pod) -> str:
+        """Return the API server's reason for rejecting a replacement pod, or ""."""
+        if key_of(pod) in self.rejected:
+            return self.rejected[key_of(pod)]
+        rejection = self.facts.creator.quotas.find_replacement_rejection(pod, self.quota_change)
+        if rejection is None:
+            return ""
+        if rejection.exceeded:
+            return f"exceeded quota {key_of(rejection.quota)} ({rejection.exceeded[0]})"
+        return rejection.message
 
     def waits_for(self, pod: Pod) -> str:
         """The key of the member of its StatefulSet that has to be ready first, "" for none."""
@@ -286,6 +304,8 @@ class Cluster:
             )
         del self.pending[key]
         self._count(pod, 1)
+        if key in self.replaced and (usage := self.facts.creator.quotas.usage_of(pod)):
+            self.quota_change.update(usage)
         self.steps.append(Step("move" if key in self.replaced else "bind", node, key))
         self.replaced.discard(key)
 

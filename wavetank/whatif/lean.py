@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.inventory.admission import with_resources
 from wavetank.model.api.affinity import Affinity, NodeAffinity, NodeSelector
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.container_validation import may_be_overcommitted
@@ -61,6 +62,30 @@ def lean(pod: Pod, scheduler: str) -> PodSpec:
         priority=spec.priority,
         scheduler_name=scheduler,
         rest=Rest(rest),
+    )
+
+
+def with_all_resources(lean_spec: PodSpec, spec: PodSpec) -> PodSpec:
+    """Return a lean spec with the original's init containers, and the resources of each container.
+
+    LimitRanges and quotas check each container, so merged totals would get a different verdict.
+    """
+    resources = [_resources(each.requests, each.limits) for each in spec.containers]
+    init_containers = tuple(
+        Container(
+            each.name,
+            each.image or IMAGE,
+            _resources(each.requests, each.limits),
+            restart_policy=each.restart_policy,
+        )
+        for each in spec.init_containers
+    )
+    return evolve(
+        lean_spec,
+        containers=with_resources(lean_spec.containers, resources or [ResourceRequirements()]),
+        init_containers=init_containers,
+        resources=spec.resources,
+        overhead=spec.overhead,
     )
 
 

@@ -7,18 +7,21 @@ input leaves open is either refused or noted as an assumption.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from itertools import filterfalse
 from typing import Any
 
 from attrs import evolve
 
+from wavetank.invariants.counted import counted
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.assumptions import GONE_IN_TIME, STAYS_UNREADY, gaps
-from wavetank.inventory.new_pods import admitted, daemon_pods, more_pods, node_of_daemon
+from wavetank.inventory.creation import is_unapplied
+from wavetank.inventory.new_pods import admitted, missing_daemon_pods, more_pods, node_of_daemon
 from wavetank.inventory.nodes import PODS, nodes_of, nodes_remark
 from wavetank.inventory.pod_index import STAY, Facts, Owner
 from wavetank.inventory.volumes import with_claims_of
-from wavetank.inventory.workloads import workloads
+from wavetank.inventory.workloads import PLACED, Workload, all_workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
@@ -54,14 +57,14 @@ def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Clust
         facts.assume("files that are no manifests do not matter", *manifests.passed_over)
     facts.workloads = {_named(obj): obj for kind in WORKLOADS for obj in objects[kind]}
     others = tuple(obj for obj in manifests.objects if obj.kind not in (Pod.kind, Node.kind))
-    facts.replicas = {_named(e.template_of): e.replicas for e in workloads(Manifests(others))}
+    workloads = [each for each in all_workloads(manifests) if _is_top_level(each)]
+    facts.replicas = {_named(w.template_of): w.replicas for w in workloads if w.kind in PLACED}
     nodes = _nodes(manifests, facts)
-    for pod in objects[Pod.kind]:
-        _take_in(facts, pod, nodes)
+    _take_in_pods(facts, nodes)
     running = [pod for pod in facts.pods.values() if pod.spec.node_name]
     waiting = [pod for pod in facts.pods.values() if not pod.spec.node_name]
     _note_rollouts(facts)
-    daemons, replicas = _missing(facts, nodes)
+    daemons, replicas = _missing(facts, workloads, nodes)
     facts.count_budgets()
     snapshot = snapshot_of_objects((*nodes.values(), *running, *others))
     snapshot = evolve(snapshot, owners={**_selectors(facts), **snapshot.owners})
@@ -72,8 +75,15 @@ def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Clust
     for key in filter(facts.stays, cluster.pending):
         facts.unserved.setdefault(node_of_daemon(cluster.pending[key]), []).append(key)
     _note_the_rest(cluster)
+    preempted = (cluster.pending[key] for key in cluster.replaced)
+    cluster.quota_change.update(facts.creator.quotas.total_of(preempted))
     cluster.replaced.clear()
     return cluster.fork()
+
+
+def _is_top_level(workload: Workload) -> bool:
+    """Return whether pods count for this workload. Those of an owned ReplicaSet or Job do not."""
+    return workload.kind not in ("ReplicaSet", "Job") or controller_of(workload.template_of) is None
 
 
 def _note_rollouts(facts: Facts) -> None:
@@ -123,13 +133,31 @@ def _is_down(node: Node) -> bool:
     return told is not None and told.status != "True"
 
 
+def _take_in_pods(facts: Facts, nodes: Mapping[str, Node]) -> None:
+    """Enrol the Pods of the input and charge them to their quotas, except rejected manifests."""
+    pods, creator = facts.objects[Pod.kind], facts.creator
+    unapplied = list(filter(is_unapplied, pods)) if facts.admission.has_policy else []
+    for pod in filterfalse(is_unapplied, pods) if unapplied else pods:
+        _take_in(facts, pod, nodes)
+    if facts.admission.has_policy:
+        creator.add_existing([*facts.pods.values(), *filter(is_terminal, pods)])
+    for pod in unapplied:
+        creation = creator.create_pod(pod)
+        if creation.rejections:
+            facts.rejected[_named(pod)] = creation
+        else:
+            _take_in(facts, pod, nodes)
+
+
 def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
     if is_terminal(pod):
         return
     if not pod.metadata.name:
         name = f"{pod.metadata.generate_name}{len(facts.pods)}"
         pod = evolve(pod, metadata=evolve(pod.metadata, name=name))
-    if not pod.metadata.uid and (not pod.spec.node_name or "priorityClassName" in pod.spec.rest):
+    if not pod.metadata.uid and (
+        not pod.spec.node_name or "priorityClassName" in pod.spec.rest or facts.admission.has_policy
+    ):
         pod = evolve(pod, spec=admitted(facts, pod))
     key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
     if is_deleting(pod) and node in nodes and is_silent(nodes[node]):
@@ -190,20 +218,22 @@ def _owner_of(facts: Facts, pod: Pod) -> Owner:
     return owner
 
 
-def _missing(facts: Facts, nodes: Mapping[str, Node]) -> tuple[list[Pod], list[Pod]]:
-    """The pods that DaemonSets lack, and those that other workloads do."""
+def _missing(
+    facts: Facts, workloads: Sequence[Workload], nodes: Mapping[str, Node]
+) -> tuple[list[Pod], list[Pod]]:
+    """Create the pods that workloads lack. Return those of DaemonSets, and the others."""
     daemons: list[Pod] = []
     replicas: list[Pod] = []
-    for owner, obj in facts.workloads.items():
-        there, before = len(facts.members.get(owner, ())), len(facts.pods)
-        if owner.kind in ("Deployment", "StatefulSet"):  # also those of an operator
-            facts.replicas.setdefault(owner, obj.spec.replicas)
-        if is_deleting(obj) or (owner.kind == "Job" and (obj.metadata.uid or obj.spec.suspend)):
+    for workload in facts.creator.in_creation_order(workloads):
+        obj = workload.template_of
+        owner, before = _named(obj), len(facts.pods)
+        if is_deleting(obj) or (owner.kind == "Job" and obj.metadata.uid):
             continue
         if owner.kind == "DaemonSet":
-            served = {node_of_daemon(facts.pods[key]) for key in facts.members.get(owner, ())}
-            daemons += daemon_pods(facts, owner, [nodes[n] for n in nodes if n not in served])
-        replicas += more_pods(facts, owner, facts.replicas.get(owner, 0) - there)
+            daemons += missing_daemon_pods(facts, owner, nodes.values())
+        else:
+            lacking = workload.active_replicas - len(facts.members.get(owner, ()))
+            replicas += more_pods(facts, owner, lacking)
         if len(facts.pods) > before:
             facts.assume(
                 "pods that are not in the input run where the scheduler puts them", str(owner)
@@ -245,6 +275,12 @@ def _note_the_rest(cluster: Cluster) -> None:
         facts.assume("the nodes are empty, for the input has neither pods nor workloads")
     for kind, names in facts.admission.missing.items():
         facts.assume(f"a {kind} that is not in the input adds nothing to its pods", *sorted(names))
+    for owner, creation in facts.rejected.items():
+        lacking = f"{counted(creation.wanted - creation.admitted, 'pod')} of {owner}"
+        facts.assume(
+            "pods that the API server rejects stay missing",
+            f"{owner if owner.kind == Pod.kind else lacking} ({creation.rejections[0].message})",
+        )
     if victims := [each.pod for each in cluster.steps if each.verb == "preempt"]:
         facts.assume("before anything is done, pods that wait have preempted", *victims)
     if cluster.pending:

@@ -7,7 +7,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.counted import counted
+from wavetank.inventory.budgets import describe_limit
 from wavetank.inventory.pod_index import Facts, Owner
+from wavetank.inventory.quotas import format_quota_amount
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.claims import modes_of
@@ -19,9 +21,13 @@ from wavetank.model.scheduler.snapshot import pod_requests
 from wavetank.whatif.answer import Problem, Step, some
 from wavetank.whatif.cluster import Cluster
 
+WITHIN_LIMIT_RANGE = "set requests and limits that the LimitRange of the namespace allows"
+
 ADVICE = (
     ("exceeded quota", "raise the quota: the pods that run use more than it lets in"),
     ("failed quota", "say in its template what the quota asks for, or in a LimitRange"),
+    *((words, WITHIN_LIMIT_RANGE) for words in ("usage per", "ratio per", ".resources.")),
+    ("cannot be created", "change the pod template so that the API server admits its pods"),
     (
         "topology spread",
         "a cordoned node counts as a domain: nodeTaintsPolicy Honor, or ScheduleAnyway",
@@ -98,7 +104,32 @@ def unschedulable(cluster: Cluster, pending: Iterable[str]) -> Iterator[Problem]
 
 
 def _advice(last: Step) -> str:
-    return next(advice for word, advice in ADVICE if word in last.why.lower())
+    return _advice_for(last.why)
+
+
+def _advice_for(reason: str) -> str:
+    return next(advice for word, advice in ADVICE if word in reason.lower())
+
+
+def rejected_pods(facts: Facts, owner: Owner, existing: int) -> Iterator[Problem]:
+    """Yield a problem for each reason why the owner cannot grow beyond its ``existing`` pods."""
+    creation, quotas = facts.rejected[owner], facts.creator.quotas
+    for rejection in creation.rejections:
+        stops = f"stops {owner} at {counted(existing + rejection.admitted, 'replica')}"
+        why, advice = rejection.message, _advice_for(f"cannot be created: {rejection.message}")
+        if rejection.quota is None:
+            yield Problem("admission", str(owner), f"admission {stops}", why, advice)
+            continue
+        quota, about = rejection.quota, f"ResourceQuota {key_of(rejection.quota)}"
+        for name in rejection.exceeded[:1]:
+            each = rejection.usage[key_of(quota), name]
+            before = quotas.used(quota, name) - each * creation.admitted
+            amounts = (
+                format_quota_amount(name, n) for n in (quotas.hard(quota)[name], before, each)
+            )
+            why = "{} is limited to {}; {} is used, a pod takes {}".format(name, *amounts)
+            advice = "raise the quota"
+        yield Problem("quota", about, f"{about} {stops}", why, advice)
 
 
 def _held(cluster: Cluster, budgets: Sequence[str], keys: Sequence[str]) -> Problem:
@@ -131,10 +162,8 @@ def _for_ever(cluster: Cluster, name: str, key: str, waiting: Sequence[Step]) ->
     """Why the budget will never allow more, and what would help."""
     facts, budget = cluster.facts, cluster.budget(name)
     spec, status = budget.spec, budget.status
-    rule = f"minAvailable {spec.min_available}"
-    if spec.max_unavailable is not None:
-        rule = f"maxUnavailable {spec.max_unavailable}"
-    elif spec.min_available is None:
+    rule = describe_limit(budget)
+    if spec.min_available is None and spec.max_unavailable is None:
         return "it has neither minAvailable nor maxUnavailable", "maxUnavailable 1"
     if name in facts.uncountable or not status.expected_pods:
         owner = facts.uncountable.get(name, facts.owners[key])

@@ -92,6 +92,10 @@ def _excerpt(base: Cluster, problem: Problem) -> Cluster:
     objects = {
         kind: [e for e in facts.objects[kind] if key_of(e) in wanted[kind]] for kind in wanted
     }
+    namespaces = {owner.namespace for owner in members}
+    objects["LimitRange"] = [
+        each for each in facts.objects["LimitRange"] if each.metadata.namespace in namespaces
+    ]
     found = Cluster(
         evolve(
             facts, members=members, objects=defaultdict(list, objects), unwell=facts.unwell & keys

@@ -18,7 +18,7 @@ from wavetank.model.apiserver.requests import Bind, Create, Evict
 from wavetank.model.client.observed import Answered, MakesRoom
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import KUBECTL
-from wavetank.model.cluster.containers import BecomeReady, StopContainer
+from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.servers import Compact
 from wavetank.model.cluster.users import Cordon, DeletePod, Drain, RemoveNode, Uncordon
@@ -186,6 +186,9 @@ class Running(Cluster):
                 driver.work(kubelet, [key])
                 if pod is None or is_unwell:
                     continue
+                for each in () if is_deleting(pod) else pod.spec.init_containers:
+                    if each.restart_policy != "Always" and driver.try_step(FinishContainer(key)):
+                        driver.work(kubelet, [key])
                 if driver.try_step(StopContainer(key) if is_deleting(pod) else BecomeReady(key)):
                     driver.work(kubelet, [key])
 
@@ -199,11 +202,19 @@ class Running(Cluster):
             self._preemptor = self._stands_for.get(seen.pod, seen.pod)
         elif isinstance(seen, Answered) and not seen.response.ok:
             code, why = seen.response.code, seen.response.message
-            if code == 403 and isinstance(seen.request, Create):
+            if isinstance(seen.request, Create) and self._is_admission_error(seen.request, code):
                 why = why.partition("forbidden: ")[2] or why
                 self._forbidden = self._forbidden.set(_workload(seen.request.obj), why)
             elif code in (400, 422):
                 raise CannotRun(f"the API server refuses {seen.process}: {why}")
+
+    def _is_admission_error(self, request: Create, code: int) -> bool:
+        """Return whether the error is a rejection by admission, and not a flaw of the seeded pod.
+
+        A LimitRange's defaults can also make a pod invalid (422).
+        """
+        vacant = self._vacant.get(_workload(request.obj), ())
+        return code == 403 or (code == 422 and any(key in self.rejected for key in vacant))
 
     def _write_down(self, seen: ApiEvent) -> None:
         pod, key = seen.obj, self._stands_for.get(seen.key, seen.key)

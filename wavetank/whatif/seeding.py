@@ -13,7 +13,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from itertools import count
 from typing import Any
 
-from wavetank.inventory.new_pods import admitted, successor
+from wavetank.inventory.new_pods import review_successor, successor
 from wavetank.inventory.pod_index import STAY, Owner
 from wavetank.model.api.batch import Job, JobSpec
 from wavetank.model.api.claims import class_of, with_claim
@@ -23,6 +23,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate, Probe
 from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.runtime_class import Overhead, RuntimeClass
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.api.storage import PersistentVolume
@@ -48,7 +49,7 @@ from wavetank.model.machines.machine import Machine
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.sorts import Uid
 from wavetank.whatif.cluster import FAILS, RUNS, WAITS, Cluster
-from wavetank.whatif.lean import lean, pinned
+from wavetank.whatif.lean import lean, pinned, with_all_resources
 from wavetank.worlds import own_plugins
 
 GROUP = "wavetank.example/workload"
@@ -70,7 +71,27 @@ class Seeding:
         self.base, self.facts = base, base.facts
         self._uids, self._numbers = count(1), count(1)
         self._classes: dict[str, PriorityClass] = {}
+        self._runtimes: dict[FrozenMap[str, int], RuntimeClass] = {}
+        self._rejecting = self._find_rejecting_namespaces()
         self._governed = {each.metadata.namespace for each in self.facts.objects["ResourceQuota"]}
+        self._governed |= self._rejecting
+
+    def _find_rejecting_namespaces(self) -> set[str]:
+        """Return the namespaces in which admission rejects a replacement, regardless of quotas.
+
+        Only these get their LimitRanges in the run. Elsewhere the templates already carry the
+        defaults, and can stay lean.
+        """
+        facts, found = self.facts, set()
+        for owner, keys in facts.members.items():
+            if owner.namespace in facts.admission.restricted and owner.kind not in (
+                *STAY,
+                Pod.kind,
+            ):
+                pods = {id(pod.spec.containers): pod for pod in map(facts.pods.__getitem__, keys)}
+                if any(review_successor(facts, p, is_made=False).rejection for p in pods.values()):
+                    found.add(owner.namespace)
+        return found
 
     def config(self) -> KubeConfig:
         """Of the ``operations`` world."""
@@ -88,7 +109,9 @@ class Seeding:
         objects += (self._stored(obj) for kind in AS_GIVEN for obj in facts.objects[kind])
         for obj in (obj for kind in COUNTED_ANEW for obj in facts.objects[kind]):
             objects.append(type(obj)(self._stored(obj).metadata, obj.spec))
-        objects += (*self._storage(), *self._classes.values())
+        ranges = (o for o in facts.objects["LimitRange"] if o.metadata.namespace in self._rejecting)
+        objects += map(self._stored, ranges)
+        objects += (*self._storage(), *self._classes.values(), *self._runtimes.values())
         kinds = {obj.kind for obj in objects}
         playing = [CORDON_TAINT, DISRUPTION, REPLICA_SET, SCHEDULER]
         playing += [each for kind, each in NEEDED_FOR.items() if kind in kinds]
@@ -210,14 +233,35 @@ class Seeding:
     def _template(self, pod: Pod, own: LabelSelector, *, is_well: bool = False) -> PodTemplate:
         """Of its successor."""
         meta, wanted = pod.metadata, successor(self.facts, pod, is_made=False)
-        if meta.namespace in self._governed:
-            wanted = evolve(wanted, containers=admitted(self.facts, Pod(meta, wanted)).containers)
-        spec = pinned(self.spec_of(Pod(meta, wanted)), wanted.node_name)
+        spec = self.spec_of(Pod(meta, wanted))
+        if self._needs_all_resources(Pod(meta, wanted)):
+            spec = self._with_runtime_class(with_all_resources(spec, wanted))
+        spec = pinned(spec, wanted.node_name)
         if key_of(pod) in self.facts.unwell and not is_well:
             spec = _with_first(spec, image=UNWELL, readiness_probe=PROBE)
         labels = meta.labels.update(own.match_labels)
         notes = meta.annotations if own_plugins() else FrozenMap[str, str]()
         return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=notes), spec)
+
+    def _needs_all_resources(self, pod: Pod) -> bool:
+        """Return whether admission could treat the pod's lean spec differently from its own."""
+        spec, quotas = pod.spec, self.facts.creator.quotas
+        if not (spec.init_containers or spec.overhead or spec.resources):
+            return False
+        if pod.metadata.namespace in self._rejecting:
+            return True
+        rejection = quotas.find_replacement_rejection(pod, quotas.total_of((pod,), -1))
+        return rejection is not None
+
+    def _with_runtime_class(self, spec: PodSpec) -> PodSpec:
+        """Name a generated RuntimeClass with the pod's overhead, as admission requires."""
+        if not spec.overhead:
+            return spec
+        if spec.overhead not in self._runtimes:
+            meta = self._meta(f"runtime{len(self._runtimes)}", "")
+            self._runtimes[spec.overhead] = RuntimeClass(meta, meta.name, Overhead(spec.overhead))
+        name = self._runtimes[spec.overhead].metadata.name
+        return evolve(spec, rest=spec.rest.set("runtimeClassName", name))
 
     def _pods(
         self,

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from functools import partial
 
 from wavetank.invariants.counted import counted
-from wavetank.inventory.new_pods import more_pods
+from wavetank.inventory.budgets import Owned, blocks_drains, describe_limit
+from wavetank.inventory.new_pods import missing_daemon_pods, more_pods
 from wavetank.inventory.pod_index import Owner
-from wavetank.inventory.quotas import over_quota
 from wavetank.inventory.volumes import with_claims_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -17,10 +17,9 @@ from wavetank.model.controllers.stateful_set.members import ordinal_of
 from wavetank.model.scheduler.snapshot import NodeInfo, with_node
 from wavetank.whatif import events
 from wavetank.whatif.ahead import look_ahead
-from wavetank.whatif.answer import Problem
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.inquiry import Inquiry, fewest, played
-from wavetank.whatif.problems import unschedulable
+from wavetank.whatif.problems import rejected_pods, unschedulable
 
 
 def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
@@ -29,17 +28,19 @@ def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
     new: list[Pod] = []
     surplus: list[Pod] = []
     for owner, replicas in wanted.items():
-        there = len(facts.members.get(owner, ()))
-        surplus += _first_to_go(base, owner)[: max(0, there - replicas)]
-        more = more_pods(facts, owner, replicas - there)
-        for quota, fit, why in over_quota(facts, more) if more else ():
-            about = f"ResourceQuota {key_of(quota)}"
-            title = f"{about} stops {owner} at {counted(there + fit, 'replica')}"
-            answer.problems.append(Problem("quota", about, title, why, "raise the quota"))
-            more = more[:fit]
-        new += more
+        surplus += _first_to_go(base, owner)[: max(0, len(facts.members.get(owner, ())) - replicas)]
+    facts.creator.quotas.charge(surplus, -1)
+    for owner, replicas in wanted.items():
+        existing = len(facts.members.get(owner, ()))
+        new += more_pods(facts, owner, replicas - existing)
+        if owner in facts.rejected:
+            answer.problems += rejected_pods(facts, owner, existing)
         answer.warnings += _what_follows(base, owner, replicas)
-    base.snapshot = with_claims_of(base.snapshot, new, facts)
+    retried = _retry_rejected(base, wanted) if surplus else []
+    base.pending.update({key_of(pod): pod for pod in retried})
+    # The event releases the quota of each running pod that it deletes.
+    facts.creator.quotas.charge(pod for pod in surplus if pod.spec.node_name)
+    base.snapshot = with_claims_of(base.snapshot, (*new, *retried), facts)
     # Those of its pods that wait already are missing too.
     waiting = [base.pending.pop(key) for key in list(base.pending) if facts.owners[key] in wanted]
     going = set(map(key_of, surplus))
@@ -55,6 +56,17 @@ def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
     if late:
         look_ahead(inquiry, after)
         inquiry.with_more_nodes(after, event, [_like_for(after, late)])
+
+
+def _retry_rejected(cluster: Cluster, scaled: Container[Owner]) -> list[Pod]:
+    """Create the pods of other workloads that fit into the quota which a scale-down has freed."""
+    facts, pods = cluster.facts, []
+    for owner, creation in list(facts.rejected.items()):
+        if owner.kind == "DaemonSet":
+            pods += missing_daemon_pods(facts, owner, (i.node for i in cluster.snapshot.nodes))
+        elif owner not in scaled and owner.kind != Pod.kind:
+            pods += more_pods(facts, owner, creation.wanted - creation.admitted)
+    return pods
 
 
 def _scaled(new: Sequence[Pod], surplus: Sequence[Pod], cluster: Cluster) -> None:
@@ -86,9 +98,11 @@ def _what_follows(cluster: Cluster, owner: Owner, replicas: int) -> list[str]:
     keys = [key for key in facts.members.get(owner, ()) if key in facts.guards]
     for name in facts.guards[keys[0]] if keys and replicas else ():
         budget = facts.budgets[name]
-        least, pods = budget.spec.min_available, budget.status.expected_pods - len(keys) + replicas
-        if isinstance(least, int) and least >= pods:
-            found.append(f"PodDisruptionBudget {name} (minAvailable {least}) then blocks drains")
+        pods = max(0, budget.status.expected_pods - len(keys) + replicas)
+        if blocks_drains(budget, [Owned(owner.kind, pods, pods)]):
+            found.append(
+                f"PodDisruptionBudget {name} ({describe_limit(budget)}) then blocks drains"
+            )
     return found
 
 

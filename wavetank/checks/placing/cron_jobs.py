@@ -24,15 +24,20 @@ def with_next_jobs(wanted: Wanted) -> Wanted:
         for each in wanted.manifests.of_kind(CronJob.kind)
         if not each.spec.suspend and not each.status.active
     )
+    runs = [job for job in workloads(Manifests(jobs)) if job.replicas]
     groups = [
         evolve(
             wanted.template(job, job.replicas, ""), name=named("CronJob", job.namespace, job.name)
         )
-        for job in workloads(Manifests(jobs))
-        if job.replicas
+        for job in runs
     ]
     if not groups:
         return wanted
     busy = copy(wanted)
     busy.problem = evolve(wanted.problem, groups=(*wanted.problem.groups, *groups))
+    busy.creator, busy.rejected = wanted.creator.copy(), dict(wanted.rejected)
+    for job, group in zip(runs, groups, strict=True):
+        creation = wanted.create_pods(busy.creator, job, job.replicas)
+        if creation.rejections:
+            busy.rejected[group.name] = creation
     return busy

@@ -7,6 +7,12 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.checks.placing.rejections import (
+    describe_rejected,
+    find_rejected_replacement,
+    find_rejecting_loss,
+    find_rollout_rejections,
+)
 from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import (
     ZONE,
@@ -23,10 +29,12 @@ from wavetank.invariants.feasibility import (
 from wavetank.invariants.feasibility.changes import in_a_while
 from wavetank.invariants.feasibility.deadline import Left
 from wavetank.invariants.feasibility.problem import domain
+from wavetank.invariants.feasibility.words import some
 from wavetank.inventory.budgets import budgets
 from wavetank.inventory.demand import REVISIONS, Wanted
 from wavetank.inventory.workloads import Workload
 from wavetank.model.api.causes import nearest
+from wavetank.model.controllers.daemon_set.placing import surge
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.support.errors import BadInput
 
@@ -76,7 +84,46 @@ class Question:
 
 
 def ask(wanted: Wanted, question: Question, left: Left) -> Outcome:
-    """The answer. Raises ``BadInput`` for a question about what is not there."""
+    """Decide whether the pods are admitted and can be placed.
+
+    Raises ``BadInput`` for a question about a node or workload that is not in the input.
+    """
+    found = find_placement(wanted, question, left)
+    if wanted.rejected:
+        return _with_reasons(found, [describe_rejected(*each) for each in wanted.rejected.items()])
+    if isinstance(found.answer, Infeasible) or not wanted.admission.has_policy:
+        return found
+    return _find_rejected_change(wanted, question) or found
+
+
+def _find_rejected_change(wanted: Wanted, question: Question) -> Outcome | None:
+    """Return the loss, drain or rollout in which the API server rejects a new pod, if any."""
+
+    def infeasible(when: str, *reasons: str, nodes: Sequence[str] = ()) -> Outcome:
+        return Outcome(Infeasible(reasons, minimal=True, by="admission"), when, tuple(nodes))
+
+    if question.lose is not None and wanted.replaced_differently:
+        lost = question.lost(wanted)
+        domain_of = {node.metadata.name: node.metadata.name for node in wanted.nodes}
+        if isinstance(lost, str):
+            values = ((node.metadata.name, domain(node, lost)) for node in wanted.nodes)
+            domain_of = {name: f"{lost}={value}" for name, value in values if value is not None}
+        if loss := find_rejecting_loss(wanted, domain_of, 1 if isinstance(lost, str) else lost):
+            nodes = [name for name in domain_of if domain_of[name] in loss[0]]
+            return infeasible(f"after losing {some(loss[0], 'more nodes')}", loss[1], nodes=nodes)
+    if question.drain:
+        pods = [pod for pod in wanted.replaced_differently if pod.spec.node_name in question.drain]
+        if reason := find_rejected_replacement(wanted, pods):
+            when = f"while draining {some(question.drain, 'more nodes')}"
+            return infeasible(when, reason, nodes=question.drain)
+    for workload in rolled_out(wanted, question.rollout):
+        if reasons := list(find_rollout_rejections(wanted, workload, _rollout(wanted, workload))):
+            return infeasible(f"while rolling out {workload.title}", *reasons)
+    return None
+
+
+def find_placement(wanted: Wanted, question: Question, left: Left) -> Outcome:
+    """Decide whether the pods can be placed, assuming that all are admitted."""
     problem = question.problem(wanted)
     if question.lose is not None:
         found = after_losing(
@@ -99,9 +146,12 @@ def ask(wanted: Wanted, question: Question, left: Left) -> Outcome:
         found = with_preemption(problem, left)
     else:
         found = Outcome(feasible(problem, left=left))
-    if not wanted.refused:
-        return found
-    first, *further = [(reason,) for reason in wanted.refused]
+    return _with_reasons(found, wanted.refused) if wanted.refused else found
+
+
+def _with_reasons(found: Outcome, reasons: Sequence[str]) -> Outcome:
+    """Return an infeasible outcome for these independent reasons, followed by those found."""
+    first, *further = [(reason,) for reason in reasons]
     answer, other = Infeasible(first, tuple(further), minimal=True, by="counting"), found.answer
     if isinstance(other, Infeasible) and not found.when:
         every = (*further, other.reasons, *other.further)
@@ -134,8 +184,7 @@ def _rollout(wanted: Wanted, workload: Workload) -> Rollout:
     if workload.kind == "StatefulSet":
         return evolve(found, keeps="claims")
     if workload.kind == "DaemonSet":
-        how = spec.update_strategy.rolling_update
-        surges = how is not None and how.max_surge not in (0, "0%")
+        surges = surge(workload.template_of, 1) > 0
         return evolve(found, keeps="node", max_surge=int(surges), max_unavailable=int(not surges))
     if spec.strategy.type != "RollingUpdate":
         return evolve(found, max_unavailable=replicas)

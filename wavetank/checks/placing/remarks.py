@@ -28,6 +28,7 @@ from wavetank.inventory.budgets import is_unready
 from wavetank.inventory.demand import Wanted
 from wavetank.model.api.container_validation import may_be_overcommitted
 from wavetank.model.api.pod import Pod, PodSpec, is_active
+from wavetank.model.api.pod_requests import requests_of
 
 
 def _lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
@@ -69,6 +70,9 @@ def not_looked_at(wanted: Wanted, question: Question) -> tuple[str, ...]:
     about["pods that are made anew from a template that asks for more, or names a node"] = list(
         _changed(wanted, question)
     )
+    about["replacements that a LimitRange gives larger requests (see whatif)"] = [
+        title for title, old, new in _resized(wanted, question) if _exceeds(new, old)
+    ]
     missing = wanted.admission.missing
     about["RuntimeClasses that are not among the manifests"] = sorted(missing["RuntimeClass"])
     return _lines(about)
@@ -85,6 +89,35 @@ def _changed(wanted: Wanted, question: Question) -> Iterator[str]:
         workload = wanted.workload_of(pod)
         if workload is not None and is_replaced_by_another(workload.template_of, pod):
             yield workload.title
+
+
+def _resized(
+    wanted: Wanted, question: Question
+) -> Iterator[tuple[str, Mapping[str, int], Mapping[str, int]]]:
+    """Yield (title, old requests, new requests) for displaced pods that admission treats anew."""
+    seen = set()
+    for pod in wanted.replaced_differently if question.lose or question.drain else ():
+        workload = wanted.workload_of(pod)
+        title = pod.metadata.name if workload is None else workload.title
+        key = title, wanted.admission.shape_of(pod)
+        if key not in seen and (question.lose or pod.spec.node_name in question.drain):
+            seen.add(key)
+            replacement, rejection = wanted.replacement_of(pod)
+            if not rejection:
+                yield (
+                    title,
+                    requests_of(wanted.as_admitted(pod).spec),
+                    requests_of(replacement.spec),
+                )
+
+
+def _exceeds(requests: Mapping[str, int], other: Mapping[str, int]) -> bool:
+    return any(amount > other.get(name, 0) for name, amount in requests.items())
+
+
+def has_smaller_replacements(wanted: Wanted, question: Question) -> bool:
+    """Return whether a LimitRange now gives a displaced pod's replacement smaller requests."""
+    return any(_exceeds(old, new) for _, old, new in _resized(wanted, question))
 
 
 def bound_elsewhere(wanted: Wanted, question: Question) -> set[str]:
