@@ -21,7 +21,7 @@ from time import process_time
 from attrs import frozen
 from side_by_side import SmallSteps
 
-from wavetank.cli import GARBAGE_AFTER
+from wavetank.cli import GC_THRESHOLD
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
@@ -126,7 +126,7 @@ def resident() -> float:
 
 def day(share: int, seconds: int) -> Figures:
     """So many seconds of a cluster that is ``share`` times smaller; progress is printed."""
-    gc.set_threshold(GARBAGE_AFTER)
+    gc.set_threshold(GC_THRESHOLD)
     services, nodes, rollouts = SERVICES // share, NODES // share, ROLLOUTS * seconds // DAY or 1
     layer = layer_named("kube")
     safety = [i for i in invariants_for(layer) if i.kind not in (Kind.SOMETIMES, Kind.EVENTUALLY)]

@@ -22,8 +22,8 @@ import yaml
 
 from wavetank.checks.placement import decide, read_wanted
 from wavetank.checks.placing.questions import Question
-from wavetank.invariants.feasibility import ZONE, deadline
-from wavetank.invariants.feasibility.problem import HOSTNAME
+from wavetank.invariants.feasibility import ZONE_LABEL, deadline
+from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
 
 TIME = "2026-01-01T00:MINUTE:00Z"
 
@@ -39,13 +39,15 @@ def workload(number: int, replicas: int) -> tuple[dict[str, Any], dict[str, Any]
     }
     spec: dict[str, Any] = {"containers": [container]}
     if number % 6 == 1:
-        terms = [{"labelSelector": own, "topologyKey": HOSTNAME}]
+        terms = [{"labelSelector": own, "topologyKey": HOSTNAME_LABEL}]
         spec["affinity"] = {
             "podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}
         }
     if number % 6 == 2:
         hard = {"maxSkew": 2, "whenUnsatisfiable": "DoNotSchedule"}
-        spec["topologySpreadConstraints"] = [{"labelSelector": own, "topologyKey": ZONE, **hard}]
+        spec["topologySpreadConstraints"] = [
+            {"labelSelector": own, "topologyKey": ZONE_LABEL, **hard}
+        ]
     wanted = {"selector": own, "template": {"metadata": {"labels": {"app": name}}, "spec": spec}}
     wanted |= {"replicas": replicas} if number else {}
     owner = (
@@ -90,7 +92,10 @@ def items(nodes: int, write: Callable[[Any], str]) -> Iterator[str]:
     pods = [write(workload(number, 0)[1]) for number in range(301)]
     status = {"allocatable": {"cpu": "32", "memory": "128Gi", "pods": "110"}}
     for n in range(nodes):
-        meta = {"name": f"node-{n}", "labels": {HOSTNAME: f"node-{n}", ZONE: f"z{n % 4}"}}
+        meta = {
+            "name": f"node-{n}",
+            "labels": {HOSTNAME_LABEL: f"node-{n}", ZONE_LABEL: f"z{n % 4}"},
+        }
         yield write({"apiVersion": "v1", "kind": "Node", "metadata": meta, "status": status})
         for at, number in enumerate((0, *dice.sample(range(1, 301), 29))):
             replicas[number] += 1
@@ -131,7 +136,7 @@ def main(nodes: str = "5000", form: str = "json", keep: str = "") -> None:
         Question(rollout=("all",)),
     ):
         began = process_time()
-        found = decide(wanted, question, deadline.within(20))
+        found = decide(wanted, question, deadline.start_deadline(20))
         said = f"{found.verdict} {found.outcome.when}, {found.outcome.cases:,} cases"
         print(f"{said}: {process_time() - began:.1f} s", flush=True)
 

@@ -11,11 +11,15 @@ from time import process_time
 
 from steps import STEPS, steps_a_second
 
-from wavetank.conform.etcd.campaign import WITH_QUOTA, compare, connected
-from wavetank.conform.etcd.releases import model_as
+from wavetank.conform.etcd.differential import (
+    QUOTA_FLAG,
+    run_random_sequences,
+    start_etcd_with_client,
+)
+from wavetank.conform.etcd.releases import emulate_release
 from wavetank.extensions import invariants_for
 from wavetank.histories.jepsen import read_history
-from wavetank.invariants.histories.recorded import check
+from wavetank.invariants.histories.offline import check_linearizability
 from wavetank.real_etcd.server import find_binary
 from wavetank.worlds import layer_named
 
@@ -39,7 +43,7 @@ def histories(folder: Path) -> None:
     read = [read_history(path) for path in sorted(folder.glob("etcd_*.log"))]
     began = process_time()
     for history in read:
-        check(history.operations, history.specification)
+        check_linearizability(history.operations, history.specification)
     spent = process_time() - began
     ratio = spent / (PORCUPINE * len(read))
     print(f"{len(read)} histories: {spent:.3f} s, {ratio:.2f} of Porcupine's time (goal 0.5)")
@@ -47,9 +51,12 @@ def histories(folder: Path) -> None:
 
 def real_server() -> None:
     """By the clock on the wall, for much of it is the server's."""
-    with connected(find_binary(), WITH_QUOTA) as (server, client), model_as(server.version):
+    with (
+        start_etcd_with_client(find_binary(), QUOTA_FLAG) as (server, client),
+        emulate_release(server.version),
+    ):
         began = process_time()
-        outcome = compare(server, client, 2_000, 0)
+        outcome = run_random_sequences(server, client, 2_000, 0)
     asked, own = outcome.asked.total(), process_time() - began
     print(
         f"conform etcd: {asked / outcome.seconds:,.0f} requests/s; {asked / own:,.0f} a CPU second"

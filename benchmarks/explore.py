@@ -11,10 +11,10 @@ import sys
 from time import process_time
 from typing import Any
 
-from wavetank.explore.bounds import question_of
+from wavetank.explore.bounds import build_search_problem
 from wavetank.explore.explore import explore
-from wavetank.explore.search import Limits, Means, Searched
-from wavetank.explore.space import ASKED
+from wavetank.explore.search import SearchLimits, SearchOptions, SearchResult
+from wavetank.explore.space import SAFETY_KINDS
 from wavetank.extensions import invariants_for
 from wavetank.invariants.invariant import Kind
 from wavetank.model.worlds.raft import RAFT
@@ -28,12 +28,12 @@ ASYNCHRONOUS = "terms=1 proposals=0 async_storage_writes=true"
 
 
 def measured(
-    words: str, kinds: tuple[Kind, ...] = ASKED, only: tuple[str, ...] = (), **way: Any
-) -> tuple[Searched, float]:
+    words: str, kinds: tuple[Kind, ...] = SAFETY_KINDS, only: tuple[str, ...] = (), **way: Any
+) -> tuple[SearchResult, float]:
     """Search, and say so; with its distinct worlds a second."""
     asked = [inv for inv in invariants_for(RAFT) if inv.kind in kinds]
     began = process_time()
-    explored = explore(question_of(RAFT, words.split(), asked, only=only), **way)
+    explored = explore(build_search_problem(RAFT, words.split(), asked, only=only), **way)
     found, seconds = explored.searched, process_time() - began
     assert explored.trace is None
     assert not explored.method.given_up, explored.method.given_up
@@ -70,13 +70,13 @@ def reductions() -> str:
 
 
 def workers() -> str:
-    one, two = (measured(ASYNCHRONOUS, means=Means(workers=n))[0] for n in (1, 2))
+    one, two = (measured(ASYNCHRONOUS, means=SearchOptions(workers=n))[0] for n in (1, 2))
     assert (one.distinct, one.generated) == (two.distinct, two.generated)
     return f"two are {one.seconds / two.seconds:.2f} times one, by the wall clock (1.7 asked)"
 
 
 def large() -> str:
-    found, speed = measured(LARGE, limits=Limits(places=10_000_000))
+    found, speed = measured(LARGE, limits=SearchLimits(places=10_000_000))
     resident = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 2**20
     trail = 16 * found.distinct / 2**30
     return (

@@ -24,15 +24,15 @@ from time import process_time
 from typing import NamedTuple
 
 from wavetank.invariants.feasibility import (
-    ZONE,
+    ZONE_LABEL,
+    PlacementProblem,
     PodGroup,
-    Problem,
     Undecided,
+    build_problem,
     deadline,
-    feasible,
-    problem_of,
+    decide_feasibility,
 )
-from wavetank.invariants.feasibility.problem import HOSTNAME
+from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import Node, NodeStatus
@@ -146,10 +146,12 @@ def cases(cluster: Path | None) -> Iterator[tuple[str, Callable[[], Case]]]:
         yield "real, shared GPUs", partial(real, cluster, True)
 
 
-def problem(case: Case) -> Problem:
+def problem(case: Case) -> PlacementProblem:
     nodes, groups = [], []
     for n, (*room, pods) in enumerate(case[0]):
-        labels = FrozenMap({HOSTNAME: f"n{n}", ZONE: f"z{n % 3}", "pool": str(n // 3 % 4)})
+        labels = FrozenMap(
+            {HOSTNAME_LABEL: f"n{n}", ZONE_LABEL: f"z{n % 3}", "pool": str(n // 3 % 4)}
+        )
         has = FrozenMap({"pods": pods, **dict(zip(RESOURCES, room, strict=False))})
         nodes.append(Node(ObjectMeta(f"n{n}", "", labels=labels), status=NodeStatus(has)))
     for g, ((size, rule), count) in enumerate(case[1].items()):
@@ -157,16 +159,20 @@ def problem(case: Case) -> Problem:
         asked = ResourceRequirements(FrozenMap(zip(RESOURCES, size, strict=False)))
         rules = {
             "apart": {
-                "affinity": Affinity(None, None, PodAffinity((PodAffinityTerm(own, HOSTNAME),)))
+                "affinity": Affinity(
+                    None, None, PodAffinity((PodAffinityTerm(own, HOSTNAME_LABEL),))
+                )
             },
             "spread": {
-                "topology_spread_constraints": (TopologySpreadConstraint(ZONE, label_selector=own),)
+                "topology_spread_constraints": (
+                    TopologySpreadConstraint(ZONE_LABEL, label_selector=own),
+                )
             },
             "pool": {"node_selector": FrozenMap({"pool": "0"})},
         }
         spec = PodSpec((Container(resources=asked),), **rules.get(rule, {}))
         groups.append(PodGroup(f"Deployment g{g}", count, "default", own.match_labels, spec))
-    return problem_of(nodes, (), groups, whole=True)
+    return build_problem(nodes, (), groups, whole=True)
 
 
 def cp_sat(case: Case, limit: float) -> tuple[str, float]:
@@ -207,7 +213,7 @@ def main() -> None:
     parser.add_argument("--cluster", type=Path)
     options = parser.parse_args()
     deadline.monotonic = process_time
-    feasible(problem(differing(6)))  # loads the solvers
+    decide_feasibility(problem(differing(6)))  # loads the solvers
     # OR-tools brings a HiGHS of its own, which cannot be loaded beside ours.
     rival = multiprocessing.get_context("spawn").Pool(1) if options.cp_sat else None
     ratios, decided = [], Counter[tuple[bool, bool]]()
@@ -226,7 +232,7 @@ def main() -> None:
             for r in range(len(rooms[0]) - 1)
         )
         asked, began = problem(case), process_time()
-        answer = feasible(asked, int(options.limit * 1000), explain=False)
+        answer = decide_feasibility(asked, int(options.limit * 1000), explain=False)
         ours, verdict = process_time() - began, type(answer).__name__.lower()
         how = f"{answer.placed:,} placed" if isinstance(answer, Undecided) else answer.by
         row = f"| {title} | {len(pods)} | {full:.3f} | {verdict} ({how}) | {ours:.3f} |"

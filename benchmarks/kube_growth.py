@@ -15,7 +15,7 @@ from time import process_time
 from attrs import evolve
 from side_by_side import SmallSteps, main
 
-from wavetank.drivers.random_walk import episode
+from wavetank.drivers.random_walk import run_episode
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import example_node, web_deployment
@@ -23,11 +23,11 @@ from wavetank.runs.run import Run
 from wavetank.worlds import layer_named
 
 try:
-    from wavetank.drivers.choice import Choice
+    from wavetank.drivers.action_sampler import ActionSampler
 except ModuleNotFoundError:  # an older checkout beside this one
-    from wavetank.drivers.decode import Menu
+    from wavetank.drivers.decode import ActionTable
 
-    Choice = Menu.of
+    ActionSampler = ActionTable.of
 
 DEPLOYMENTS = {11: 1, 28: 4, 112: 16, 448: 64}
 """How many Deployments make about as many objects."""
@@ -56,12 +56,12 @@ def milliseconds_a_step(deployments: int, least_nodes: int = 3) -> tuple[float, 
     for _ in range(ROUNDS):
         for action in layer.calm(run.world):
             run.try_step(action)
-    random, choice, steps, spent = Random(0), Choice(layer), 0, 0.0
+    random, choice, steps, spent = Random(0), ActionSampler(layer), 0, 0.0
     SMALL.count = 0
     for _ in range(EPISODES):
         went_on = Run.resume(run)
         began = process_time()
-        episode(went_on, choice, random, STEPS)
+        run_episode(went_on, choice, random, STEPS)
         spent += process_time() - began
         steps += len(went_on.actions) - went_on.inherited
     return spent / steps * 1000, spent / SMALL.count * 1000

@@ -6,7 +6,7 @@ import resource
 import sys
 from random import Random
 
-from wavetank.drivers.random_walk import episodes
+from wavetank.drivers.random_walk import generate_episodes
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.worlds import layer_named
@@ -24,7 +24,7 @@ def main(name: str = "raft") -> None:
     layer = layer_named(name)
     checker = Checker.of(layer, invariants_for(layer))
     done, marks = 0, []
-    for run in episodes(layer, layer.config(), checker, Random(0)):
+    for run in generate_episodes(layer, layer.config(), checker, Random(0)):
         done += len(run.actions) - run.inherited
         while done >= (len(marks) + 1) * STEPS // 10:
             marks.append(resident_mib())

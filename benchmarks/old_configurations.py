@@ -15,9 +15,9 @@ from time import process_time
 from attrs import evolve
 
 from wavetank.defects.bank import defect_named
-from wavetank.explore.bounds import question_of
+from wavetank.explore.bounds import build_search_problem
 from wavetank.explore.explore import explore
-from wavetank.explore.space import Question
+from wavetank.explore.space import SearchProblem
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
 from wavetank.model.raft.group.administration import ChangeMember, ReplaceMember
@@ -27,7 +27,7 @@ from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.requests import Propose
 from wavetank.model.worlds.raft import RAFT
 from wavetank.runs.run import Run
-from wavetank.traces.keep import keep
+from wavetank.traces.saving import save_traces
 
 CHANGES = {
     "single": ("spares=2 changes=2", (ChangeMember(1, "voter", 4), ChangeMember(1, "voter", 5))),
@@ -51,13 +51,13 @@ def come_to_rest(run: Run, among: list[int]) -> None:
         pass
 
 
-def question(changes: str, writes: str, case: str) -> Question:
+def question(changes: str, writes: str, case: str) -> SearchProblem:
     """The bounds, and what has happened before."""
     words = f"terms=2 entries_max=4 link_capacity=8 {CHANGES[changes][0]} {WRITES[writes]}"
     asked = [invariant_named(RAFT, "election_safety")]
     bounds = f"{words} {CASES[case][0]}".split()
     only = (*ONLY, f"deliver source={NEW_SIDE[changes]} target={NEW_SIDE[changes]}")
-    found = question_of(RAFT, bounds, asked, only=only, without=["report_unreachable"])
+    found = build_search_problem(RAFT, bounds, asked, only=only, without=["report_unreachable"])
     run = Run(RAFT, found.config, Checker.of(RAFT, ()))
     others = [member for member in run.world.ids if member != 3]
     for action in (TimeOut(1), *CHANGES[changes][1]):
@@ -80,7 +80,10 @@ def main(words: set[str]) -> None:
             )
             said = "complete, one leader a term" if found.searched.is_complete else "undecided"
             if found.trace is not None:
-                said = f"{found.trace.evidence[0]}: {keep([found.trace], Path('build')).paths[0]}"
+                said = (
+                    f"{found.trace.evidence[0]}: "
+                    f"{save_traces([found.trace], Path('build')).paths[0]}"
+                )
             spent = f"{found.searched.distinct:,} places, {process_time() - began:.0f} s"
             print(*line, f"({spent}): {said}", *found.method.given_up, flush=True)
 

@@ -12,8 +12,8 @@ from pathlib import Path
 from random import Random
 from time import process_time
 
+from wavetank.mutants.import_hook import inject_mutation
 from wavetank.mutants.mutations import Mutation
-from wavetank.mutants.put_in import put_in
 
 HERE = Path(__file__).parent
 
@@ -21,7 +21,7 @@ HERE = Path(__file__).parent
 def seen_by(world: str, variant: str, seconds: float) -> str:
     """The invariant that breaks, and when."""
     from wavetank.defects.bank import defect_named
-    from wavetank.drivers.random_walk import episodes
+    from wavetank.drivers.random_walk import generate_episodes
     from wavetank.extensions import invariants_for
     from wavetank.invariants.checker import Checker
     from wavetank.worlds import layer_named, variants_of
@@ -30,7 +30,7 @@ def seen_by(world: str, variant: str, seconds: float) -> str:
     checker = Checker.of(layer, invariants_for(layer))
     config = variants_of(world).get(variant) or defect_named(variant).config or layer.config()
     began = process_time()
-    for number, run in enumerate(episodes(layer, config, checker, Random(0))):
+    for number, run in enumerate(generate_episodes(layer, config, checker, Random(0))):
         if run.findings or (number % (3 if number < 120 else 23) == 0 and run.settle()):
             return f"{process_time() - began:5.1f} s  {run.findings[0].invariant.name}"
         if process_time() - began > seconds:
@@ -50,7 +50,9 @@ def main(seconds: str = "20", *names: str) -> None:
             os.wait()
             continue
         start = path.read_text().index(right)
-        put_in(Mutation(file, name, 1, right, start, start + len(right), wrong, name), path)
+        inject_mutation(
+            Mutation(file, name, 1, right, start, start + len(right), wrong, name), path
+        )
         print(f"{name:5} {variant:20} {seen_by(world, variant, float(seconds))}", flush=True)
         os._exit(0)
 

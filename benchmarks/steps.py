@@ -13,7 +13,7 @@ from typing import Any
 
 from side_by_side import SmallSteps, main
 
-from wavetank.drivers.random_walk import episodes
+from wavetank.drivers.random_walk import generate_episodes
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
@@ -33,8 +33,10 @@ def steps_a_second(
     done, began, read = 0, process_time(), SMALL.count
     for number in range(SEEDS):
         # Older checkouts take the seed itself.
-        seed: Any = Random(number) if "random" in signature(episodes).parameters else number
-        for run in episodes(layer, layer.config(), checker, seed):
+        seed: Any = (
+            Random(number) if "random" in signature(generate_episodes).parameters else number
+        )
+        for run in generate_episodes(layer, layer.config(), checker, seed):
             done += len(run.actions) - run.inherited
             if done >= steps * (number + 1) / SEEDS:
                 break

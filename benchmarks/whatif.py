@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 from time import process_time
 
 from tests.whatif.dumps import apart, ask, budget, disks, drawn, node, pods, spread, stateful
-from wavetank.cli import GARBAGE_AFTER
+from wavetank.cli import GC_THRESHOLD
 from wavetank.manifests.dump import read_dump
 from wavetank.whatif.load import cluster_of
 
@@ -41,7 +41,7 @@ def dump(nodes: int) -> str:
 
 
 def time(nodes: int, *questions: str) -> None:
-    gc.set_threshold(GARBAGE_AFTER)
+    gc.set_threshold(GC_THRESHOLD)
     with TemporaryDirectory() as folder:
         path = Path(folder, "dump.json")
         path.write_text(dump(nodes))

@@ -1,6 +1,6 @@
 """Asks a layer's invariants after every step, and keeps what the monitors have seen.
 
-Pure: a :class:`Checker` is the set of questions, :class:`Readings` what is known so far (the
+Pure: a :class:`Checker` is the set of questions, :class:`CheckerState` what is known so far (the
 ghosts' and monitors' values, the situations reached), a value that an explorer can keep beside the
 world. An invariant is asked again only when what it reads has changed.
 """
@@ -13,22 +13,22 @@ from typing import Any, Generic, TypeVar
 
 from attrs import field, frozen
 
-from wavetank.invariants.asking import (
+from wavetank.invariants.dispatch import Dispatcher, IndexedGhosts, Subscribers
+from wavetank.invariants.evaluation import (
+    EvidenceList,
     Finding,
-    Said,
-    Values,
-    ask,
-    findings_of,
-    fold,
-    observe,
-    reached_among,
-    say_of_all,
-    told_by,
+    NamedValues,
+    advance_monitors,
+    drain_generator,
+    evaluate_groups,
+    evaluate_in_full,
+    find_reached_targets,
+    ghost_arguments,
+    group_findings,
 )
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.sides import Sides
-from wavetank.invariants.turns import Concerned, Folded, Turns
+from wavetank.invariants.step_diff import StepDiff
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action, Layer, Observation, Transition
@@ -37,7 +37,7 @@ W = TypeVar("W")
 
 
 @frozen
-class Reached:
+class LivenessStatus:
     """What is ``missing`` for an ``eventually`` invariant; when nothing is, the ``value`` reached.
 
     A value other than None is part of what must stay.
@@ -49,7 +49,7 @@ class Reached:
 
 
 @frozen
-class Readings:
+class CheckerState:
     """What the invariants know so far.
 
     ``monitors``: the state of each ``history`` monitor, by its name. ``unreached``: the
@@ -61,13 +61,15 @@ class Readings:
     ghosts: FrozenMap[str, Hashable] = FrozenMap()
 
 
-_NOBODY = Concerned()
+_NO_SUBSCRIBERS = Subscribers()
 """Whom it concerns that nothing was observed."""
 
-_EVERYTHING = -1
+_ALL_CHANGED = -1
 """All bits: what has changed in the first world."""
 
-_as_a_set: Callable[[tuple[Invariant, ...]], frozenset[Invariant]] = lru_cache(256)(frozenset)
+_cached_frozenset: Callable[[tuple[Invariant, ...]], frozenset[Invariant]] = lru_cache(256)(
+    frozenset
+)
 
 
 @frozen
@@ -79,11 +81,11 @@ class Checker(Generic[W]):
 
     layer: Layer[W]
     invariants: tuple[Invariant, ...]
-    _turns: Turns = field(init=False, repr=False, eq=False)
+    _turns: Dispatcher = field(init=False, repr=False, eq=False)
 
     @_turns.default
-    def _by_what_they_read(self) -> Turns:
-        return Turns({part.name: part.of for part in self.layer.components}, self.invariants)
+    def _by_what_they_read(self) -> Dispatcher:
+        return Dispatcher({part.name: part.of for part in self.layer.components}, self.invariants)
 
     @classmethod
     def of(cls, layer: Layer[W], invariants: Iterable[Invariant]) -> Checker[W]:
@@ -94,7 +96,7 @@ class Checker(Generic[W]):
     def _of_kind(self, kind: Kind) -> tuple[Invariant, ...]:
         return tuple(inv for inv in self.invariants if inv.kind is kind)
 
-    def start(self, world: W) -> tuple[Readings, tuple[Finding, ...]]:
+    def start(self, world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
         """The readings in the initial world, and what is broken there already."""
         possible = (
             inv
@@ -103,27 +105,27 @@ class Checker(Generic[W]):
         )
         ghosts = FrozenMap({g.name: g.start(self._part(g, world)) for g in self._turns.ghosts})
         monitors = FrozenMap({inv.name: inv.start for inv in self._of_kind(Kind.HISTORY)})
-        readings = Readings(monitors, tuple(possible), ghosts)
+        readings = CheckerState(monitors, tuple(possible), ghosts)
         shown = self._turns.sides(None, world).now
-        said: Said = []
-        for asked in self._turns.asked(_EVERYTHING):
+        said: EvidenceList = []
+        for asked in self._turns.asked(_ALL_CHANGED):
             for inv in (*asked.whole, *asked.each):
-                say_of_all(inv, shown[asked.place], ghosts, said)
-        return self.reach(readings, world), findings_of(said)
+                evaluate_in_full(inv, shown[asked.place], ghosts, said)
+        return self.reach(readings, world), group_findings(said)
 
     def _part(self, reader: Invariant | Ghost[Any], world: W) -> Any:
         return self._turns.parts[reader.component](world)
 
     def read(
-        self, readings: Readings, before: W, action: Action, transition: Transition[W]
-    ) -> tuple[Readings, tuple[Finding, ...]]:
+        self, readings: CheckerState, before: W, action: Action, transition: Transition[W]
+    ) -> tuple[CheckerState, tuple[Finding, ...]]:
         """The readings after one step, and every invariant that the step broke."""
         turns, observed = self._turns, transition.observed
         sides = turns.sides(before, transition.world)
         was, now, changed = sides.was, sides.now, sides.changed
-        concerned = turns.concerned_by(observed) if observed else _NOBODY
+        concerned = turns.concerned_by(observed) if observed else _NO_SUBSCRIBERS
         had = ghosts = readings.ghosts
-        along: list[Values] = []
+        along: list[NamedValues] = []
         for at, folded in enumerate(concerned.ghosts):
             along.append(ghosts)
             if folded:
@@ -132,13 +134,13 @@ class Checker(Generic[W]):
             ghosts = _fold_ghosts(folded, ghosts, sides, None)
         if ghosts is not had:
             changed |= turns.moved(had, ghosts)
-        said: Said = []
-        ask(turns.asked(changed), sides, action, ghosts, said)
+        said: EvidenceList = []
+        evaluate_groups(turns.asked(changed), sides, action, ghosts, said)
         if concerned.seeing:
             rows = [row(observed) for row in concerned.shown]
             for inv, place, row in concerned.seeing:
                 if inv.ghosts:
-                    told = told_by(inv, ghosts)
+                    told = ghost_arguments(inv, ghosts)
                     says = inv.check(was[place], action, now[place], rows[row], *told)
                 else:
                     says = inv.check(was[place], action, now[place], rows[row])
@@ -146,14 +148,18 @@ class Checker(Generic[W]):
                     said.append((inv, sentence))
         monitors = readings.monitors
         if concerned.histories:
-            monitors = observe(concerned.histories, monitors, observed, along, said)
+            monitors = advance_monitors(concerned.histories, monitors, observed, along, said)
         if ghosts is not had or monitors is not readings.monitors:
-            readings = Readings(monitors, readings.unreached, ghosts)
-        return readings, findings_of(said) if said else ()
+            readings = CheckerState(monitors, readings.unreached, ghosts)
+        return readings, group_findings(said) if said else ()
 
     def reach(
-        self, readings: Readings, world: W, before: W | None = None, had: Values | None = None
-    ) -> Readings:
+        self,
+        readings: CheckerState,
+        world: W,
+        before: W | None = None,
+        had: NamedValues | None = None,
+    ) -> CheckerState:
         """The readings with the ``sometimes`` situations of this world ticked off.
 
         ``before``: the world before the step, of which this was asked already, when the ghosts
@@ -165,7 +171,11 @@ class Checker(Generic[W]):
         sides = turns.sides(before, world)
         changed = sides.changed if ghosts is had else sides.changed | turns.moved(had, ghosts)
         sought = turns.sought(changed)
-        reached = reached_among(sought, _as_a_set(unreached), sides, ghosts) if sought else ()
+        reached = (
+            find_reached_targets(sought, _cached_frozenset(unreached), sides, ghosts)
+            if sought
+            else ()
+        )
         if not reached:
             return readings
         return evolve(readings, unreached=tuple(inv for inv in unreached if inv not in reached))
@@ -174,7 +184,7 @@ class Checker(Generic[W]):
         """For how many rounds of a calm that begins here each ``eventually`` invariant waits."""
         return {i.name: i.rounds(self._part(i, world)) for i in self._of_kind(Kind.EVENTUALLY)}
 
-    def reached(self, world: W, readings: Readings | None = None) -> tuple[Reached, ...]:
+    def reached(self, world: W, readings: CheckerState | None = None) -> tuple[LivenessStatus, ...]:
         """How far each of the ``eventually`` invariants is reached in this world.
 
         ``readings``: where the ghosts are that some of them read.
@@ -182,13 +192,15 @@ class Checker(Generic[W]):
         found = []
         for inv in self._of_kind(Kind.EVENTUALLY):
             said: list[str] = []
-            told = () if readings is None else told_by(inv, readings.ghosts)
-            value = fold(inv.check(self._part(inv, world), *told), said)
-            found.append(Reached(inv, tuple(said), value))
+            told = () if readings is None else ghost_arguments(inv, readings.ghosts)
+            value = drain_generator(inv.check(self._part(inv, world), *told), said)
+            found.append(LivenessStatus(inv, tuple(said), value))
         return tuple(found)
 
 
-def _fold_ghosts(ghosts: Folded, values: Values, sides: Sides, seen: Observation | None) -> Values:
+def _fold_ghosts(
+    ghosts: IndexedGhosts, values: NamedValues, sides: StepDiff, seen: Observation | None
+) -> NamedValues:
     """Their values after one observation, or after a step."""
     was, now = sides.was, sides.now
     for ghost, place in ghosts:

@@ -39,7 +39,11 @@ from typing import Any, TypeVar
 from attrs import field, frozen
 
 from wavetank.invariants.ghosts import Ghost
-from wavetank.invariants.sentences import NoInvariant, held_to_sentences, why_no_invariant
+from wavetank.invariants.validation import (
+    InvalidInvariantError,
+    find_declaration_error,
+    wrap_with_validation,
+)
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -132,25 +136,25 @@ class Invariant:
         rounds = self.within(part) if callable(self.within) else self.within
         if type(rounds) is not int:
             code = unwrap(self.check).__code__
-            raise NoInvariant(
+            raise InvalidInvariantError(
                 f"{code.co_filename}:{code.co_firstlineno}: invariant {self.name}: within gives "
                 f"{rounds!r:.60}; it gives a number of rounds"
             )
         return rounds
 
 
-_OURS = "wavetank.invariants."
+_BUILTIN_PACKAGE_PREFIX = "wavetank.invariants."
 """Where the modules are whose invariants come with wavetank."""
 
 _declared: dict[str, Invariant] = {}
 
 
-def declared() -> tuple[Invariant, ...]:
+def declared_invariants() -> tuple[Invariant, ...]:
     """All invariants of the modules imported so far, by component and name."""
     return tuple(sorted(_declared.values(), key=lambda inv: (inv.component, inv.name)))
 
 
-def _is_same(one: Callable[..., Any], two: Callable[..., Any]) -> bool:
+def _is_same_function(one: Callable[..., Any], two: Callable[..., Any]) -> bool:
     """Whether it is one function of one module, which may have been imported again."""
     if one.__module__ != two.__module__:
         return False
@@ -172,18 +176,18 @@ def _declare(
     if not doc:
         raise TypeError(f"invariant {name}: write its sentence as the function's docstring")
     earlier = _declared.get(name)
-    if earlier is not None and not _is_same(unwrap(earlier.check), function):
+    if earlier is not None and not _is_same_function(unwrap(earlier.check), function):
         raise TypeError(
             f"invariant {name}: declared in {earlier.check.__module__} and again in "
             f"{function.__module__}; give one of them another name"
         )
     yields = kind is not Kind.SOMETIMES
-    why = why_no_invariant(function, yields=yields)
+    why = find_declaration_error(function, yields=yields)
     if why is not None:
         raise TypeError(f"invariant {name} {why}")
     check: Callable[..., Any] = function
-    if yields and not function.__module__.startswith(_OURS):
-        check = held_to_sentences(function, has_result=kind in (Kind.HISTORY, Kind.EVENTUALLY))
+    if yields and not function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
+        check = wrap_with_validation(function, has_result=kind in (Kind.HISTORY, Kind.EVENTUALLY))
     _declared[name] = Invariant(name, component, kind, source, check, doc, **more)
     return function
 
@@ -255,7 +259,7 @@ def history(
     return lambda f: _declare(f, component, Kind.HISTORY, source, anomaly=anomaly, **more)
 
 
-STAYS = 2
+DEFAULT_LASTING_ROUNDS = 2
 """Rounds for which what was reached must stay reached, where nothing else is said."""
 
 
@@ -264,7 +268,7 @@ def eventually(
     *,
     source: str,
     within: int | Callable[[Any], int],
-    lasting: int = STAYS,
+    lasting: int = DEFAULT_LASTING_ROUNDS,
     anomaly: str = "",
     ghosts: tuple[Ghost[Any], ...] = (),
 ) -> Callable[[F], F]:

@@ -17,18 +17,18 @@ from wavetank.model.api.selectors import (
     Toleration,
 )
 
-KEEP_PODS_OFF = ("NoSchedule", "NoExecute")
+BLOCKING_TAINT_EFFECTS = ("NoSchedule", "NoExecute")
 """The effects of taints that no scheduler places a pod against."""
 
 
-def _number(text: str) -> int | None:
+def _parse_int(text: str) -> int | None:
     return int(text) if text.removeprefix("-").isdecimal() else None
 
 
-def _is_beyond(value: str | None, bound: str, above: bool) -> bool:
+def _compare_to_bound(value: str | None, bound: str, above: bool) -> bool:
     if value is None:
         return False
-    one, two = _number(value), _number(bound)
+    one, two = _parse_int(value), _parse_int(bound)
     return one is not None and two is not None and (one > two if above else one < two)
 
 
@@ -37,27 +37,27 @@ _OPERATORS: Mapping[str, Callable[[str | None, tuple[str, ...]], bool]] = {
     "NotIn": lambda value, values: value not in values,
     "Exists": lambda value, values: value is not None,
     "DoesNotExist": lambda value, values: value is None,
-    "Gt": lambda value, values: _is_beyond(value, values[0], above=True),
-    "Lt": lambda value, values: _is_beyond(value, values[0], above=False),
+    "Gt": lambda value, values: _compare_to_bound(value, values[0], above=True),
+    "Lt": lambda value, values: _compare_to_bound(value, values[0], above=False),
 }
 
 
-def _all_hold(requirements: Iterable[Requirement], labels: Mapping[str, str]) -> bool:
+def _matches_requirements(requirements: Iterable[Requirement], labels: Mapping[str, str]) -> bool:
     return all(
         _OPERATORS[each.operator](labels.get(each.key), each.values) for each in requirements
     )
 
 
-def selects(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
+def selector_matches(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
     """Whether the selector selects an object with these labels. None selects nothing."""
     return (
         selector is not None
         and selector.match_labels.items() <= labels.items()
-        and _all_hold(selector.match_expressions, labels)
+        and _matches_requirements(selector.match_expressions, labels)
     )
 
 
-def node_is_wanted(
+def matches_node_affinity(
     node_selector: Mapping[str, str],
     required: tuple[NodeSelectorTerm, ...] | None,
     labels: Mapping[str, str],
@@ -71,13 +71,13 @@ def node_is_wanted(
         return False
     return required is None or any(
         bool(term.match_expressions or term.match_fields)
-        and _all_hold(term.match_expressions, labels)
-        and _all_hold(term.match_fields, {"metadata.name": name})
+        and _matches_requirements(term.match_expressions, labels)
+        and _matches_requirements(term.match_fields, {"metadata.name": name})
         for term in required
     )
 
 
-def stands(toleration: Toleration, taint: Taint) -> bool:
+def tolerates_taint(toleration: Toleration, taint: Taint) -> bool:
     """Whether a pod with this toleration stands the taint."""
     is_any = toleration.operator == "Exists"
     return (
@@ -87,14 +87,17 @@ def stands(toleration: Toleration, taint: Taint) -> bool:
     )
 
 
-def first_against(taints: Iterable[Taint], tolerations: Iterable[Toleration]) -> Taint | None:
+def find_untolerated_taint(
+    taints: Iterable[Taint], tolerations: Iterable[Toleration]
+) -> Taint | None:
     """The first taint that keeps a pod with these tolerations off, None where none does."""
     stood = tuple(tolerations)
     return next(
         (
             taint
             for taint in taints
-            if taint.effect in KEEP_PODS_OFF and not any(stands(each, taint) for each in stood)
+            if taint.effect in BLOCKING_TAINT_EFFECTS
+            and not any(tolerates_taint(each, taint) for each in stood)
         ),
         None,
     )

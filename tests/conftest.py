@@ -8,9 +8,9 @@ import pytest
 from hypothesis import settings
 
 from tests.apart import Done, apart
-from wavetank.cli import GARBAGE_AFTER, main
+from wavetank.cli import GC_THRESHOLD, main
 
-gc.set_threshold(GARBAGE_AFTER)  # as in a command
+gc.set_threshold(GC_THRESHOLD)  # as in a command
 
 settings.register_profile("suite", settings.default, deadline=None)  # the machine may be busy
 settings.load_profile("suite")
@@ -31,7 +31,7 @@ def brief_hunts() -> Iterator[None]:
     What it finds is shrunk all the same; commands in new processes do all of it.
     """
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("wavetank.hunts.hunt.POLISH_STEPS", 0)
+        patch.setattr("wavetank.hunts.hunt.MAX_POLISH_STEPS", 0)
         yield
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from wavetank.defects.bank import put_back
 from wavetank.histories.jepsen import History
-from wavetank.invariants.histories.recorded import Operation, Specification
+from wavetank.invariants.histories.offline import Operation, Specification
 from wavetank.model.api.kinds import store_key, store_prefix
 from wavetank.model.apiserver.requests import Get, List, Response
 from wavetank.model.client.observed import Answered, Asked
@@ -69,10 +69,12 @@ def history_of_run(
         if watch_caches:
             operations.extend(recorder.ask_caches(plane_of(world), transition.observed))
     in_order = tuple(sorted(operations, key=lambda each: each.called))
-    return History(in_order, Specification(start, _apply, lambda request: request[0] == "write"))
+    return History(
+        in_order, Specification(start, _apply_request, lambda request: request[0] == "write")
+    )
 
 
-def _apply(state: Versions, request: Any) -> tuple[Versions, Any]:
+def _apply_request(state: Versions, request: Any) -> tuple[Versions, Any]:
     """Sequential specification: write one object (None deletes it), get one, or list a prefix."""
     match request:
         case ("write", key, version):
@@ -97,7 +99,7 @@ class _Recorder:
             case Answered(process, Get() | List(resource_version=None) as request, response):
                 calls = self.open.get((process, request)) or [1]  # sent before the run began
                 if response.ok or (response.code == 404 and isinstance(request, Get)):
-                    read, result = _read(request, response)
+                    read, result = _read_operation(request, response)
                     yield Operation(process, calls[0], next(self.clock), read, result, request.kind)
                 calls.pop()
 
@@ -112,7 +114,7 @@ class _Recorder:
                 yield Operation(name, next(self.clock), next(self.clock), read, result, kind)
 
 
-def _read(request: Get | List, response: Response) -> tuple[Any, Any]:
+def _read_operation(request: Get | List, response: Response) -> tuple[Any, Any]:
     """Return (request, result) for a completed read."""
     if isinstance(request, Get):
         version = response.resource_version if response.ok else None

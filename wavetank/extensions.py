@@ -25,16 +25,16 @@ from attrs import frozen
 
 from wavetank.compat.first_release.invariant_names import RENAMED_INVARIANTS
 from wavetank.compat.imports import FORMER_TOP_LEVEL, warn_deprecated
-from wavetank.contracts.additions import check_invariants, place_of_error, short_name
-from wavetank.invariants.invariant import Invariant, declared
+from wavetank.contracts.extension_checks import check_invariants, error_location, relative_filename
+from wavetank.invariants.invariant import Invariant, declared_invariants
 from wavetank.model.program import NoProgram
 from wavetank.model.world import Action, Layer
-from wavetank.runs.failure import OF_EVERY_WORLD
-from wavetank.support.bundled_files import shipped
-from wavetank.support.errors import BadInput, nearest, shortened
-from wavetank.worlds import SHIPPED, invariants_of, is_extended, layer_named, world_names
+from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
+from wavetank.support.bundled_files import resolve_bundled
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.worlds import BUILT_IN_WORLDS, invariants_of, is_extended, layer_named, world_names
 
-GROUP = "wavetank.invariants"
+ENTRY_POINT_GROUP = "wavetank.invariants"
 """The entry point group in which installed packages list their extension modules."""
 
 
@@ -56,7 +56,7 @@ class Extension:
         """Describe the file or module that the user named. It need not exist."""
         if Path(given).suffix != ".py":
             return cls(given)
-        path = shipped(Path(given))
+        path = resolve_bundled(Path(given))
         try:
             content = blake2b(path.read_bytes(), digest_size=8).hexdigest()
         except OSError:
@@ -76,7 +76,7 @@ class Extension:
 _loaded: list[Extension] = []
 
 
-def _may_announce(place: str) -> bool:
+def _may_list_extensions(place: str) -> bool:
     """Return whether a package in this ``sys.path`` entry may list an extension.
 
     This avoids ``importlib.metadata``, whose scan takes a tenth of the time of a short command.
@@ -85,17 +85,17 @@ def _may_announce(place: str) -> bool:
     if folder.is_file() or folder.suffix == ".egg":
         return True
     files = folder.glob("*-info/entry_points.txt")
-    return any(GROUP in file.read_text("utf-8", "replace") for file in files)
+    return any(ENTRY_POINT_GROUP in file.read_text("utf-8", "replace") for file in files)
 
 
 @cache
-def _installed() -> tuple[str, ...]:
+def _installed_extensions() -> tuple[str, ...]:
     """Return the extension modules of installed packages. Cached, because the scan is slow."""
-    if not any(map(_may_announce, sys.path)):
+    if not any(map(_may_list_extensions, sys.path)):
         return ()
     from importlib.metadata import entry_points
 
-    return tuple(sorted(point.value for point in entry_points(group=GROUP)))
+    return tuple(sorted(point.value for point in entry_points(group=ENTRY_POINT_GROUP)))
 
 
 def load_extensions(names: Iterable[str] = ()) -> None:
@@ -103,27 +103,27 @@ def load_extensions(names: Iterable[str] = ()) -> None:
 
     Raises ``BadInput`` with file and line if one cannot be imported or violates the contract.
     """
-    extension_names = (*_installed(), *names)
+    extension_names = (*_installed_extensions(), *names)
     if extension_names:
-        _import_shipped()
+        _import_builtin_invariants()
     for name in extension_names:
-        before = set(declared())
+        before = set(declared_invariants())
         _import(name)
-        check_invariants(inv for inv in declared() if inv not in before)
+        check_invariants(inv for inv in declared_invariants() if inv not in before)
         extension = Extension.of(name)
-        if all(_key(extension) != _key(other) for other in _loaded):
+        if all(_identity_of(extension) != _identity_of(other) for other in _loaded):
             _loaded.append(extension)
 
 
-def _import_shipped() -> None:
+def _import_builtin_invariants() -> None:
     """Import the built-in invariants first, so that a name clash is reported at the user's line."""
     for module in dict.fromkeys(
-        module for world in SHIPPED for module in invariants_of(world.name)
+        module for world in BUILT_IN_WORLDS for module in invariants_of(world.name)
     ):
         importlib.import_module(module)
 
 
-def _key(extension: Extension) -> str:
+def _identity_of(extension: Extension) -> str:
     return extension.given if extension.path is None else str(extension.path)
 
 
@@ -132,15 +132,15 @@ def loaded_extensions() -> tuple[Extension, ...]:
     return tuple(_loaded)
 
 
-def place_in_loaded(trace: TracebackType | None) -> str | None:
+def find_extension_frame(trace: TracebackType | None) -> str | None:
     """Return ``file:line`` of the innermost frame in an extension, or None."""
-    files = {str(path) for path in _files}
+    files = {str(path) for path in _module_names}
     for extension in _loaded:
         module = sys.modules.get(extension.given)
         if module is not None and module.__file__ is not None:
             files.add(module.__file__)
     frames = [frame for frame in extract_tb(trace) if str(Path(frame.filename).resolve()) in files]
-    return f"{short_name(frames[-1].filename)}:{frames[-1].lineno}" if frames else None
+    return f"{relative_filename(frames[-1].filename)}:{frames[-1].lineno}" if frames else None
 
 
 def missing_extensions(needed: Iterable[tuple[str, str]]) -> tuple[str, ...]:
@@ -152,7 +152,7 @@ def missing_extensions(needed: Iterable[tuple[str, str]]) -> tuple[str, ...]:
     )
 
 
-def extensions_behind(
+def extensions_needed_by(
     layer: str, invariant: Invariant, actions: Iterable[Action]
 ) -> tuple[Extension, ...]:
     """Return the extensions that are needed to replay a counterexample."""
@@ -167,35 +167,35 @@ def extensions_behind(
 def _import(name: str) -> None:
     try:
         if Path(name).suffix == ".py":
-            _import_file(shipped(Path(name)))
+            _import_file(resolve_bundled(Path(name)))
         else:
             importlib.import_module(name)
     except BadInput:
         raise
     except ModuleNotFoundError as error:
         if error.name != name.split(".")[0] and error.name != name:
-            raise _broken(name, error) from None
+            raise _build_import_error(name, error) from None
         raise BadInput(
             f"{name}: no such module; expected a module that can be imported, or a .py file"
         ) from None
     except (Exception, SystemExit) as error:
-        raise _broken(name, error) from None
+        raise _build_import_error(name, error) from None
 
 
-def _broken(name: str, error: BaseException) -> BadInput:
+def _build_import_error(name: str, error: BaseException) -> BadInput:
     """Return the error for an extension that failed to import, with file and line."""
     if isinstance(error, SyntaxError):
         return BadInput(f"{error.filename}:{error.lineno}: cannot be imported: {error.msg}")
     if isinstance(error, NoProgram):
         return BadInput(str(error))
-    at = place_of_error(error.__traceback__) or name
+    at = error_location(error.__traceback__) or name
     if isinstance(error, ImportError) and (error.name or "").split(".")[0] in FORMER_TOP_LEVEL:
         return BadInput(f"{at}: {error}; if it means wavetank's, import it from wavetank.own")
     kind = "" if isinstance(error, TypeError | ValueError) else f"{type(error).__name__}: "
     return BadInput(f"{at}: cannot be imported: {kind}{error}")
 
 
-_files: dict[Path, str] = {}
+_module_names: dict[Path, str] = {}
 """The module name under which each extension file was imported."""
 
 
@@ -207,7 +207,7 @@ def module_name_for(path: Path) -> str:
 def _import_file(path: Path) -> None:
     if not path.is_file():
         raise BadInput(f"{path}: no such file; expected a Python file with invariants")
-    if path.resolve() in _files:
+    if path.resolve() in _module_names:
         return
     name = module_name_for(path)
     while name in sys.modules:
@@ -224,7 +224,7 @@ def _import_file(path: Path) -> None:
     except BaseException:
         del sys.modules[name]
         raise
-    _files[path.resolve()] = name
+    _module_names[path.resolve()] = name
 
 
 def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invariant, ...]:
@@ -238,19 +238,21 @@ def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invaria
         importlib.import_module(module)
     return tuple(
         inv
-        for inv in declared()
+        for inv in declared_invariants()
         if inv.component in parts and (anomaly is None or inv.anomaly in ("", anomaly))
     )
 
 
 def invariant_named(layer: Layer[Any], name: str) -> Invariant:
     """Return the invariant of this name. Raises ``BadInput`` with the closest names."""
-    known = {inv.name: inv for inv in (*invariants_for(layer, None), *OF_EVERY_WORLD)}
+    known = {inv.name: inv for inv in (*invariants_for(layer, None), *IMPLICIT_INVARIANTS)}
     if name not in known and RENAMED_INVARIANTS.get(name) in known:
         warn_deprecated(f"the invariant name {name}", RENAMED_INVARIANTS[name])
         return known[RENAMED_INVARIANTS[name]]
     if name not in known:
-        elsewhere = [world for world in world_names() if world != layer.name and has(world, name)]
+        elsewhere = [
+            world for world in world_names() if world != layer.name and has_invariant(world, name)
+        ]
         if elsewhere:
             *others, last = elsewhere
             worlds = f"{', '.join(others)} and {last}" if others else last
@@ -259,13 +261,13 @@ def invariant_named(layer: Layer[Any], name: str) -> Invariant:
                 "hunt there with --world (pytest: --tank-world)"
             )
         raise BadInput(
-            f"unknown invariant {shortened(name)!r} of the {layer.name} world"
-            f"{nearest(name, known)}; `wavetank invariants` lists them; one of your own: "
+            f"unknown invariant {truncate_name(name)!r} of the {layer.name} world"
+            f"{did_you_mean(name, known)}; `wavetank invariants` lists them; one of your own: "
             "--with FILE (pytest: --tank-invariants FILE)"
         )
     return known[name]
 
 
-def has(world: str, name: str) -> bool:
+def has_invariant(world: str, name: str) -> bool:
     """Return whether the model named ``world`` has an invariant of this name."""
     return any(inv.name == name for inv in invariants_for(layer_named(world), None))

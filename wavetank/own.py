@@ -22,16 +22,16 @@ from attrs import evolve as evolve
 from attrs import field as field
 from attrs import frozen as frozen
 
-from wavetank.contracts.additions import (
+from wavetank.contracts.extension_checks import (
+    caller_location,
     check_controller,
     check_layer,
-    check_looks,
     check_rule,
-    place_of_caller,
-    try_rule,
+    check_scene_and_invariants,
+    exercise_rule,
 )
-from wavetank.contracts.scheduler_plugins import checked
-from wavetank.defects.bank import put_defect
+from wavetank.contracts.scheduler_plugins import validate_plugin
+from wavetank.defects.bank import register_defect
 from wavetank.defects.defect import Defect as Defect
 from wavetank.defects.defect import Replacement as Replacement
 from wavetank.extensions import invariant_named
@@ -42,7 +42,7 @@ from wavetank.invariants.invariant import eventually as eventually
 from wavetank.invariants.invariant import history as history
 from wavetank.invariants.invariant import sometimes as sometimes
 from wavetank.invariants.invariant import transition as transition
-from wavetank.invariants.own.brought import bring
+from wavetank.invariants.own.tracking import track_controller
 from wavetank.model.api.account import ServiceAccount as ServiceAccount
 from wavetank.model.api.batch import CronJob as CronJob
 from wavetank.model.api.batch import Job as Job
@@ -150,7 +150,14 @@ from wavetank.views.scene import Fate as Fate
 from wavetank.views.scene import Lane as Lane
 from wavetank.views.scene import Scene as Scene
 from wavetank.views.scene import Standing as Standing
-from wavetank.worlds import World, layer_named, put_controller, put_rule, put_world, world_names
+from wavetank.worlds import (
+    World,
+    layer_named,
+    register_controller,
+    register_rule,
+    register_world,
+    world_names,
+)
 
 STOCK_CHECKS = invariant_modules("wavetank.invariants.own")
 """Modules with the invariants for any custom controller; loaded when the first one is added."""
@@ -158,10 +165,10 @@ STOCK_CHECKS = invariant_modules("wavetank.invariants.own")
 
 def add_rule(world: str, rule: Row[Any]) -> None:
     """Add a kind of action, such as a custom fault, to the model named ``world``."""
-    place = place_of_caller()
+    place = caller_location()
     check_rule(world, rule, place)
-    put_rule(world, rule, place)
-    try_rule(layer_named(world), rule, place)
+    register_rule(world, rule, place)
+    exercise_rule(layer_named(world), rule, place)
 
 
 def add_controller(
@@ -175,25 +182,27 @@ def add_controller(
     - ``periodic``: it is meant to write at least once a minute forever, for example a heartbeat.
     - ``singleton``: users never create a second object of its kind.
     """
-    place = place_of_caller()
+    place = caller_location()
     check_controller(controller, place)
     try:
-        put_controller(controller, place)
+        register_controller(controller, place)
     except ValueError as error:
         raise BadInput(f"{place}: {error}") from None
     for module in STOCK_CHECKS:
         import_module(module)
-    bring(controller, periodic=periodic, singleton=singleton)
+    track_controller(controller, periodic=periodic, singleton=singleton)
     for name in world_names():
         layer_named(name)
 
 
 def add_plugin(plugin: Plugin) -> None:
     """Add a custom plugin to every scheduler. A profile can list it in ``disabled``."""
-    place = place_of_caller()
-    built = scheduler(plugins=(checked(plugin, place),))
+    place = caller_location()
+    built = scheduler(plugins=(validate_plugin(plugin, place),))
     try:
-        put_controller(evolve(built, name=ProcessName(f"scheduler plugin {plugin.name}")), place)
+        register_controller(
+            evolve(built, name=ProcessName(f"scheduler plugin {plugin.name}")), place
+        )
     except ValueError as error:
         raise BadInput(f"{place}: {error}") from None
 
@@ -204,7 +213,7 @@ def add_defect(defect: Defect) -> None:
     It may replace functions of the model or of your own modules. Without a ``config``, it is hunted
     in all variants of its model.
     """
-    place = place_of_caller()
+    place = caller_location()
     try:
         if not isinstance(defect, Defect):
             raise ValueError(f"expected a Defect, found {type(defect).__name__}")
@@ -213,7 +222,7 @@ def add_defect(defect: Defect) -> None:
             raise ValueError(f"config: expected a {layer.config.__name__}, or None")
         for name in defect.breaks:
             invariant_named(layer, name)
-        put_defect(defect, place)
+        register_defect(defect, place)
     except (ValueError, BadInput) as error:
         raise BadInput(f"{place}: {error}") from None
 
@@ -228,13 +237,13 @@ def add_world(
     - ``invariants``: modules that declare its invariants. Those in the calling file need not be
       listed.
     """
-    place = place_of_caller()
+    place = caller_location()
     check_layer(layer, place)
-    check_looks(scene, invariants, place)
+    check_scene_and_invariants(scene, invariants, place)
     try:
-        put_world(World(layer.name, lambda _: layer, invariants, scene), place)
+        register_world(World(layer.name, lambda _: layer, invariants, scene), place)
     except ValueError as error:
         raise BadInput(f"{place}: {error}") from None
     for rule in layer.rules:
         check_rule(layer.name, rule, place)
-        try_rule(layer, rule, place)
+        exercise_rule(layer, rule, place)

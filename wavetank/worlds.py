@@ -17,7 +17,7 @@ from attrs import frozen
 from wavetank.model.client.controller import Controller
 from wavetank.model.world import Layer, Row
 from wavetank.support.discovery import invariant_modules
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 if TYPE_CHECKING:
     from wavetank.views.scene import Scene
@@ -51,80 +51,86 @@ class World:
     swarm: str = ""
 
 
-def _named(reference: str) -> Any:
+def _import_object(reference: str) -> Any:
     """Import ``module:name``. Imports are deferred because no command needs every model."""
     module, _, name = reference.partition(":")
     return getattr(import_module(module), name)
 
 
-def _fixed(reference: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
-    return lambda controllers: _named(reference)
+def _fixed_factory(reference: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
+    return lambda controllers: _import_object(reference)
 
 
-def _run_by(module: str, stock: str, make: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
+def _controller_factory(
+    module: str, stock: str, make: str
+) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
     """Return a factory that uses the layer ``stock``, or calls ``make`` for custom controllers."""
     return lambda controllers: (
-        _named(f"{module}:{make}")(controllers) if controllers else _named(f"{module}:{stock}")
+        _import_object(f"{module}:{make}")(controllers)
+        if controllers
+        else _import_object(f"{module}:{stock}")
     )
 
 
-def _served(reference: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
+def _served_factory(reference: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
     """Return a factory for a served model. The layer without custom controllers is cached."""
-    default_layer = cache(lambda: _served_with(reference, ()))
+    default_layer = cache(lambda: _build_served_layer(reference, ()))
     return lambda controllers: (
-        _served_with(reference, controllers) if controllers else default_layer()
+        _build_served_layer(reference, controllers) if controllers else default_layer()
     )
 
 
-def _served_with(reference: str, controllers: tuple[Controller, ...]) -> Layer[Any]:
+def _build_served_layer(reference: str, controllers: tuple[Controller, ...]) -> Layer[Any]:
     """Build a served model that validates writes against CEL rules, if CEL is installed."""
     from wavetank.model.apiserver.admission.config import Admission
     from wavetank.support.cel import cel_rules
 
-    layer: Layer[Any] = _named(reference)(controllers, admission=Admission(rules=cel_rules()))
+    layer: Layer[Any] = _import_object(reference)(
+        controllers, admission=Admission(rules=cel_rules())
+    )
     return layer
 
 
-OF_RAFT = ("wavetank.invariants.raft",)
-OF_ETCD = (*OF_RAFT, "wavetank.invariants.etcd")
-OF_KUBE = ("wavetank.invariants.kube",)
-OF_NETWORK = (*OF_KUBE, "wavetank.invariants.network")
-OF_SERVED = (*OF_KUBE, "wavetank.invariants.served")
-OF_FULL = (*OF_ETCD, *OF_KUBE, "wavetank.invariants.full")
-OF_OPERATIONS = ("wavetank.invariants.operations",)
+RAFT_INVARIANTS = ("wavetank.invariants.raft",)
+ETCD_INVARIANTS = (*RAFT_INVARIANTS, "wavetank.invariants.etcd")
+KUBE_INVARIANTS = ("wavetank.invariants.kube",)
+NETWORK_INVARIANTS = (*KUBE_INVARIANTS, "wavetank.invariants.network")
+SERVED_INVARIANTS = (*KUBE_INVARIANTS, "wavetank.invariants.served")
+FULL_INVARIANTS = (*ETCD_INVARIANTS, *KUBE_INVARIANTS, "wavetank.invariants.full")
+OPERATIONS_INVARIANTS = ("wavetank.invariants.operations",)
 
-SHIPPED = (
+BUILT_IN_WORLDS = (
     World(
         "raft",
-        _fixed("wavetank.model.worlds.raft:RAFT"),
-        OF_RAFT,
+        _fixed_factory("wavetank.model.worlds.raft:RAFT"),
+        RAFT_INVARIANTS,
         "wavetank.views.raft",
         look=20_000,
         variants="wavetank.variants.raft:VARIANTS",
-        swarm="wavetank.variants.raft:drawn",
+        swarm="wavetank.variants.raft:random_config",
     ),
     World(
         "etcd",
-        _fixed("wavetank.model.worlds.etcd:ETCD"),
-        OF_ETCD,
+        _fixed_factory("wavetank.model.worlds.etcd:ETCD"),
+        ETCD_INVARIANTS,
         "wavetank.views.etcd",
         look=15_000,
         variants="wavetank.variants.etcd:VARIANTS",
-        swarm="wavetank.variants.etcd:drawn",
+        swarm="wavetank.variants.etcd:random_config",
     ),
     World(
         "kube",
-        _run_by("wavetank.model.worlds.kube", "KUBE", "kube_layer"),
-        OF_KUBE,
+        _controller_factory("wavetank.model.worlds.kube", "KUBE", "kube_layer"),
+        KUBE_INVARIANTS,
         "wavetank.views.kube",
         has_controllers=True,
         variants="wavetank.variants.kube:VARIANTS",
-        swarm="wavetank.variants.kube_swarm:drawn",
+        swarm="wavetank.variants.kube_swarm:random_config",
     ),
     World(
         "network",
-        _run_by("wavetank.model.worlds.network", "NETWORK", "network_layer"),
-        OF_NETWORK,
+        _controller_factory("wavetank.model.worlds.network", "NETWORK", "network_layer"),
+        NETWORK_INVARIANTS,
         "wavetank.views.network",
         has_controllers=True,
         look=2_000,
@@ -132,34 +138,34 @@ SHIPPED = (
     ),
     World(
         "full",
-        _run_by("wavetank.model.worlds.full", "FULL", "full_layer"),
-        OF_FULL,
+        _controller_factory("wavetank.model.worlds.full", "FULL", "full_layer"),
+        FULL_INVARIANTS,
         "wavetank.views.full",
         has_controllers=True,
         look=2_000,
         variants="wavetank.variants.full:VARIANTS",
-        swarm="wavetank.variants.full:drawn",
+        swarm="wavetank.variants.full:random_config",
     ),
     World(
         "operations",
-        _run_by("wavetank.model.worlds.operations", "OPERATIONS", "operations_layer"),
-        OF_OPERATIONS,
+        _controller_factory("wavetank.model.worlds.operations", "OPERATIONS", "operations_layer"),
+        OPERATIONS_INVARIANTS,
         "wavetank.views.kube",
         has_controllers=True,
         is_hunted=False,
     ),
     World(
         "traffic",
-        _run_by("wavetank.model.worlds.traffic", "TRAFFIC", "traffic_layer"),
-        OF_OPERATIONS,
+        _controller_factory("wavetank.model.worlds.traffic", "TRAFFIC", "traffic_layer"),
+        OPERATIONS_INVARIANTS,
         "wavetank.views.network",
         has_controllers=True,
         is_hunted=False,
     ),
     World(
         "served",
-        _served("wavetank.model.worlds.served:served_layer"),
-        OF_SERVED,
+        _served_factory("wavetank.model.worlds.served:served_layer"),
+        SERVED_INVARIANTS,
         "wavetank.views.served",
         has_controllers=True,
         is_hunted=False,
@@ -167,8 +173,8 @@ SHIPPED = (
     ),
     World(
         "served-full",
-        _served("wavetank.model.worlds.served_full:served_full_layer"),
-        OF_FULL,
+        _served_factory("wavetank.model.worlds.served_full:served_full_layer"),
+        FULL_INVARIANTS,
         "wavetank.views.served_full",
         has_controllers=True,
         is_hunted=False,
@@ -176,28 +182,28 @@ SHIPPED = (
 )
 """The built-in models, smallest first."""
 
-SMALLEST = SHIPPED[0].name
+DEFAULT_WORLD = BUILT_IN_WORLDS[0].name
 """The default model for hunts."""
 
-MANIFESTS = "kube"
+MANIFESTS_WORLD = "kube"
 """The model that is built from manifests."""
 
-ORDINARY_DAYS = "operations"
+OPERATIONS_WORLD = "operations"
 """The model that simulates rollouts and drains of manifests without faults."""
 
 
 @frozen
-class _Added:
+class _Registration:
     """A user extension, and the ``file:line`` at which it was registered."""
 
     what: Any
     place: str
 
 
-_worlds: dict[str, World] = {world.name: world for world in SHIPPED}
-_places: dict[str, str] = {}
-_rules: dict[str, tuple[_Added, ...]] = {}
-_controllers: dict[str, _Added] = {}
+_worlds: dict[str, World] = {world.name: world for world in BUILT_IN_WORLDS}
+_world_locations: dict[str, str] = {}
+_rules: dict[str, tuple[_Registration, ...]] = {}
+_controllers: dict[str, _Registration] = {}
 
 
 def worlds() -> tuple[World, ...]:
@@ -223,7 +229,7 @@ def world_named(name: str) -> World:
     """Return the entry for a model. Raises ``BadInput`` with suggestions for an unknown name."""
     if name not in _worlds:
         raise BadInput(
-            f"unknown world {shortened(name)!r}{nearest(name, _worlds)}; "
+            f"unknown world {truncate_name(name)!r}{did_you_mean(name, _worlds)}; "
             f"there are: {', '.join(_worlds)}"
         )
     return _worlds[name]
@@ -232,14 +238,14 @@ def world_named(name: str) -> World:
 def variants_of(name: str) -> Mapping[str, Any]:
     """Return a model's named variants: configurations that make rare behaviour frequent."""
     place = world_named(name).variants
-    found: Mapping[str, Any] = _named(place) if place else {}
+    found: Mapping[str, Any] = _import_object(place) if place else {}
     return found
 
 
 def swarm_of(name: str) -> Callable[[Any], Any] | None:
     """Return the function that draws a random configuration for a model, or None."""
     place = world_named(name).swarm
-    return _named(place) if place else None
+    return _import_object(place) if place else None
 
 
 def layer_named(name: str) -> Layer[Any]:
@@ -266,33 +272,33 @@ def is_extended(name: str) -> bool:
     """Return whether the model is user-defined, or has custom rules or controllers."""
     world = _worlds.get(name)
     has_own_controllers = world is not None and world.has_controllers and bool(_controllers)
-    return name in _places or bool(_rules.get(name)) or has_own_controllers
+    return name in _world_locations or bool(_rules.get(name)) or has_own_controllers
 
 
-def own_controllers() -> dict[str, Controller]:
+def custom_controllers() -> dict[str, Controller]:
     """Return the custom controllers, keyed by the source location that registered each."""
     return {e.place: e.what for e in _controllers.values() if e.what.configured is None}
 
 
-def own_plugins() -> tuple[Any, ...]:
+def custom_plugins() -> tuple[Any, ...]:
     """Return the custom scheduler plugins."""
     built = (each.what for each in _controllers.values() if each.what.configured is not None)
     return tuple(plugin for each in built for plugin in each.start.plugins)
 
 
-def added_rules(name: str) -> dict[str, str]:
+def custom_rules(name: str) -> dict[str, str]:
     """Return the names of a model's custom rules, each with its source location."""
     return {each.what.name: each.place for each in _rules.get(name, ())}
 
 
-def put_rule(name: str, rule: Row[Any], place: str) -> None:
+def register_rule(name: str, rule: Row[Any], place: str) -> None:
     """Register a rule for the model ``name``, unless its action class is already registered."""
     present = _rules.get(name, ())
     if all(each.what.action is not rule.action for each in present):
-        _rules[name] = (*present, _Added(rule, place))
+        _rules[name] = (*present, _Registration(rule, place))
 
 
-def put_controller(controller: Controller, place: str) -> None:
+def register_controller(controller: Controller, place: str) -> None:
     """Register a controller for every model that runs controllers.
 
     Raises ``ValueError`` if its name was registered from a different location.
@@ -302,13 +308,13 @@ def put_controller(controller: Controller, place: str) -> None:
         raise ValueError(
             f"there is a controller {controller.name!r} already, from {known.place}: choose a name"
         )
-    _controllers[controller.name] = _Added(controller, place)
+    _controllers[controller.name] = _Registration(controller, place)
 
 
-def put_world(world: World, place: str) -> None:
+def register_world(world: World, place: str) -> None:
     """Register a model. Raises ``ValueError`` if its name was registered from another location."""
-    if world.name in _worlds and _places.get(world.name) != place:
-        known = _places.get(world.name, "wavetank")
+    if world.name in _worlds and _world_locations.get(world.name) != place:
+        known = _world_locations.get(world.name, "wavetank")
         raise ValueError(f"there is a world {world.name!r} already, from {known}: choose a name")
     _worlds[world.name] = world
-    _places[world.name] = place
+    _world_locations[world.name] = place

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
-from wavetank.invariants.etcd.answers import was_not_taken
+from wavetank.invariants.etcd.consistency import was_rejected_early
 from wavetank.invariants.etcd.servers import servers_and_disks
-from wavetank.invariants.etcd.specification import lies_in
+from wavetank.invariants.etcd.specification import is_in_range
 from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.model.etcd.auth import ROOT, Auth
 from wavetank.model.etcd.call import ITSELF
@@ -57,7 +57,7 @@ def a_learner_serves_only_local_reads(
             yield f"{seen.sentence()}, by learner {seen.server}"
 
 
-def _written(seen: Executed, before: EtcdWorld) -> tuple[Event, ...]:
+def _events_written(seen: Executed, before: EtcdWorld) -> tuple[Event, ...]:
     server = before.server(seen.server)
     if server is None or server.received:  # what a snapshot brings is not of this call
         return ()
@@ -72,10 +72,10 @@ def alarms_and_permissions_are_obeyed(
     for seen in observed:
         store, call = seen.store, seen.request
         if not store.alarms and not store.auth.enabled:
-            if was_not_taken(seen.result):
+            if was_rejected_early(seen.result):
                 yield f"{seen.sentence()}: {reply_sentence(seen.result)}, for no reason"
             continue
-        for event in _written(seen, before):
+        for event in _events_written(seen, before):
             if store.alarms and event.kind == "put":
                 yield f"{seen.sentence()}: it puts {event.key} under {store.alarms[0][1]}"
             if call.client != ITSELF and not _may_write(store.auth, call.user, event.key):
@@ -86,15 +86,17 @@ def _may_write(auth: Auth, user: str, key: str) -> bool:
     roles = auth.users.get(user, ())
     granted = [each for role in roles for each in auth.roles.get(role, ()) if each.kind != "read"]
     return (
-        not auth.enabled or ROOT in roles or any(lies_in(key, p.key, p.range_end) for p in granted)
+        not auth.enabled
+        or ROOT in roles
+        or any(is_in_range(key, p.key, p.range_end) for p in granted)
     )
 
 
-Hashes = FrozenMap[tuple[int, int], int]
+HashesByRange = FrozenMap[tuple[int, int], int]
 
 
 @history("etcd", source="etcd documentation: data corruption", start=FrozenMap(), sees=(Returned,))
-def hashes_agree(hashes: Hashes, seen: Returned) -> Generator[str, None, Hashes]:
+def hashes_agree(hashes: HashesByRange, seen: Returned) -> Generator[str, None, HashesByRange]:
     """Up to one revision and from one compaction on, all members tell the same HashKV."""
     request, told = seen.request.request, seen.result
     if not isinstance(told, HashKVReply) or not isinstance(request, HashKV):
@@ -109,11 +111,11 @@ def hashes_agree(hashes: Hashes, seen: Returned) -> Generator[str, None, Hashes]
     return hashes
 
 
-def _sends_snapshots(world: EtcdWorld) -> bool:
+def _can_send_snapshots(world: EtcdWorld) -> bool:
     return works_behind(world) and world.group.config.snapshots > 0
 
 
-@sometimes("etcd", source="etcd issue 18055", needs=_sends_snapshots, when=servers_and_disks)
+@sometimes("etcd", source="etcd issue 18055", needs=_can_send_snapshots, when=servers_and_disks)
 def a_snapshot_waits_to_be_opened(world: EtcdWorld) -> bool:
     """A member has a snapshot on disk that its server has not opened."""
     return any(
@@ -148,7 +150,7 @@ def the_members_of_etcd_have_changed(world: EtcdWorld) -> bool:
     return newest_configuration(world.group) != world.group.config.founders()
 
 
-@sometimes("etcd", source="etcd issue 15271", needs=_sends_snapshots, when=servers_and_disks)
+@sometimes("etcd", source="etcd issue 15271", needs=_can_send_snapshots, when=servers_and_disks)
 def a_watch_is_cut_off_with_its_member(world: EtcdWorld) -> bool:
     """A member that has told a watch of changes lacks newer ones, and cannot hear who has them."""
     return any(

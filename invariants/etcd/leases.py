@@ -10,11 +10,11 @@ from operator import attrgetter
 
 from attrs import frozen
 
-from wavetank.invariants.etcd.lease_times import LeaseTimes, Span
+from wavetank.invariants.etcd.lease_bounds import LeaseBounds, LeaseTracker
 from wavetank.invariants.etcd.servers import rounds_to_serve, stores_to_converge
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes
-from wavetank.invariants.raft.majorities import nodes_of
+from wavetank.invariants.raft.quorums import nodes_of
 from wavetank.model.etcd.call import ITSELF, Call
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
 from wavetank.model.etcd.lease_actions import LOCK, counts_leases
@@ -34,18 +34,18 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import BecameLeader
 from wavetank.model.world import Observation
 
-SLACK = 1
+EXPIRY_SLACK_SECONDS = 1
 """Seconds by which a lease may be late: the election timeout that a new leader adds."""
 
 
 @frozen
-class Timed:
+class LeaseHistory:
     """``times`` of the leases at second ``now``, after the log entry ``index``.
 
     ``asked``: when grants and keepalives were, by call. ``used``: the ids that were ever granted.
     """
 
-    times: LeaseTimes = LeaseTimes(SLACK)
+    times: LeaseTracker = LeaseTracker(EXPIRY_SLACK_SECONDS)
     now: int = 0
     index: int = 0
     asked: FrozenMap[str, int] = FrozenMap()
@@ -54,17 +54,21 @@ class Timed:
 
 @ghost(
     "lease",
-    start=lambda world: Timed(),
+    start=lambda world: LeaseHistory(),
     sees=(Invoked, Returned, Executed, BecameLeader, SecondPassed),
 )
-def lease_times(timed: Timed, before: EtcdWorld, seen: Observation, after: EtcdWorld) -> Timed:
+def lease_times(
+    timed: LeaseHistory, before: EtcdWorld, seen: Observation, after: EtcdWorld
+) -> LeaseHistory:
     """From when to when each lease may end."""
     if not after.config.servers.counts_leases:
         return timed
     times = timed.times
     match seen:
         case SecondPassed():
-            return evolve(timed, now=timed.now + 1, times=times.calm_for(_is_calm(before)))
+            return evolve(
+                timed, now=timed.now + 1, times=times.calm_for(_has_stable_leader(before))
+            )
         case BecameLeader():
             return evolve(timed, times=times.failed_over())
         case Invoked(Call(call, _, LeaseGrant(id=lease) | LeaseKeepAlive(lease))):
@@ -75,11 +79,11 @@ def lease_times(timed: Timed, before: EtcdWorld, seen: Observation, after: EtcdW
             until = timed.asked[call.id] + ttl if ttl else 0
             return evolve(timed, times=times.promised(lease, until))
         case Executed() if seen.index > timed.index and not isinstance(seen.result, Refused):
-            return _executed(evolve(timed, index=seen.index), seen)
+            return _record_execution(evolve(timed, index=seen.index), seen)
     return timed
 
 
-def _executed(timed: Timed, seen: Executed) -> Timed:
+def _record_execution(timed: LeaseHistory, seen: Executed) -> LeaseHistory:
     """Of an id that is granted again nothing is promised: the end of the first may be under way."""
     times = timed.times
     match seen.request.request, seen.result:
@@ -96,7 +100,7 @@ def _executed(timed: Timed, seen: Executed) -> Timed:
     return evolve(timed, times=times)
 
 
-def _is_calm(world: EtcdWorld) -> bool:
+def _has_stable_leader(world: EtcdWorld) -> bool:
     """Whether the newest term has a leader that stays one, and has applied all of its log."""
     members = world.group.members
     term = max(member.disk.written.term for member in members.values())
@@ -107,24 +111,26 @@ def _is_calm(world: EtcdWorld) -> bool:
     )
 
 
-_config = attrgetter("config")
+_get_config = attrgetter("config")
 
 
-@always("lease", source="etcd Lease API; etcd issue 15247", reads=_config, ghosts=(lease_times,))
-def a_lease_does_not_end_early(config: EtcdConfig, timed: Timed) -> Iterator[str]:
+@always(
+    "lease", source="etcd Lease API; etcd issue 15247", reads=_get_config, ghosts=(lease_times,)
+)
+def a_lease_does_not_end_early(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
     """A lease lives its time from the last grant or keepalive that was answered."""
     yield from timed.times.early()
 
 
-@always("lease", source="etcd Lease API; etcd issue 9888", reads=_config, ghosts=(lease_times,))
-def a_lease_does_not_end_late(config: EtcdConfig, timed: Timed) -> Iterator[str]:
+@always("lease", source="etcd Lease API; etcd issue 9888", reads=_get_config, ghosts=(lease_times,))
+def a_lease_does_not_end_late(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
     """One leader ends a lease in its time; a new one gives it no more than its last checkpoint."""
     for lease in timed.times.spans:
         yield from timed.times.late(lease)
 
 
-@always("lease", source="etcd issue 9888", reads=_config, ghosts=(lease_times,), anomaly="E16")
-def a_lease_ends_in_time_whoever_leads(config: EtcdConfig, timed: Timed) -> Iterator[str]:
+@always("lease", source="etcd issue 9888", reads=_get_config, ghosts=(lease_times,), anomaly="E16")
+def a_lease_ends_in_time_whoever_leads(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
     """A change of the leader does not give a lease its whole time again. Not so in etcd."""
     for lease in timed.times.spans:
         yield from timed.times.late(lease, whoever_leads=True)
@@ -143,7 +149,7 @@ def leases_expire(world: EtcdWorld) -> Iterator[str]:
                 yield f"server {server_id} still has lease {number}"
 
 
-def _locks(call: Call, result: Reply) -> bool | None:
+def _acquires_lock(call: Call, result: Reply) -> bool | None:
     """Of a transaction on the lock that has succeeded: whether it takes it; else None."""
     request = call.request
     if not isinstance(result, TxnReply) or not isinstance(request, Txn) or not result.succeeded:
@@ -158,7 +164,7 @@ def _holder_after(holder: str, seen: Invoked | Returned) -> str:
         return "" if call.client == holder and isinstance(call.request, LeaseRequest) else holder
     if isinstance(seen.result, DeleteRangeReply):
         return ""
-    return call.client if _locks(call, seen.result) else holder
+    return call.client if _acquires_lock(call, seen.result) else holder
 
 
 @history(
@@ -181,16 +187,16 @@ def lock_holder(holder: str, before: EtcdWorld, seen: Invoked | Returned, after:
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
 def a_fenced_write_is_by_the_holder(nothing: None, seen: Executed) -> Generator[str, None, None]:
     """The lock is taken only when it is free, and a write that names it only from who has it."""
-    if _locks(seen.request, seen.result) is not None:
+    if _acquires_lock(seen.request, seen.result) is not None:
         lock = seen.store.get(LOCK)
         if lock is None or lock.value != seen.request.client or lock.version != 1:
             yield f"{seen.sentence()}, but {seen.request.client} is not alone to have the lock"
 
 
 @sometimes(
-    "lease", source="etcd Lease API", needs=counts_leases, reads=_config, ghosts=(lease_times,)
+    "lease", source="etcd Lease API", needs=counts_leases, reads=_get_config, ghosts=(lease_times,)
 )
-def a_lease_is_promised(config: EtcdConfig, timed: Timed) -> bool:
+def a_lease_is_promised(config: EtcdConfig, timed: LeaseHistory) -> bool:
     """A client was told of a lease of its own."""
     return any(
         span.promised and span.ttl <= config.lease_ttl for span in timed.times.spans.values()
@@ -198,9 +204,9 @@ def a_lease_is_promised(config: EtcdConfig, timed: Timed) -> bool:
 
 
 @sometimes("lease", source="etcd issue 9888", needs=counts_leases, ghosts=(lease_times,))
-def a_lease_outlives_its_leader(world: EtcdWorld, timed: Timed) -> bool:
+def a_lease_outlives_its_leader(world: EtcdWorld, timed: LeaseHistory) -> bool:
     """A new leader counts the seconds of a lease anew."""
-    return _is_calm(world) and any(
+    return _has_stable_leader(world) and any(
         span.promised
         and span.ttl <= world.config.lease_ttl
         and span.expired is None
@@ -215,30 +221,32 @@ def the_lock_is_held(world: EtcdWorld) -> bool:
     return any(LOCK in server.store.keys for _, server in world.servers())
 
 
-def _have_run_out(timed: Timed) -> list[Span]:
+def _overdue_leases(timed: LeaseHistory) -> list[LeaseBounds]:
     """The leases that are still there, though all that their clients were promised is over."""
     spans = timed.times.spans.values()
     return [span for span in spans if 0 < span.promised <= timed.now and span.expired is None]
 
 
 @sometimes(
-    "lease", source="etcd Lease API", needs=counts_leases, reads=_config, ghosts=(lease_times,)
+    "lease", source="etcd Lease API", needs=counts_leases, reads=_get_config, ghosts=(lease_times,)
 )
-def a_lease_has_run_out(config: EtcdConfig, timed: Timed) -> bool:
+def a_lease_has_run_out(config: EtcdConfig, timed: LeaseHistory) -> bool:
     """Its time is over, and its end is not committed: a keepalive races with the expiry."""
-    return bool(_have_run_out(timed))
+    return bool(_overdue_leases(timed))
 
 
 @sometimes("lease", source="etcd issue 15247", needs=counts_leases, ghosts=(lease_times,))
-def a_new_leader_revives_a_lease(world: EtcdWorld, timed: Timed) -> bool:
+def a_new_leader_revives_a_lease(world: EtcdWorld, timed: LeaseHistory) -> bool:
     """A lease that had run out under one leader has its time again under the next."""
-    return any(span.due > span.unextended for span in _have_run_out(timed)) and _is_calm(world)
+    return any(
+        span.due > span.unextended for span in _overdue_leases(timed)
+    ) and _has_stable_leader(world)
 
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
 def a_client_is_sure_of_the_lock(world: EtcdWorld, holder: str) -> bool:
     """It has the lock and has not asked since; a leader serves, and another may ask twice."""
-    return bool(holder) and world.asked + 2 <= world.config.requests and _is_calm(world)
+    return bool(holder) and world.asked + 2 <= world.config.requests and _has_stable_leader(world)
 
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))

@@ -11,12 +11,16 @@ from collections.abc import Generator, Iterator
 
 from attrs import frozen
 
-from wavetank.invariants.etcd.answers import furthest, origin_of, was_not_taken
-from wavetank.invariants.etcd.servers import describe, members_of, servers_and_disks
-from wavetank.invariants.etcd.specification import KeySpace, answer_to
+from wavetank.invariants.etcd.consistency import (
+    initial_key_space,
+    most_applied_server,
+    was_rejected_early,
+)
+from wavetank.invariants.etcd.servers import describe_store, members_of, servers_and_disks
+from wavetank.invariants.etcd.specification import KeySpace, apply_request
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.raft.majorities import Members, changed
+from wavetank.invariants.raft.quorums import Members, changed_members
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.hosting import backend_of, server_of
 from wavetank.model.etcd.mvcc import Store
@@ -45,12 +49,12 @@ class AtomicStore:
         return max(bisect_right(self.indexes, index) - 1, 0)
 
 
-def _at_first(world: EtcdWorld) -> AtomicStore:
-    index = furthest(world).applied
-    return AtomicStore((origin_of(world),), (index,), began=index)
+def _initial_atomic_store(world: EtcdWorld) -> AtomicStore:
+    index = most_applied_server(world).applied
+    return AtomicStore((initial_key_space(world),), (index,), began=index)
 
 
-@ghost("etcd", start=_at_first, sees=(Executed,))
+@ghost("etcd", start=_initial_atomic_store, sees=(Executed,))
 def atomic_store(
     atomic: AtomicStore, before: EtcdWorld, seen: Executed, after: EtcdWorld
 ) -> AtomicStore:
@@ -58,8 +62,8 @@ def atomic_store(
     if seen.index <= atomic.indexes[-1]:
         return atomic
     latest = atomic.states[-1]
-    if not was_not_taken(seen.result):
-        latest = answer_to(latest, seen.request.request)[0]
+    if not was_rejected_early(seen.result):
+        latest = apply_request(latest, seen.request.request)[0]
     first = atomic.place_of(min(before.backend(i).consistent_index for i in before.group.ids))
     return AtomicStore(
         (*atomic.states[first:], latest),
@@ -80,7 +84,7 @@ def refines_the_atomic_store(
     before: Members, action: Action, after: Members, atomic: AtomicStore
 ) -> Iterator[str]:
     """In memory and on disk every server has what the atomic store has at that index of the log."""
-    for server_id, old, new in changed(before, after):
+    for server_id, old, new in changed_members(before, after):
         was, now, held = server_of(old), server_of(new), []
         if now and (not was or now.store is not was.store or now.applied != was.applied):
             held.append(("server", now.store, now.applied))
@@ -88,15 +92,15 @@ def refines_the_atomic_store(
             disk = backend_of(new)
             held.append(("the disk of server", disk.store, disk.consistent_index))
         for who, store, index in held:
-            words = _difference(store, atomic.states[atomic.place_of(index)])
+            words = _describe_difference(store, atomic.states[atomic.place_of(index)])
             if words and index >= atomic.began:
                 yield f"at index {index} {who} {server_id} {words}"
 
 
 @once
-def _difference(store: Store, expected: KeySpace) -> str:
+def _describe_difference(store: Store, expected: KeySpace) -> str:
     if store.revision != expected.revision or store.keys != expected.keys:
-        ours, theirs = describe(store, expected), describe(expected, store)
+        ours, theirs = describe_store(store, expected), describe_store(expected, store)
         if ours == theirs:
             key = next(key for key, kv in store.keys.items() if kv != expected.keys[key])
             ours, theirs = (f"{each.keys[key]!s:.200}" for each in (store, expected))
@@ -125,9 +129,9 @@ def members_answer_alike(
     """What one server has done or refused at an index of the log, all do or refuse."""
     if atomic.began < seen.index <= atomic.indexes[-1]:
         first = atomic.results[atomic.place_of(seen.index)]
-        if first is not seen.result and _error(first) != _error(seen.result):
-            yield f"{seen.sentence()}: {_error(seen.result)}; on another: {_error(first)}"
+        if first is not seen.result and _error_text(first) != _error_text(seen.result):
+            yield f"{seen.sentence()}: {_error_text(seen.result)}; on another: {_error_text(first)}"
 
 
-def _error(reply: Reply | None) -> str:
+def _error_text(reply: Reply | None) -> str:
     return reply.error if isinstance(reply, Refused) else "done"

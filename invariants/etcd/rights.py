@@ -12,11 +12,11 @@ from wavetank.model.etcd import auth_requests as asked
 from wavetank.model.etcd.auth import Auth
 from wavetank.model.etcd.requests import Request
 
-Fact = tuple[str, ...]
+AuthFact = tuple[str, ...]
 
 
-def _facts(auth: Auth) -> set[Fact]:
-    facts: set[Fact] = {("enabled",)} if auth.enabled else set()
+def _auth_facts(auth: Auth) -> set[AuthFact]:
+    facts: set[AuthFact] = {("enabled",)} if auth.enabled else set()
     facts |= {("user", user, "has a token") for user in auth.sessions}
     facts |= {("user", user, "has the password", word) for user, word in auth.passwords.items()}
     for user, roles in auth.users.items():
@@ -26,7 +26,7 @@ def _facts(auth: Auth) -> set[Fact]:
     return facts
 
 
-def _ended(auth: Auth, request: Request | None) -> list[Fact]:
+def _removed_fact_prefixes(auth: Auth, request: Request | None) -> list[AuthFact]:
     """How the facts begin that are no more."""
     match request:
         case asked.AuthDisable():
@@ -46,7 +46,7 @@ def _ended(auth: Auth, request: Request | None) -> list[Fact]:
     return []
 
 
-def _begun(request: Request | None) -> set[Fact]:
+def _added_facts(request: Request | None) -> set[AuthFact]:
     match request:
         case asked.AuthEnable():
             return {("enabled",)}
@@ -63,13 +63,13 @@ def _begun(request: Request | None) -> set[Fact]:
     return set()
 
 
-def wrong_rights(old: Auth, done: Request | None, new: Auth) -> Iterator[str]:
+def find_auth_mismatches(old: Auth, done: Request | None, new: Auth) -> Iterator[str]:
     """What is amiss after a request was ``done`` (None: refused), in words.
 
     Of a role with several permissions that begin at one key, a grant need not replace any.
     """
-    had, has, ended = _facts(old), _facts(new), _ended(old, done)
-    due = {fact for fact in had if all(fact[: len(e)] != e for e in ended)} | _begun(done)
+    had, has, ended = _auth_facts(old), _auth_facts(new), _removed_fact_prefixes(old, done)
+    due = {fact for fact in had if all(fact[: len(e)] != e for e in ended)} | _added_facts(done)
     if isinstance(done, asked.RoleGrantPermission):
         keys = [each.key for each in old.roles.get(done.name, ())]
         due |= had & has if keys.count(done.permission.key) > 1 else set()

@@ -11,7 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
 from wavetank.invariants.raft.liveness import rounds_to_settle
-from wavetank.invariants.raft.majorities import Members, changed
+from wavetank.invariants.raft.quorums import Members, changed_members
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.hosting import backend_of, newest_configuration, server_of
 from wavetank.model.etcd.mvcc import Store
@@ -52,13 +52,13 @@ def members_agree(members: Members) -> Iterator[str]:
         if store is not server.store and store != server.store:
             yield (
                 f"servers {other_id} and {server_id} have applied index {server.applied}, "
-                f"but their stores differ{_how(store, server.store)}"
+                f"but their stores differ{_describe_store_difference(store, server.store)}"
             )
 
 
-def _how(one: Store, other: Store) -> str:
+def _describe_store_difference(one: Store, other: Store) -> str:
     if (one.revision, one.keys) != (other.revision, other.keys):
-        return f": {describe(one, other)} and {describe(other, one)}"
+        return f": {describe_store(one, other)} and {describe_store(other, one)}"
     return " in " + ", ".join(name for name, part in vars(one).items() if part != vars(other)[name])
 
 
@@ -70,7 +70,7 @@ def no_server_panics(members: Members) -> Iterator[str]:
             yield f"server {server_id} panics: {member.memory.state.panic}"
 
 
-def describe(store: Any, beside: Any = None) -> str:
+def describe_store(store: Any, beside: Any = None) -> str:
     """``revision 3: a=v1@2``; of an object its uid, and only where ``beside`` has it otherwise."""
     words = []
     for key, kv in store.keys.items():
@@ -82,7 +82,7 @@ def describe(store: Any, beside: Any = None) -> str:
     return f"revision {store.revision}: {told}"
 
 
-def describe_change(before: FrozenMap[str, Any], after: FrozenMap[str, Any]) -> str:
+def describe_changed_keys(before: FrozenMap[str, Any], after: FrozenMap[str, Any]) -> str:
     """The keys that differ, with the revisions of their last writes."""
     words = []
     for key in sorted({*before, *after}):
@@ -98,7 +98,7 @@ def describe_change(before: FrozenMap[str, Any], after: FrozenMap[str, Any]) -> 
 )
 def applied_never_decreases(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A running server's applied index and revision never go back."""
-    for server_id, old, new in changed(before, after):
+    for server_id, old, new in changed_members(before, after):
         was, now = server_of(old), server_of(new)
         if now is None or was is None or now is was:
             continue
@@ -181,6 +181,6 @@ def stores_converge(world: EtcdWorld) -> Iterator[str]:
     for server_id, store in stores.items():
         if first is not None and store != stores[first]:
             yield (
-                f"server {server_id} is at {describe(store, stores[first])}, "
-                f"server {first} at {describe(stores[first], store)}"
+                f"server {server_id} is at {describe_store(store, stores[first])}, "
+                f"server {first} at {describe_store(stores[first], store)}"
             )

@@ -63,12 +63,12 @@ _RELATIONS: Mapping[str, Callable[[Any, Any], bool]] = {
     ">": operator.gt,
 }
 
-OfLease = LeaseGrant | LeaseRevoke | LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
-SPECIFIED = Operation | Compact | OfLease
+AnyLeaseRequest = LeaseGrant | LeaseRevoke | LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
+SPECIFIED_REQUESTS = Operation | Compact | AnyLeaseRequest
 """The requests about keys and leases; no other changes anything that is kept here."""
 
 Keys = FrozenMap[str, KeyValue]
-Change = tuple[str, KeyValue, KeyValue | None]
+KeyChange = tuple[str, KeyValue, KeyValue | None]
 """``put`` or ``delete``, the key (for a delete as it was), and the key before it."""
 
 
@@ -98,43 +98,45 @@ class KeySpace:
 
 
 @once
-def state_of(store: Store) -> KeySpace:
+def key_space_of(store: Store) -> KeySpace:
     """What a store has: what the world begins with."""
     leases = FrozenMap({number: lease.ttl for number, lease in store.leases.items()})
     return KeySpace(store.revision, store.keys, store.compact_revision, FrozenMap(), leases)
 
 
-def answer_to(state: KeySpace, request: Request) -> tuple[KeySpace, Reply]:
+def apply_request(state: KeySpace, request: Request) -> tuple[KeySpace, Reply]:
     """The state after the request, and the answer to it."""
-    after, reply, _ = outcome_of(state, request)
+    after, reply, _ = apply_with_changes(state, request)
     return after, reply
 
 
 @once
-def outcome_of(state: KeySpace, request: Request) -> tuple[KeySpace, Reply, tuple[Change, ...]]:
+def apply_with_changes(
+    state: KeySpace, request: Request
+) -> tuple[KeySpace, Reply, tuple[KeyChange, ...]]:
     """The state after the request, the answer to it, and what has changed, in order."""
     if isinstance(request, Compact):
-        return *_compacted(state, request.revision), ()
-    if not isinstance(request, SPECIFIED):
+        return *_apply_compaction(state, request.revision), ()
+    if not isinstance(request, SPECIFIED_REQUESTS):
         return state, EmptyReply(), ()
-    keys, changes = dict(state.keys), list[Change]()
-    if isinstance(request, OfLease):
-        leases, reply = _of_lease(state, keys, changes, request)
-        return _after(state, keys, changes, leases), reply, tuple(changes)
-    for operation in _chosen(state, request):
-        why = _refusal(state, operation, in_txn=isinstance(request, Txn))
+    keys, changes = dict(state.keys), list[KeyChange]()
+    if isinstance(request, AnyLeaseRequest):
+        leases, reply = _apply_lease_request(state, keys, changes, request)
+        return _next_key_space(state, keys, changes, leases), reply, tuple(changes)
+    for operation in _selected_operations(state, request):
+        why = _operation_error(state, operation, in_txn=isinstance(request, Txn))
         if why:
             return state, Refused(state.revision, why), ()
-    reply = _done(state, keys, changes, request)
+    reply = _apply_operation(state, keys, changes, request)
     if isinstance(reply, TxnReply):
         reply = TxnReply(state.revision + bool(changes), reply.succeeded, reply.replies)
-    return _after(state, keys, changes, state.leases), reply, tuple(changes)
+    return _next_key_space(state, keys, changes, state.leases), reply, tuple(changes)
 
 
-def _after(
+def _next_key_space(
     state: KeySpace,
     keys: dict[str, KeyValue],
-    changes: list[Change],
+    changes: list[KeyChange],
     leases: FrozenMap[int, int],
 ) -> KeySpace:
     if not changes:
@@ -146,17 +148,17 @@ def _after(
     return KeySpace(revision, now, state.compact_revision, past, leases)
 
 
-def _chosen(state: KeySpace, request: Operation) -> Iterator[Operation]:
+def _selected_operations(state: KeySpace, request: Operation) -> Iterator[Operation]:
     """The operations that will be done, those of nested transactions too."""
     if not isinstance(request, Txn):
         yield request
         return
-    held = all(_holds(state.keys, compare) for compare in request.compares)
+    held = all(_evaluate_compare(state.keys, compare) for compare in request.compares)
     for operation in request.success if held else request.failure:
-        yield from _chosen(state, operation)
+        yield from _selected_operations(state, operation)
 
 
-def _refusal(state: KeySpace, operation: Operation, in_txn: bool) -> str:
+def _operation_error(state: KeySpace, operation: Operation, in_txn: bool) -> str:
     """Why nothing of it may be done; "" when it may."""
     if isinstance(operation, Put):
         if operation.key not in state.keys and (operation.ignore_value or operation.ignore_lease):
@@ -171,16 +173,18 @@ def _refusal(state: KeySpace, operation: Operation, in_txn: bool) -> str:
     return ""
 
 
-def _done(
-    state: KeySpace, keys: dict[str, KeyValue], changes: list[Change], request: Operation
+def _apply_operation(
+    state: KeySpace, keys: dict[str, KeyValue], changes: list[KeyChange], request: Operation
 ) -> Reply:
     """What one operation does to ``keys``, and the answer; ``changes`` gets what it writes."""
     before, after = state.revision, state.revision + 1
     match request:
         case Txn():
-            held = all(_holds(state.keys, compare) for compare in request.compares)
+            held = all(_evaluate_compare(state.keys, compare) for compare in request.compares)
             chosen = request.success if held else request.failure
-            replies = tuple(_done(state, keys, changes, operation) for operation in chosen)
+            replies = tuple(
+                _apply_operation(state, keys, changes, operation) for operation in chosen
+            )
             return TxnReply(0, held, replies)
         case Put():
             old = keys.get(request.key)
@@ -200,33 +204,37 @@ def _done(
                 now = state.past[request.revision]
             elif request.revision > 0:
                 now = state.keys
-            return _found(request, _inside(now, request), after if changes else before)
+            return _build_range_reply(
+                request, _keys_in_range(now, request), after if changes else before
+            )
         case DeleteRange():
-            gone = _inside(keys, request)
-            _delete(gone, keys, changes)
+            gone = _keys_in_range(keys, request)
+            _delete_keys(gone, keys, changes)
             told = tuple(gone) if request.prev_kv else ()
             return DeleteRangeReply(after if changes else before, len(gone), told)
 
 
-def _delete(gone: list[KeyValue], keys: dict[str, KeyValue], changes: list[Change]) -> None:
+def _delete_keys(gone: list[KeyValue], keys: dict[str, KeyValue], changes: list[KeyChange]) -> None:
     for kv in gone:
         del keys[kv.key]
         changes.append(("delete", kv, kv))
 
 
-def _inside(keys: Mapping[str, KeyValue], request: Range | DeleteRange | Compare) -> list[KeyValue]:
+def _keys_in_range(
+    keys: Mapping[str, KeyValue], request: Range | DeleteRange | Compare
+) -> list[KeyValue]:
     first, end = request.key, request.range_end
     if end == "":
         return [keys[first]] if first in keys else []
-    return [keys[name] for name in sorted(keys) if lies_in(name, first, end)]
+    return [keys[name] for name in sorted(keys) if is_in_range(name, first, end)]
 
 
-def lies_in(name: str, first: str, end: str) -> bool:
+def is_in_range(name: str, first: str, end: str) -> bool:
     """Whether a range has this key: it is half open, or without an ``end`` only the ``first``."""
     return name >= first and (end == "\0" or name < end) if end else name == first
 
 
-def _found(request: Range, inside: list[KeyValue], revision: int) -> RangeReply:
+def _build_range_reply(request: Range, inside: list[KeyValue], revision: int) -> RangeReply:
     """What is told of the keys of a range."""
     if request.count_only:
         return RangeReply(revision, (), len(inside))
@@ -252,17 +260,17 @@ def _without_value(kv: KeyValue) -> KeyValue:
     return KeyValue(kv.key, "", kv.create_revision, kv.mod_revision, kv.version, kv.lease)
 
 
-def _holds(keys: Keys, compare: Compare) -> bool:
+def _evaluate_compare(keys: Keys, compare: Compare) -> bool:
     """Of every key in the range; a key that is not there has no value, and zeros else."""
-    inside = _inside(keys, compare)
+    inside = _keys_in_range(keys, compare)
     if not inside and compare.target == "value":
         return False
     actual = [getattr(kv, compare.target) for kv in inside] or [0]
     return all(_RELATIONS[compare.relation](each, compare.value) for each in actual)
 
 
-def _of_lease(
-    state: KeySpace, keys: dict[str, KeyValue], changes: list[Change], request: OfLease
+def _apply_lease_request(
+    state: KeySpace, keys: dict[str, KeyValue], changes: list[KeyChange], request: AnyLeaseRequest
 ) -> tuple[FrozenMap[int, int], Reply]:
     """The leases after the request, and the answer; a lease takes its keys with it."""
     now, leases = state.revision, state.leases
@@ -278,7 +286,7 @@ def _of_lease(
         case LeaseRevoke() if ttl is None:
             return leases, Refused(now, LEASE_NOT_FOUND)
         case LeaseRevoke():
-            _delete(held, keys, changes)
+            _delete_keys(held, keys, changes)
             return leases.discard(lease), LeaseRevokeReply(now + bool(changes))
         case LeaseKeepAlive():
             return leases, LeaseKeepAliveReply(now, lease, ttl or 0)
@@ -288,7 +296,7 @@ def _of_lease(
     return leases, LeaseTimeToLiveReply(now, lease, ttl, ttl, told)
 
 
-def _compacted(state: KeySpace, revision: int) -> tuple[KeySpace, Reply]:
+def _apply_compaction(state: KeySpace, revision: int) -> tuple[KeySpace, Reply]:
     if revision <= state.compact_revision:
         return state, Refused(state.revision, COMPACTED)
     if revision > state.revision:

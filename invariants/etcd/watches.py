@@ -11,9 +11,9 @@ from collections.abc import Generator, Iterator
 
 from attrs import frozen
 
-from wavetank.invariants.etcd.answers import origin_of, was_not_taken
+from wavetank.invariants.etcd.consistency import initial_key_space, was_rejected_early
 from wavetank.invariants.etcd.servers import rounds_to_serve, servers_and_disks
-from wavetank.invariants.etcd.specification import KeySpace, outcome_of
+from wavetank.invariants.etcd.specification import KeySpace, apply_with_changes
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.model.etcd.cluster import EtcdWorld
@@ -31,11 +31,11 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Observation
 
-GUARANTEES = "etcd Watch API guarantees"
+WATCH_GUARANTEES = "etcd Watch API guarantees"
 
 
 @frozen
-class Seen:
+class WatchProgress:
     """A client's watch: its prefix, and up to which revision it has shown everything.
 
     ``last_batch``: the revision of the events that it has shown last.
@@ -55,7 +55,7 @@ class Seen:
 
 
 @frozen
-class Watches:
+class WatchHistory:
     """What was ever written, by revision, and what each watch of each client has shown.
 
     ``state``: the specification after the log entry ``index``; what it writes is what counts.
@@ -64,9 +64,9 @@ class Watches:
     state: KeySpace
     index: int = 0
     written: FrozenMap[int, tuple[Event, ...]] = FrozenMap()
-    watches: FrozenMap[tuple[str, str], Seen] = FrozenMap()
+    watches: FrozenMap[tuple[str, str], WatchProgress] = FrozenMap()
 
-    def missed(self, watch: Seen, upto: int) -> tuple[int, ...]:
+    def missed(self, watch: WatchProgress, upto: int) -> tuple[int, ...]:
         """The revisions up to ``upto`` that concern the watch and that it has not shown."""
         return tuple(
             revision
@@ -74,32 +74,35 @@ class Watches:
             if watch.wanted(events)
         )
 
-    def after(self, seen: Observation) -> Watches:
+    def after(self, seen: Observation) -> WatchHistory:
         """The record with one more observation."""
         if isinstance(seen, Executed):
-            is_new = seen.index > self.index and not was_not_taken(seen.result)
+            is_new = seen.index > self.index and not was_rejected_early(seen.result)
             return self.with_request(seen.index, seen.request.request) if is_new else self
         if isinstance(seen, WatchOpened):
-            return self._with(seen, Seen(seen.prefix, seen.after, filters=seen.filters))
+            return self._with(seen, WatchProgress(seen.prefix, seen.after, filters=seen.filters))
         if isinstance(seen, WatchCancelled):
             return evolve(self, watches=self.watches.discard((seen.client, seen.watch)))
         if isinstance(seen, Watched):
             watch = self.watches[seen.client, seen.watch]
             revision = seen.events[0].revision
             return self._with(
-                seen, Seen(watch.prefix, max(watch.upto, revision), revision, watch.filters)
+                seen,
+                WatchProgress(watch.prefix, max(watch.upto, revision), revision, watch.filters),
             )
         if isinstance(seen, ProgressSeen):
             watch = self.watches[seen.client, seen.watch]
             return self._with(seen, evolve(watch, upto=max(watch.upto, seen.revision)))
         return self
 
-    def _with(self, seen: WatchOpened | Watched | ProgressSeen, watch: Seen) -> Watches:
+    def _with(
+        self, seen: WatchOpened | Watched | ProgressSeen, watch: WatchProgress
+    ) -> WatchHistory:
         return evolve(self, watches=self.watches.set((seen.client, seen.watch), watch))
 
-    def with_request(self, index: int, request: Request) -> Watches:
+    def with_request(self, index: int, request: Request) -> WatchHistory:
         """The record once the request at this index of the log has taken effect."""
-        state, _, changes = outcome_of(self.state, request)
+        state, _, changes = apply_with_changes(self.state, request)
         revision = state.revision
         events = tuple([Event(kind, revision, kv, before) for kind, kv, before in changes])
         written = self.written.set(revision, events) if events else self.written
@@ -108,24 +111,26 @@ class Watches:
 
 @ghost(
     "watch",
-    start=lambda world: Watches(origin_of(world)),
+    start=lambda world: WatchHistory(initial_key_space(world)),
     sees=(Executed, WatchOpened, WatchCancelled, Watched, ProgressSeen),
 )
-def watches(so_far: Watches, before: EtcdWorld, seen: Observation, after: EtcdWorld) -> Watches:
+def watches(
+    so_far: WatchHistory, before: EtcdWorld, seen: Observation, after: EtcdWorld
+) -> WatchHistory:
     """What was ever written, and what each client's watch has shown."""
     return so_far.after(seen)
 
 
-Monitor = Generator[str, None, None]
+MonitorStep = Generator[str, None, None]
 
 
 @history(
     "watch",
-    source=f"{GUARANTEES}: ordered; etcd issues 15271, 20221",
+    source=f"{WATCH_GUARANTEES}: ordered; etcd issues 15271, 20221",
     sees=(Watched,),
     ghosts=(watches,),
 )
-def watch_ordered(nothing: None, seen: Watched, had: Watches) -> Monitor:
+def watch_ordered(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
     """A watch shows changes in the order of their revisions, none from before where it began."""
     watch = had.watches[seen.client, seen.watch]
     revision = seen.events[0].revision
@@ -133,8 +138,8 @@ def watch_ordered(nothing: None, seen: Watched, had: Watches) -> Monitor:
         yield f"{seen.sentence()}, after it has seen everything up to {watch.upto}"
 
 
-@history("watch", source=f"{GUARANTEES}: unique", sees=(Watched,), ghosts=(watches,))
-def watch_unique(nothing: None, seen: Watched, had: Watches) -> Monitor:
+@history("watch", source=f"{WATCH_GUARANTEES}: unique", sees=(Watched,), ghosts=(watches,))
+def watch_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
     """A watch shows no change twice."""
     keys = [event.key for event in seen.events]
     if seen.events[0].revision == had.watches[seen.client, seen.watch].last_batch:
@@ -143,8 +148,8 @@ def watch_unique(nothing: None, seen: Watched, had: Watches) -> Monitor:
         yield f"{seen.sentence()}, one of them twice"
 
 
-@history("watch", source=f"{GUARANTEES}: atomic", sees=(Watched,), ghosts=(watches,))
-def watch_atomic(nothing: None, seen: Watched, had: Watches) -> Monitor:
+@history("watch", source=f"{WATCH_GUARANTEES}: atomic", sees=(Watched,), ghosts=(watches,))
+def watch_atomic(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
     """A watch shows all changes of one revision together, as they were made, and no others."""
     written = had.written.get(seen.events[0].revision, ())
     expected = had.watches[seen.client, seen.watch].wanted(written)
@@ -156,11 +161,11 @@ def watch_atomic(nothing: None, seen: Watched, had: Watches) -> Monitor:
 
 @history(
     "watch",
-    source=f"{GUARANTEES}: reliable; etcd issues 17529, 18089, 19179",
+    source=f"{WATCH_GUARANTEES}: reliable; etcd issues 17529, 18089, 19179",
     sees=(Watched, WatchCancelled),
     ghosts=(watches,),
 )
-def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: Watches) -> Monitor:
+def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: WatchHistory) -> MonitorStep:
     """A watch leaves no change out, and is cancelled only where changes were compacted away."""
     watch = had.watches.get((seen.client, seen.watch))
     if watch is None:
@@ -177,11 +182,11 @@ def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: Watches) 
 
 @history(
     "watch",
-    source=f"{GUARANTEES}: bookmarkable; etcd issue 15220",
+    source=f"{WATCH_GUARANTEES}: bookmarkable; etcd issue 15220",
     sees=(ProgressSeen,),
     ghosts=(watches,),
 )
-def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: Watches) -> Monitor:
+def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: WatchHistory) -> MonitorStep:
     """A progress notification comes after all changes up to its revision, and never goes back."""
     watch = had.watches[seen.client, seen.watch]
     missed = had.missed(watch, seen.revision)

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator
 
-from wavetank.invariants.etcd.answers import was_not_taken
+from wavetank.invariants.etcd.consistency import was_rejected_early
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.raft.majorities import has, is_quorum
+from wavetank.invariants.raft.quorums import has_entry, is_quorum
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.mvcc import Store
@@ -22,15 +22,15 @@ from wavetank.model.raft.group.observed import Committed, Restarted, Restored
 from wavetank.model.sorts import Index, MemberId
 from wavetank.model.world import Action
 
-Repeated = FrozenMap[str, tuple[int, ...]]
+IndexesByRequest = FrozenMap[str, tuple[int, ...]]
 
 
-def _once(
-    done: Repeated, seen: Executed, concerned: Callable[[Call], bool]
-) -> Generator[str, None, Repeated]:
+def _check_applied_once(
+    done: IndexesByRequest, seen: Executed, concerned: Callable[[Call], bool]
+) -> Generator[str, None, IndexesByRequest]:
     """By first request, the log indexes at which it or a repetition of it has written."""
     request = seen.request
-    if not _succeeded(seen.result) or not concerned(request):
+    if not _is_success(seen.result) or not concerned(request):
         return done
     first = request.retry_of or request.id
     indexes: tuple[int, ...] = done.get(first, ())
@@ -41,7 +41,7 @@ def _once(
     return done.set(first, (*indexes, seen.index))
 
 
-def _succeeded(reply: Reply) -> bool:
+def _is_success(reply: Reply) -> bool:
     return reply.succeeded if isinstance(reply, TxnReply) else not isinstance(reply, Refused)
 
 
@@ -53,7 +53,7 @@ def _is_guarded(call: Call) -> bool:
     )
 
 
-def _puts(call: Call) -> bool:
+def _has_put(call: Call) -> bool:
     request = call.request
     operations = request.success if isinstance(request, Txn) else (request,)
     return any(isinstance(operation, Put) for operation in operations)
@@ -67,10 +67,10 @@ def _puts(call: Call) -> bool:
     sees=(Executed,),
 )
 def a_repeated_write_takes_effect_once(
-    done: Repeated, seen: Executed
-) -> Generator[str, None, Repeated]:
+    done: IndexesByRequest, seen: Executed
+) -> Generator[str, None, IndexesByRequest]:
     """What a client sends again after a timeout takes effect once. Not so in etcd."""
-    return (yield from _once(done, seen, _puts))
+    return (yield from _check_applied_once(done, seen, _has_put))
 
 
 @history(
@@ -80,10 +80,10 @@ def a_repeated_write_takes_effect_once(
     sees=(Executed,),
 )
 def a_guarded_write_takes_effect_once(
-    done: Repeated, seen: Executed
-) -> Generator[str, None, Repeated]:
+    done: IndexesByRequest, seen: Executed
+) -> Generator[str, None, IndexesByRequest]:
     """A write that compares a key's mod_revision takes effect once, however often it is sent."""
-    return (yield from _once(done, seen, lambda r: _puts(r) and _is_guarded(r)))
+    return (yield from _check_applied_once(done, seen, lambda r: _has_put(r) and _is_guarded(r)))
 
 
 @ghost("etcd", start=lambda world: FrozenMap[str, int](), sees=(Executed,))
@@ -123,7 +123,7 @@ def acknowledged_write_is_durable(
     """
     members = after.group.members
     for seen in observed:
-        if seen.request.is_read or was_not_taken(seen.result):
+        if seen.request.is_read or was_rejected_early(seen.result):
             continue
         if seen.request.id not in indexes:
             yield f"{seen.sentence()}, but no server has applied it"
@@ -132,7 +132,7 @@ def acknowledged_write_is_durable(
         term = None if node is None else node.log.term_at(index)
         if node is None or term is None:
             continue
-        holders = [i for i, m in members.items() if has(m.disk.synced.log, index, term)]
+        holders = [i for i, m in members.items() if has_entry(m.disk.synced.log, index, term)]
         if not any(is_quorum(each, holders) for each in (node.configuration, *formerly)):
             on = ", ".join(str(each) for each in holders) or "none"
             voters = node.configuration.sentence()
@@ -158,11 +158,13 @@ def revisions_count_write_transactions(
     before = stores.get(seen.server)
     after = seen.store
     if before is not None and after is not before:
-        yield from _wrong_revisions(seen, before, after)
+        yield from _find_revision_errors(seen, before, after)
     return stores.set(seen.server, after)
 
 
-def _wrong_revisions(seen: Executed, before: Store, after: Store) -> Generator[str, None, None]:
+def _find_revision_errors(
+    seen: Executed, before: Store, after: Store
+) -> Generator[str, None, None]:
     events = after.events_after(before.revision)
     expected = before.revision + bool(events)
     if after.revision != expected:

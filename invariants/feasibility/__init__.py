@@ -1,22 +1,24 @@
 """Can these pods be placed on these nodes, and if not, why not? See docs/feasibility.md."""
 
-from wavetank.invariants.feasibility.answers import Answer as Answer
-from wavetank.invariants.feasibility.answers import Feasible as Feasible
-from wavetank.invariants.feasibility.answers import Infeasible as Infeasible
-from wavetank.invariants.feasibility.answers import Outcome as Outcome
-from wavetank.invariants.feasibility.answers import Step as Step
-from wavetank.invariants.feasibility.answers import Undecided as Undecided
-from wavetank.invariants.feasibility.changes import drained as drained
-from wavetank.invariants.feasibility.changes import without_nodes as without_nodes
-from wavetank.invariants.feasibility.drains import Budget as Budget
-from wavetank.invariants.feasibility.drains import during_drain as during_drain
-from wavetank.invariants.feasibility.grouping import problem_of as problem_of
-from wavetank.invariants.feasibility.losses import after_losing as after_losing
-from wavetank.invariants.feasibility.preemption import with_preemption as with_preemption
+from wavetank.invariants.feasibility.drains import DisruptionBudget as DisruptionBudget
+from wavetank.invariants.feasibility.drains import check_drain as check_drain
+from wavetank.invariants.feasibility.grouping import build_problem as build_problem
+from wavetank.invariants.feasibility.node_loss import check_node_loss as check_node_loss
+from wavetank.invariants.feasibility.preemption import (
+    check_with_preemption as check_with_preemption,
+)
+from wavetank.invariants.feasibility.problem import PlacementProblem as PlacementProblem
 from wavetank.invariants.feasibility.problem import PodGroup as PodGroup
-from wavetank.invariants.feasibility.problem import Problem as Problem
+from wavetank.invariants.feasibility.results import FeasibilityResult as FeasibilityResult
+from wavetank.invariants.feasibility.results import Feasible as Feasible
+from wavetank.invariants.feasibility.results import Infeasible as Infeasible
+from wavetank.invariants.feasibility.results import PlacementStep as PlacementStep
+from wavetank.invariants.feasibility.results import ScenarioResult as ScenarioResult
+from wavetank.invariants.feasibility.results import Undecided as Undecided
 from wavetank.invariants.feasibility.rollouts import Rollout as Rollout
-from wavetank.invariants.feasibility.rollouts import during_rollouts as during_rollouts
-from wavetank.invariants.feasibility.solve import feasible as feasible
-from wavetank.invariants.feasibility.volumes import ZONE as ZONE
-from wavetank.invariants.feasibility.volumes import Storage as Storage
+from wavetank.invariants.feasibility.rollouts import check_rollouts as check_rollouts
+from wavetank.invariants.feasibility.solve import decide_feasibility as decide_feasibility
+from wavetank.invariants.feasibility.transforms import drain_nodes as drain_nodes
+from wavetank.invariants.feasibility.transforms import without_nodes as without_nodes
+from wavetank.invariants.feasibility.volumes import ZONE_LABEL as ZONE_LABEL
+from wavetank.invariants.feasibility.volumes import StorageIndex as StorageIndex

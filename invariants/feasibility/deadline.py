@@ -10,7 +10,7 @@ from collections.abc import Callable
 from math import inf
 from time import monotonic
 
-Left = Callable[[], float]
+TimeLeft = Callable[[], float]
 """The seconds that are left."""
 
 
@@ -18,24 +18,24 @@ class OutOfTime(Exception):
     """No time is left; whoever gave the limit makes *undecided* of it."""
 
 
-def within(seconds: float) -> Left:
+def start_deadline(seconds: float) -> TimeLeft:
     """A limit of so many seconds from now."""
     ends = monotonic() + seconds
     return lambda: ends - monotonic()
 
 
-def unlimited() -> float:
+def no_deadline() -> float:
     """The limit that is none."""
     return inf
 
 
-def share(left: Left, part: float, at_most: float = inf) -> Left:
+def share_of_deadline(left: TimeLeft, part: float, at_most: float = inf) -> TimeLeft:
     """A ``part`` (0 to 1) of what is left now, and ``at_most`` so many seconds."""
-    own = within(min(left() * part, at_most))
+    own = start_deadline(min(left() * part, at_most))
     return lambda: min(own(), left())
 
 
-def go_on(left: Left) -> None:
+def check_deadline(left: TimeLeft) -> None:
     """Raises :class:`OutOfTime` when nothing is left."""
     if left() <= 0:
         raise OutOfTime

@@ -11,32 +11,43 @@ from collections.abc import Collection, Iterator, Sequence
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.counted import counted
-from wavetank.invariants.feasibility.answers import (
-    NO_TIME,
-    Answer,
+from wavetank.invariants.feasibility.deadline import (
+    OutOfTime,
+    TimeLeft,
+    check_deadline,
+    share_of_deadline,
+    start_deadline,
+)
+from wavetank.invariants.feasibility.messages import format_names
+from wavetank.invariants.feasibility.order_search import Move, OrderSearch
+from wavetank.invariants.feasibility.placement_checker import PlacementChecker
+from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
+from wavetank.invariants.feasibility.results import (
+    TIMEOUT_REASON,
+    FeasibilityResult,
     Feasible,
     Infeasible,
-    Outcome,
-    Step,
+    PlacementStep,
+    ScenarioResult,
     Undecided,
 )
-from wavetank.invariants.feasibility.changes import after, cordoned, drained, leaves
-from wavetank.invariants.feasibility.check import Placing
-from wavetank.invariants.feasibility.course import Course, Move
-from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on, share, within
-from wavetank.invariants.feasibility.problem import PodGroup, Problem
-from wavetank.invariants.feasibility.solve import feasible
-from wavetank.invariants.feasibility.words import some
-from wavetank.invariants.selection import selects
+from wavetank.invariants.feasibility.solve import decide_feasibility
+from wavetank.invariants.feasibility.transforms import (
+    apply_steps,
+    cordon_nodes,
+    drain_nodes,
+    removal_step,
+)
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.selectors import LabelSelector
 
-NOT_READY = "wavetank.example/not-ready"
+NOT_READY_LABEL = "wavetank.example/not-ready"
 """A label that tells such pods from the others of their workload."""
 
 
 @frozen
-class Budget:
+class DisruptionBudget:
     """Of the pods that it selects in its namespace, ``allowed`` many may be without a node.
 
     ``free``: names of pods that are not ready, and may go whatever it allows; ``unstarted``: those
@@ -53,42 +64,48 @@ class Budget:
 
     def guards(self, group: PodGroup) -> bool:
         """Whether it is about these pods."""
-        return group.namespace == self.namespace and selects(self.selector, group.labels)
+        return group.namespace == self.namespace and selector_matches(self.selector, group.labels)
 
     def sentence(self) -> str:
         """As a reason."""
         why = self.why and f" ({self.why})"
-        return f"{self.name} lets {counted(max(self.allowed, 0), 'pod')} go at a time{why}"
+        return f"{self.name} lets {format_count(max(self.allowed, 0), 'pod')} go at a time{why}"
 
 
-def during_drain(
-    problem: Problem,
+def check_drain(
+    problem: PlacementProblem,
     names: Collection[str],
-    budgets: Sequence[Budget] = (),
-    left: Left | None = None,
-) -> Outcome:
+    budgets: Sequence[DisruptionBudget] = (),
+    left: TimeLeft | None = None,
+) -> ScenarioResult:
     """Evictions and placements that empty the nodes, or why there are none.
 
     The end must also have a placement by itself: no pod may count on being near one that is about
     to be evicted. ``left``: 20 seconds unless given.
     """
     try:
-        answer = _drain(cordoned(problem, names), set(names), budgets, left or within(20))
+        answer = _decide_drain(
+            cordon_nodes(problem, names), set(names), budgets, left or start_deadline(20)
+        )
     except OutOfTime:
-        answer = Undecided(NO_TIME)
+        answer = Undecided(TIMEOUT_REASON)
     states = len(answer.steps) if isinstance(answer, Feasible) else 0
-    return Outcome(
-        answer, f"while draining {some(list(names), 'more nodes')}", tuple(names), states
+    return ScenarioResult(
+        answer, f"while draining {format_names(list(names), 'more nodes')}", tuple(names), states
     )
 
 
-def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: Left) -> Answer:
+def _decide_drain(
+    problem: PlacementProblem, names: set[str], budgets: Sequence[DisruptionBudget], left: TimeLeft
+) -> FeasibilityResult:
     rooms = [room for room in problem.nodes if room.name in names]
-    every = [leaves(pod, room.name) for room in rooms for pod in room.running if not pod.group.tied]
+    every = [
+        removal_step(pod, room.name) for room in rooms for pod in room.running if not pod.group.tied
+    ]
     evictions = [step for step in every if not step.group.stopping]
-    guards: dict[PodGroup, list[Budget]] = {}
+    guards: dict[PodGroup, list[DisruptionBudget]] = {}
     for group in dict.fromkeys((*problem.groups, *(step.group for step in evictions))):
-        go_on(left)
+        check_deadline(left)
         guards[group] = [budget for budget in budgets if budget.guards(group)]
     free = [step for step in evictions if any(step.pod in b.free for b in guards[step.group])]
     for step in evictions:
@@ -98,34 +115,40 @@ def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: L
             return Infeasible((must, both), minimal=True, by="counting")
         if own and own[0].allowed <= 0 and step not in free:
             return Infeasible((must, own[0].sentence()), minimal=True, by="counting")
-    end = feasible(drained(problem, names), left=share(left, 0.8))
+    end = decide_feasibility(drain_nodes(problem, names), left=share_of_deadline(left, 0.8))
     if not isinstance(end, Feasible):
         return end
     said = dict.fromkeys(each.sentence() for step in evictions for each in guards[step.group])
     if not said:
         return Feasible(steps=(*every, *end.steps), by=end.by)
     stopped = [*(step for step in every if step.group.stopping), *free]
-    unwell = _successors(free)
+    unwell = _unready_replacements(free)
     guards.update({group: [] for group in unwell})
-    drain = _Drain(Placing(after(problem, stopped), left), problem.groups, end.steps, left)
+    drain = _DrainSearch(
+        PlacementChecker(apply_steps(problem, stopped), left), problem.groups, end.steps, left
+    )
     drain.begin([step for step in evictions if step not in free], guards)
     for group, pods in unwell.items():
         drain.wait(group, pods)
     steps = drain.search()
     if steps is None:
-        return drain.dead_end(some(list(said)), left)
+        return drain.dead_end(format_names(list(said)), left)
     return Feasible(steps=(*stopped, *steps), by="search")
 
 
-def _successors(free: Sequence[Step]) -> Counter[PodGroup]:
+def _unready_replacements(free: Sequence[PlacementStep]) -> Counter[PodGroup]:
     """They need a place, and are no more ready than these were: no budget gains by them."""
-    return Counter(evolve(step.group, labels=step.group.labels.set(NOT_READY, "")) for step in free)
+    return Counter(
+        evolve(step.group, labels=step.group.labels.set(NOT_READY_LABEL, "")) for step in free
+    )
 
 
-class _Drain(Course):
-    def begin(self, evictions: list[Step], guards: dict[PodGroup, list[Budget]]) -> None:
+class _DrainSearch(OrderSearch):
+    def begin(
+        self, evictions: list[PlacementStep], guards: dict[PodGroup, list[DisruptionBudget]]
+    ) -> None:
         self.evictions, self.guards = evictions, guards
-        self.evicted: set[Step] = set()
+        self.evicted: set[PlacementStep] = set()
         self.down: Counter[str] = Counter()
         for group, pods in self.waiting.items():
             self.down.update({budget.name: pods for budget in guards[group]})
@@ -139,7 +162,7 @@ class _Drain(Course):
             if has_room and step not in self.evicted:
                 yield (step,)
 
-    def note(self, step: Step, sign: int) -> None:
+    def note(self, step: PlacementStep, sign: int) -> None:
         self.wait(step.group, -sign * step.count)
         for budget in self.guards[step.group]:
             self.down[budget.name] -= sign * step.count

@@ -12,38 +12,38 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from attrs import evolve
 
 from wavetank.invariants.feasibility.problem import (
-    NodeRoom,
+    NodeCapacity,
+    PlacementProblem,
     PodGroup,
-    Problem,
-    Running,
+    RunningPod,
     affinity_of,
     anti_affinity_of,
-    named,
+    format_object_name,
     node_terms_of,
     spreads_of,
 )
-from wavetank.invariants.feasibility.volumes import Storage
+from wavetank.invariants.feasibility.volumes import StorageIndex
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.frozen_map import FrozenMap
 
-PODS_A_NODE = 110
+DEFAULT_MAX_PODS = 110
 """How many pods a kubelet takes unless it says otherwise."""
 
-Admit = Callable[[PodGroup, bool], PodGroup]
+AdmitHook = Callable[[PodGroup, bool], PodGroup]
 """Adds what other objects say of pods; it is told whether they are yet to be created."""
 
 
-def problem_of(
+def build_problem(
     nodes: Iterable[Node],
     pods: Iterable[Pod],
     groups: Sequence[PodGroup] = (),
     *,
     whole: bool = False,
-    storage: Storage | None = None,
-    admit: Admit = lambda group, is_new: group,
-) -> Problem:
+    storage: StorageIndex | None = None,
+    admit: AdmitHook = lambda group, is_new: group,
+) -> PlacementProblem:
     """The problem of placing the pods that are not bound, and the groups, on the nodes.
 
     Without ``storage`` claims are in nobody's way. Pods on nodes that are not there are left out.
@@ -57,51 +57,59 @@ def problem_of(
     for pod in pods:
         if pod.status.phase in ("Succeeded", "Failed"):
             continue
-        parts = _parts(pod)
+        parts = _identity_key(pod)
         if parts not in met:
             group = complete(_group_of(pod), not pod.metadata.uid)
-            key = (group.name, group.labels, bool(pod.spec.node_name), shape_of(group))
+            key = (group.name, group.labels, bool(pod.spec.node_name), scheduling_shape(group))
             met[parts] = alike.setdefault(key, (group, []))[1]
         met[parts].append(pod)
     given = [complete(group) for group in groups]
-    seen = _seen_of_labels([*given, *(group for group, _ in alike.values())])
-    running: dict[str, list[Running]] = {}
+    seen = _build_label_projection([*given, *(group for group, _ in alike.values())])
+    running: dict[str, list[RunningPod]] = {}
     waiting: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
     for group, members in alike.values():
         if members[0].spec.node_name:
-            group = _of_members(group, members)
+            group = _with_members(group, members)
             for pod in members:
-                running.setdefault(pod.spec.node_name, []).append(Running(pod.metadata.name, group))
+                running.setdefault(pod.spec.node_name, []).append(
+                    RunningPod(pod.metadata.name, group)
+                )
         elif not group.stopping:
-            same = (group.name, group.labels if group.name else seen(group), shape_of(group))
+            same = (
+                group.name,
+                group.labels if group.name else seen(group),
+                scheduling_shape(group),
+            )
             waiting.setdefault(same, (group, []))[1].extend(members)
     rooms = []
     for node in sorted(nodes, key=lambda node: node.metadata.name):
         name = node.metadata.name
         limits = FrozenMap({} if storage is None else storage.attachable.get(name, {}))
-        free = FrozenMap({"pods": PODS_A_NODE, **(node.status.allocatable or node.status.capacity)})
-        rooms.append(with_running(NodeRoom(node, free, (), limits), running.get(name, ())))
-    found = (_of_members(group, members) for group, members in waiting.values())
-    return Problem((*given, *found), tuple(rooms), whole)
+        free = FrozenMap(
+            {"pods": DEFAULT_MAX_PODS, **(node.status.allocatable or node.status.capacity)}
+        )
+        rooms.append(with_running(NodeCapacity(node, free, (), limits), running.get(name, ())))
+    found = (_with_members(group, members) for group, members in waiting.values())
+    return PlacementProblem((*given, *found), tuple(rooms), whole)
 
 
-def with_claims(group: PodGroup, storage: Storage | None) -> PodGroup:
+def with_claims(group: PodGroup, storage: StorageIndex | None) -> PodGroup:
     """The group with what its volumes ask of a node."""
     claims = () if storage is None else storage.claims_of(group.namespace, group.spec)
     return evolve(group, claims=claims) if claims else group
 
 
-def with_running(room: NodeRoom, running: Iterable[Running]) -> NodeRoom:
+def with_running(room: NodeCapacity, running: Iterable[RunningPod]) -> NodeCapacity:
     """The node with these pods instead of its own, and with what is free then."""
     now, free = tuple(running), dict(room.free)
     for sign, pods in ((1, room.running), (-1, now)):
         for pod in pods:
             for name, amount in pod.group.requests.items():
                 free[name] = free.get(name, 0) + sign * amount
-    return NodeRoom(room.node, FrozenMap(free), now, room.attachable)
+    return NodeCapacity(room.node, FrozenMap(free), now, room.attachable)
 
 
-def shape_of(group: PodGroup) -> Hashable:
+def scheduling_shape(group: PodGroup) -> Hashable:
     """All that filters and preemption read of the pods, but their labels."""
     spec = group.spec
     return (
@@ -113,7 +121,7 @@ def shape_of(group: PodGroup) -> Hashable:
     )
 
 
-def _parts(pod: Pod) -> Hashable:
+def _identity_key(pod: Pod) -> Hashable:
     """Pods that share all their parts are alike; that is seen without a look into any."""
     meta, spec = pod.metadata, pod.spec
     shared = (
@@ -129,25 +137,27 @@ def _group_of(pod: Pod) -> PodGroup:
     """The pod alone, by the name of its owner, "" for none."""
     meta, owner = pod.metadata, controller_of(pod)
     spec: PodSpec = evolve(pod.spec, node_name="") if pod.spec.node_name else pod.spec
-    name = "" if owner is None else named(owner.kind, meta.namespace, owner.name)
-    return PodGroup(name, 1, meta.namespace, meta.labels, spec, (), is_tied(pod), is_deleting(pod))
+    name = "" if owner is None else format_object_name(owner.kind, meta.namespace, owner.name)
+    return PodGroup(
+        name, 1, meta.namespace, meta.labels, spec, (), is_tied_to_node(pod), is_deleting(pod)
+    )
 
 
-def is_tied(pod: Pod) -> bool:
+def is_tied_to_node(pod: Pod) -> bool:
     """Whether it ends with its node: it is a DaemonSet's, or static."""
     owner = controller_of(pod)
     is_static = "kubernetes.io/config.mirror" in pod.metadata.annotations
     return is_static or (owner is not None and owner.kind in ("DaemonSet", "Node"))
 
 
-def _of_members(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
+def _with_members(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
     """Counted; without an owner called ``Pod a``, or ``Pod a and 3 like it``."""
-    name = named("Pod", group.namespace, pods[0].metadata.name)
+    name = format_object_name("Pod", group.namespace, pods[0].metadata.name)
     alike = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} like it"
     return evolve(group, name=group.name or alike, count=len(pods))
 
 
-def _seen_of_labels(groups: Iterable[PodGroup]) -> Callable[[PodGroup], Hashable]:
+def _build_label_projection(groups: Iterable[PodGroup]) -> Callable[[PodGroup], Hashable]:
     """What the rules of these groups can see of the labels of a group."""
     values: dict[str, set[str]] = {}
     compared: set[str] = set()

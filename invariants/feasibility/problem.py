@@ -13,18 +13,22 @@ from functools import cached_property
 from attrs import frozen
 
 from wavetank.invariants.feasibility.volumes import Claim
-from wavetank.invariants.selection import first_against, node_is_wanted, selects
+from wavetank.invariants.selection import (
+    find_untolerated_taint,
+    matches_node_affinity,
+    selector_matches,
+)
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec, TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Taint
 from wavetank.model.frozen_map import FrozenMap
 
-HOSTNAME = "kubernetes.io/hostname"
+HOSTNAME_LABEL = "kubernetes.io/hostname"
 
-CORDON = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
+CORDON_TAINT = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
 
-PODS_MAX = 10_000_000
+MAX_PLACED_PODS = 10_000_000
 """So many pods are placed at most; counting refutes any number of them."""
 
 Label = tuple[str, str]
@@ -78,7 +82,7 @@ class HostPort:
 
 
 @frozen
-class Running:
+class RunningPod:
     """A pod that is bound already: its ``name``, and the ``group`` of those like it."""
 
     name: str
@@ -86,7 +90,7 @@ class Running:
 
 
 @frozen
-class NodeRoom:
+class NodeCapacity:
     """A node: what is free of each resource, and which pods run on it.
 
     ``attachable``: how many volumes it can have in all, by CSI driver; of other drivers any number.
@@ -94,7 +98,7 @@ class NodeRoom:
 
     node: Node
     free: FrozenMap[str, int]
-    running: tuple[Running, ...] = ()
+    running: tuple[RunningPod, ...] = ()
     attachable: FrozenMap[str, int] = FrozenMap()
 
     @property
@@ -104,7 +108,7 @@ class NodeRoom:
 
 
 @frozen
-class Problem:
+class PlacementProblem:
     """Place all the groups on the nodes.
 
     ``whole``: every rule of a real scheduler counts. Without it only those that hold at any later
@@ -113,7 +117,7 @@ class Problem:
     """
 
     groups: tuple[PodGroup, ...]
-    nodes: tuple[NodeRoom, ...]
+    nodes: tuple[NodeCapacity, ...]
     whole: bool = False
 
     def terms(self, group: PodGroup) -> tuple[PodAffinityTerm, ...]:
@@ -143,26 +147,26 @@ def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
     """
     running: dict[str, int] = {}
     for container in spec.containers:
-        _add(running, container.requests)
+        _add_resources(running, container.requests)
     sidecars: dict[str, int] = {}
     peak: dict[str, int] = {}
     for init in spec.init_containers:
         asked = init.requests
         if init.restart_policy == "Always":
-            _add(sidecars, asked)
+            _add_resources(sidecars, asked)
             asked = FrozenMap()
         together = dict(sidecars)
-        _add(together, asked)
+        _add_resources(together, asked)
         peak = {name: max(peak.get(name, 0), together.get(name, 0)) for name in peak | together}
-    _add(running, sidecars)
+    _add_resources(running, sidecars)
     total = {name: max(running.get(name, 0), peak.get(name, 0)) for name in running | peak}
     if spec.resources is not None:
         total.update(spec.resources.requests)
-    _add(total, spec.overhead)
+    _add_resources(total, spec.overhead)
     return FrozenMap({"pods": 1, **total})
 
 
-def _add(total: dict[str, int], more: Mapping[str, int]) -> None:
+def _add_resources(total: dict[str, int], more: Mapping[str, int]) -> None:
     for name, amount in more.items():
         total[name] = total.get(name, 0) + amount
 
@@ -199,11 +203,11 @@ def host_ports_of(spec: PodSpec) -> tuple[HostPort, ...]:
     return tuple(sorted(found))
 
 
-def spread_counts(
+def counts_for_spread(
     spread: TopologySpreadConstraint, namespace: str, labels: FrozenMap[str, str], own: PodGroup
 ) -> bool:
     """Whether a pod like this counts for the spread of ``own``'s pods; none for no labels."""
-    if namespace != own.namespace or not selects(spread.label_selector, labels):
+    if namespace != own.namespace or not selector_matches(spread.label_selector, labels):
         return False
     keys = [key for key in spread.match_label_keys if key in own.labels]
     said = spread.label_selector
@@ -211,23 +215,25 @@ def spread_counts(
     return asks and all(labels.get(key) == own.labels[key] for key in keys)
 
 
-def spreads_over(spread: TopologySpreadConstraint, group: PodGroup, node: Node) -> bool:
+def is_spread_node(spread: TopologySpreadConstraint, group: PodGroup, node: Node) -> bool:
     """Whether the node is one of those that the pods are spread over."""
-    if domain(node, spread.topology_key) is None:
+    if topology_domain(node, spread.topology_key) is None:
         return False
     if spread.node_affinity_policy == "Honor" and not selector_allows(group, node):
         return False
     honors = spread.node_taints_policy == "Honor"
-    return not honors or first_against(node.spec.taints, group.spec.tolerations) is None
+    return not honors or find_untolerated_taint(node.spec.taints, group.spec.tolerations) is None
 
 
-def applies(term: PodAffinityTerm, own: str, namespace: str, labels: FrozenMap[str, str]) -> bool:
+def term_matches(
+    term: PodAffinityTerm, own: str, namespace: str, labels: FrozenMap[str, str]
+) -> bool:
     """Whether a term of a pod in namespace ``own`` is about a pod like this."""
     spaces = term.namespaces or (own,)
-    return namespace in spaces and selects(term.label_selector, labels)
+    return namespace in spaces and selector_matches(term.label_selector, labels)
 
 
-def anchors(selector: LabelSelector | None) -> tuple[Label | None, ...]:
+def index_labels(selector: LabelSelector | None) -> tuple[Label | None, ...]:
     """Labels of which whatever is selected has exactly one; ``(None,)`` where there are none such.
 
     With an index by label, nobody has to hold each selector against each pod.
@@ -244,14 +250,14 @@ def anchors(selector: LabelSelector | None) -> tuple[Label | None, ...]:
 
 def taints_of(node: Node) -> tuple[Taint, ...]:
     """Its taints, with that which stands for a cordon."""
-    return (CORDON, *node.spec.taints) if node.spec.unschedulable else node.spec.taints
+    return (CORDON_TAINT, *node.spec.taints) if node.spec.unschedulable else node.spec.taints
 
 
-def taint_against(group: PodGroup, node: Node) -> Taint | None:
+def find_blocking_taint(group: PodGroup, node: Node) -> Taint | None:
     """The first taint that keeps the group off the node."""
     if not node.spec.taints and not node.spec.unschedulable:
         return None
-    return first_against(taints_of(node), group.spec.tolerations)
+    return find_untolerated_taint(taints_of(node), group.spec.tolerations)
 
 
 def node_terms_of(spec: PodSpec) -> tuple[NodeSelectorTerm, ...] | None:
@@ -263,17 +269,17 @@ def selector_allows(group: PodGroup, node: Node) -> bool:
     """Whether node selector and required node affinity let the group onto the node."""
     required = node_terms_of(group.spec)
     meta = node.metadata
-    return node_is_wanted(group.spec.node_selector, required, meta.labels, meta.name)
+    return matches_node_affinity(group.spec.node_selector, required, meta.labels, meta.name)
 
 
-def domain(node: Node, key: str) -> str | None:
+def topology_domain(node: Node, key: str) -> str | None:
     """The node's value for a topology key; its name stands in for a missing hostname label."""
     value: str | None = node.metadata.labels.get(key)
-    if value is None and key == HOSTNAME:
+    if value is None and key == HOSTNAME_LABEL:
         return node.metadata.name
     return value
 
 
-def named(kind: str, namespace: str, name: str) -> str:
+def format_object_name(kind: str, namespace: str, name: str) -> str:
     """``Deployment web``; with its namespace where that is not ``default``."""
     return f"{kind} {name}" if namespace in ("", "default") else f"{kind} {namespace}/{name}"

@@ -14,23 +14,33 @@ from itertools import chain, islice
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.feasibility.answers import (
-    NO_TIME,
-    Answer,
+from wavetank.invariants.feasibility.deadline import (
+    OutOfTime,
+    TimeLeft,
+    check_deadline,
+    share_of_deadline,
+    start_deadline,
+)
+from wavetank.invariants.feasibility.messages import format_names
+from wavetank.invariants.feasibility.order_search import Move, OrderSearch
+from wavetank.invariants.feasibility.placement_checker import PlacementChecker
+from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
+from wavetank.invariants.feasibility.results import (
+    TIMEOUT_REASON,
+    FeasibilityResult,
     Feasible,
     Infeasible,
-    Outcome,
-    Step,
+    PlacementStep,
+    ScenarioResult,
     Undecided,
 )
-from wavetank.invariants.feasibility.changes import after, leaves, unaided
-from wavetank.invariants.feasibility.check import Placing
-from wavetank.invariants.feasibility.course import Course, Move
-from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on, share, within
-from wavetank.invariants.feasibility.problem import PodGroup, Problem
-from wavetank.invariants.feasibility.solve import feasible
-from wavetank.invariants.feasibility.words import some
-from wavetank.invariants.selection import selects
+from wavetank.invariants.feasibility.solve import decide_feasibility
+from wavetank.invariants.feasibility.transforms import (
+    apply_steps,
+    relax_dependent_constraints,
+    removal_step,
+)
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.selectors import LabelSelector
 
 
@@ -52,7 +62,7 @@ class Rollout:
     def replaces(self, group: PodGroup) -> bool:
         """Whether these are old pods of it."""
         is_there = group.namespace == self.new.namespace and not group.stopping
-        return is_there and selects(self.selector, group.labels)
+        return is_there and selector_matches(self.selector, group.labels)
 
     def sentence(self) -> str:
         """As a reason."""
@@ -62,131 +72,156 @@ class Rollout:
         )
 
 
-def during_rollouts(
-    problem: Problem, rollouts: Sequence[Rollout], left: Left | None = None
-) -> Outcome:
+def check_rollouts(
+    problem: PlacementProblem, rollouts: Sequence[Rollout], left: TimeLeft | None = None
+) -> ScenarioResult:
     """The first rollout that has no way to its end, or that each has; of a single one, its steps.
 
     ``left``: 20 seconds unless given.
     """
-    left = left or within(20)
-    start = answer = feasible(problem, left=share(left, 0.7))
+    left = left or start_deadline(20)
+    start = answer = decide_feasibility(problem, left=share_of_deadline(left, 0.7))
     if not isinstance(start, Feasible):
-        return Outcome(start, "before any rollout")
-    when = f"while rolling out {some([each.name for each in rollouts])}"
+        return ScenarioResult(start, "before any rollout")
+    when = f"while rolling out {format_names([each.name for each in rollouts])}"
     states, open_case = 0, None
     try:
-        placing = Placing(after(problem, start.steps), left)
+        placing = PlacementChecker(apply_steps(problem, start.steps), left)
         for rollout in rollouts:
             steps = None
             with suppress(OutOfTime):
-                steps = _Rolling(placing, rollout, (), (), left, turns_back=False).search()
+                steps = _RolloutSearch(placing, rollout, (), (), left, turns_back=False).search()
             if steps is None:
-                answer = _decide(problem, rollout, share(left, 0.7 if rollouts[1:] else 1))
+                answer = _decide_rollout(
+                    problem, rollout, share_of_deadline(left, 0.7 if rollouts[1:] else 1)
+                )
             else:
                 answer = Feasible(steps=steps if rollouts[1:] else start.steps + steps, by="search")
             if isinstance(answer, Infeasible):
-                return Outcome(answer, f"while rolling out {rollout.name}", cases=states)
+                return ScenarioResult(answer, f"while rolling out {rollout.name}", cases=states)
             if isinstance(answer, Undecided):
-                open_case = open_case or Outcome(answer, f"while rolling out {rollout.name}")
-                go_on(left)
+                open_case = open_case or ScenarioResult(answer, f"while rolling out {rollout.name}")
+                check_deadline(left)
             else:
                 states += len(answer.steps)
     except OutOfTime:
-        open_case = open_case or Outcome(Undecided(NO_TIME), when)
-    return evolve(open_case or Outcome(start if rollouts[1:] else answer, when), cases=states)
+        open_case = open_case or ScenarioResult(Undecided(TIMEOUT_REASON), when)
+    return evolve(
+        open_case or ScenarioResult(start if rollouts[1:] else answer, when), cases=states
+    )
 
 
-def _decide(problem: Problem, rollout: Rollout, left: Left) -> Answer:
+def _decide_rollout(
+    problem: PlacementProblem, rollout: Rollout, left: TimeLeft
+) -> FeasibilityResult:
     """States that no way avoids are solved, to refute or to lead; then all ways are tried."""
-    hints: tuple[Step, ...] = ()
+    hints: tuple[PlacementStep, ...] = ()
     try:
-        go_on(left)
-        for words, state in () if rollout.keeps else _unavoidable(problem, rollout):
-            answer = feasible(state, left=share(left, 0.4))
+        check_deadline(left)
+        for words, state in () if rollout.keeps else _unavoidable_states(problem, rollout):
+            answer = decide_feasibility(state, left=share_of_deadline(left, 0.4))
             if isinstance(answer, Infeasible):
                 return evolve(answer, reasons=(words, *answer.reasons))
             if isinstance(answer, Feasible):
                 hints = answer.steps
                 placed = [step for step in hints if step.group in problem.groups]
-                steps = _from(problem, placed, rollout, hints, left)
+                steps = _roll_out_greedily(problem, placed, rollout, hints, left)
                 if steps is not None:
                     return Feasible(steps=(*placed, *steps), by="search")
-        if rollout.keeps and (refuted := _no_successor(problem, rollout, left)):
+        if rollout.keeps and (refuted := _refute_replacements(problem, rollout, left)):
             return refuted
-        rolling = _Rolling(Placing(problem, left), rollout, problem.groups, hints, left)
+        rolling = _RolloutSearch(
+            PlacementChecker(problem, left), rollout, problem.groups, hints, left
+        )
         steps = rolling.search()
     except OutOfTime:
-        return Undecided(NO_TIME)
+        return Undecided(TIMEOUT_REASON)
     if steps is None:
         return rolling.dead_end(rollout.sentence(), left)
     return Feasible(steps=steps, by="search")
 
 
-def _from(
-    problem: Problem, placed: list[Step], rollout: Rollout, hints: Sequence[Step], left: Left
-) -> tuple[Step, ...] | None:
+def _roll_out_greedily(
+    problem: PlacementProblem,
+    placed: list[PlacementStep],
+    rollout: Rollout,
+    hints: Sequence[PlacementStep],
+    left: TimeLeft,
+) -> tuple[PlacementStep, ...] | None:
     """The straight way from this placement of what waits, if it is one and there is one."""
-    if sum(step.count for step in placed) != problem.pods or Placing(problem).take(placed, left):
+    if sum(step.count for step in placed) != problem.pods or PlacementChecker(problem).take(
+        placed, left
+    ):
         return None
-    placing = Placing(after(problem, placed), left)
-    return _Rolling(placing, rollout, (), hints, left, turns_back=False).search()
+    placing = PlacementChecker(apply_steps(problem, placed), left)
+    return _RolloutSearch(placing, rollout, (), hints, left, turns_back=False).search()
 
 
-def _old(problem: Problem, rollout: Rollout) -> list[Step]:
+def _old_pod_removals(problem: PlacementProblem, rollout: Rollout) -> list[PlacementStep]:
     rooms = problem.nodes
     return [
-        leaves(p, room.name) for room in rooms for p in room.running if rollout.replaces(p.group)
+        removal_step(p, room.name)
+        for room in rooms
+        for p in room.running
+        if rollout.replaces(p.group)
     ]
 
 
-def _unavoidable(problem: Problem, rollout: Rollout) -> Iterator[tuple[str, Problem]]:
+def _unavoidable_states(
+    problem: PlacementProblem, rollout: Rollout
+) -> Iterator[tuple[str, PlacementProblem]]:
     """The end; and the first new pod beside all old ones, where none of them may go before."""
-    old, new = _old(problem, rollout), rollout.new
+    old, new = _old_pod_removals(problem, rollout), rollout.new
     waiting = [group for group in problem.groups if rollout.replaces(group)]
     others = [group for group in problem.groups if not rollout.replaces(group)]
     helpers = [*dict.fromkeys(step.group for step in old), *waiting]
-    groups = [unaided(group, helpers) for group in (*others, new)]
-    yield f"{rollout.name} ends with all old pods gone", after(problem, old, groups)
+    groups = [relax_dependent_constraints(group, helpers) for group in (*others, new)]
+    yield f"{rollout.name} ends with all old pods gone", apply_steps(problem, old, groups)
     if len(old) + sum(group.count for group in waiting) <= new.count - rollout.max_unavailable:
         first = evolve(problem, groups=(*problem.groups, evolve(new, count=1)))
         yield f"{rollout.sentence()}: no old pod goes before a new one has a node", first
 
 
-def _successor(rollout: Rollout, old: Step) -> PodGroup:
+def _replacement_group(rollout: Rollout, old: PlacementStep) -> PodGroup:
     new = rollout.new
     if rollout.keeps == "node":
         return evolve(new, count=1, spec=evolve(new.spec, node_name=old.node))
     return evolve(new, count=1, claims=old.group.claims)
 
 
-def _no_successor(problem: Problem, rollout: Rollout, left: Left) -> Infeasible | None:
+def _refute_replacements(
+    problem: PlacementProblem, rollout: Rollout, left: TimeLeft
+) -> Infeasible | None:
     """Whether the successors have no room even when all old pods are gone."""
-    old = _old(problem, rollout)
+    old = _old_pod_removals(problem, rollout)
     helpers = [*dict.fromkeys(step.group for step in old), *problem.groups]
-    new = Counter(_successor(rollout, step) for step in old).items()
-    groups = [unaided(evolve(group, count=pods), helpers) for group, pods in new]
-    answer = feasible(after(problem, old, groups), left=share(left, 0.4))
+    new = Counter(_replacement_group(rollout, step) for step in old).items()
+    groups = [
+        relax_dependent_constraints(evolve(group, count=pods), helpers) for group, pods in new
+    ]
+    answer = decide_feasibility(
+        apply_steps(problem, old, groups), left=share_of_deadline(left, 0.4)
+    )
     return answer if isinstance(answer, Infeasible) else None
 
 
-class _Rolling(Course):
+class _RolloutSearch(OrderSearch):
     """Unless it ``turns_back`` it takes the first move each time, and failing proves nothing."""
 
     def __init__(
         self,
-        placing: Placing,
+        placing: PlacementChecker,
         rollout: Rollout,
         waiting: Sequence[PodGroup],
-        hints: Sequence[Step],
-        left: Left,
+        hints: Sequence[PlacementStep],
+        left: TimeLeft,
         turns_back: bool = True,
     ) -> None:
         super().__init__(placing, waiting, hints, left)
         self.rollout, self.turns_back = rollout, turns_back
         self.before = self.waiting.total()
-        self.old: Counter[Step] = Counter(
-            leaves(pod, name)
+        self.old: Counter[PlacementStep] = Counter(
+            removal_step(pod, name)
             for pods in placing.selected(rollout.selector)
             if rollout.replaces(pods.group)
             for name in pods.where
@@ -194,7 +229,7 @@ class _Rolling(Course):
             if pod.group.name == pods.group.name and pod.group == pods.group
         )
         self.olds, self.news = self.old.total(), 0
-        self.order: list[Step] = []
+        self.order: list[PlacementStep] = []
 
     def moves(self) -> Iterator[Move]:
         if self.waiting:
@@ -220,11 +255,11 @@ class _Rolling(Course):
         if bool(is_second) == bool(self.rollout.max_surge):
             yield (old,)
         else:
-            new = _successor(self.rollout, old)
+            new = _replacement_group(self.rollout, old)
             others = () if new.spec.node_name else self.nodes_for(new)
             yield from self.arrivals(new, chain((old.node,), others))
 
-    def note(self, step: Step, sign: int) -> None:
+    def note(self, step: PlacementStep, sign: int) -> None:
         if len(self.path) < self.before:
             self.wait(step.group, -sign)
             if self.rollout.replaces(step.group):

@@ -6,16 +6,16 @@ from collections.abc import Callable, Generator, Hashable
 from hashlib import blake2b
 from typing import TypeVar
 
-from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on
+from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, check_deadline
 
 T = TypeVar("T", bound=Hashable)
 
-STATES_MAX = 2_000_000
+MAX_STATES = 2_000_000
 """So many states are remembered at most; then the search ends as if its time were up."""
 
 
-def some_order(
-    moves: Callable[[], Generator[T]], is_done: Callable[[], bool], left: Left
+def find_order(
+    moves: Callable[[], Generator[T]], is_done: Callable[[], bool], left: TimeLeft
 ) -> list[T] | None:
     """Moves after which all is done; None when there are none such. Raises ``OutOfTime``.
 
@@ -31,8 +31,8 @@ def some_order(
     stack = [(moves(), 0)]
     try:
         while stack:
-            go_on(left)
-            if len(seen) > STATES_MAX:
+            check_deadline(left)
+            if len(seen) > MAX_STATES:
                 raise OutOfTime
             open_moves, state = stack[-1]
             del path[len(stack) - 1 :]

@@ -8,46 +8,52 @@ from __future__ import annotations
 
 from collections import Counter
 
-from wavetank.invariants.counted import counted
-from wavetank.invariants.feasibility.answers import (
-    NO_TIME,
-    Answer,
+from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, start_deadline
+from wavetank.invariants.feasibility.placement_checker import PlacementChecker
+from wavetank.invariants.feasibility.problem import MAX_PLACED_PODS, PlacementProblem
+from wavetank.invariants.feasibility.results import (
+    TIMEOUT_REASON,
+    FeasibilityResult,
     Feasible,
     Infeasible,
-    Step,
+    PlacementStep,
     Undecided,
 )
-from wavetank.invariants.feasibility.check import Placing
-from wavetank.invariants.feasibility.deadline import Left, OutOfTime, within
-from wavetank.invariants.feasibility.problem import PODS_MAX, Problem
+from wavetank.invariants.plurals import format_count
 from wavetank.model.frozen_map import FrozenMap
 
-FIRST_FIT_MAX = 400
+MAX_FIRST_FIT_SIZE = 400
 """Pods times nodes up to which first fit is tried before any solver is loaded."""
 
 
-def feasible(
-    problem: Problem, timeout_ms: int = 20_000, left: Left | None = None, *, explain: bool = True
-) -> Answer:
+def decide_feasibility(
+    problem: PlacementProblem,
+    timeout_ms: int = 20_000,
+    left: TimeLeft | None = None,
+    *,
+    explain: bool = True,
+) -> FeasibilityResult:
     """Whether all pods of the problem can be placed at once, and if not why not.
 
     ``timeout_ms``: for the whole answer; or ``left``, which tells the seconds that are left.
     Without ``explain`` reasons are not made minimal, and no further ones are looked for. Raises
     ``AssertionError`` if a placement of ours does not pass the checker: that is our bug.
     """
-    left = left or within(timeout_ms / 1000)
+    left = left or start_deadline(timeout_ms / 1000)
     if not problem.pods:
         return Feasible()
     try:
-        is_tiny = problem.pods * len(problem.nodes) <= FIRST_FIT_MAX
-        return (first_fit(problem) if is_tiny else None) or _by_the_chain(problem, left, explain)
+        is_tiny = problem.pods * len(problem.nodes) <= MAX_FIRST_FIT_SIZE
+        return (first_fit(problem) if is_tiny else None) or _solve_with_deciders(
+            problem, left, explain
+        )
     except OutOfTime:
-        return Undecided(NO_TIME)
+        return Undecided(TIMEOUT_REASON)
 
 
-def first_fit(problem: Problem) -> Feasible | None:
+def first_fit(problem: PlacementProblem) -> Feasible | None:
     """Each pod on the first node that lets it in. That it fails is a proof for one pod only."""
-    placing, steps = Placing(problem), []
+    placing, steps = PlacementChecker(problem), []
     assignment: Counter[tuple[int, str]] = Counter()
     for number, group in enumerate(problem.groups):
         for _ in range(group.count):
@@ -55,26 +61,28 @@ def first_fit(problem: Problem) -> Feasible | None:
             if name is None:
                 return None
             placing.place(group, name)
-            steps.append(Step(group, name))
+            steps.append(PlacementStep(group, name))
             assignment[number, name] += 1
     return Feasible(FrozenMap(assignment), tuple(steps), "first fit")
 
 
-def _by_the_chain(problem: Problem, left: Left, explain: bool) -> Answer:
-    from wavetank.invariants.feasibility.deciders.chain import place
+def _solve_with_deciders(
+    problem: PlacementProblem, left: TimeLeft, explain: bool
+) -> FeasibilityResult:
+    from wavetank.invariants.feasibility.deciders.chain import solve_placement
 
-    found = place(problem, left, explain)
+    found = solve_placement(problem, left, explain)
     if isinstance(found, Infeasible):
         return found
-    pods = counted(problem.pods, "pod")
-    if problem.pods > PODS_MAX:
-        return Undecided(f"{pods}: more than {PODS_MAX:,} are not placed one by one")
+    pods = format_count(problem.pods, "pod")
+    if problem.pods > MAX_PLACED_PODS:
+        return Undecided(f"{pods}: more than {MAX_PLACED_PODS:,} are not placed one by one")
     placed, by = found
-    placing, steps = Placing(problem, left), []
+    placing, steps = PlacementChecker(problem, left), []
     assignment: dict[tuple[int, str], int] = {}
     waiting = [group.count for group in problem.groups]
     for g, name, count in placed:
-        steps.append(Step(problem.groups[g], name, count))
+        steps.append(PlacementStep(problem.groups[g], name, count))
         if wrong := placing.take(steps[-1:], left):
             binds = any(claim.choices for group in problem.groups for claim in group.claims)
             assert binds, f"the checker rejects the placement by {by}: {wrong}"

@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.selection import node_is_wanted, selects
+from wavetank.invariants.selection import matches_node_affinity, selector_matches
 from wavetank.model.api.codec import Undecodable, decode, encode
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -27,13 +27,13 @@ from wavetank.model.api.storage import (
 from wavetank.model.api.wire import thaw
 from wavetank.model.frozen_map import FrozenMap
 
-ZONE = "topology.kubernetes.io/zone"
-REGION = "topology.kubernetes.io/region"
+ZONE_LABEL = "topology.kubernetes.io/zone"
+REGION_LABEL = "topology.kubernetes.io/region"
 
-Reach = tuple[tuple[NodeSelectorTerm, ...], ...]
+VolumeAffinity = tuple[tuple[NodeSelectorTerm, ...], ...]
 """Which nodes can have a volume: those that match a term of each of these."""
 
-MIGRATED = {
+MIGRATED_CSI_DRIVERS = {
     "awsElasticBlockStore": "ebs.csi.aws.com",
     "azureDisk": "disk.csi.azure.com",
     "cinder": "cinder.csi.openstack.org",
@@ -47,7 +47,7 @@ class Volume:
     """A PersistentVolume that no claim has yet."""
 
     name: str
-    reach: Reach
+    reach: VolumeAffinity
 
 
 @frozen(cache_hash=True)
@@ -61,7 +61,7 @@ class Claim:
     """
 
     key: str
-    reach: Reach = ()
+    reach: VolumeAffinity = ()
     choices: tuple[Volume, ...] | None = None
     driver: str = ""
     each: bool = False
@@ -71,13 +71,13 @@ class Claim:
     assumed: bool = False
 
 
-def reaches(reach: Reach, node: Node) -> bool:
+def matches_volume_affinity(reach: VolumeAffinity, node: Node) -> bool:
     """Whether the node can have the volume."""
     meta = node.metadata
-    return all(node_is_wanted({}, terms, meta.labels, meta.name) for terms in reach)
+    return all(matches_node_affinity({}, terms, meta.labels, meta.name) for terms in reach)
 
 
-class Storage:
+class StorageIndex:
     """The claims, volumes, classes and CSINodes among some objects."""
 
     def __init__(self, objects: Iterable[Any]) -> None:
@@ -96,16 +96,18 @@ class Storage:
                 if said.get("storageclass.kubernetes.io/is-default-class") == "true":
                     self.classes.setdefault(None, obj)
             elif obj.kind == "CSINode":
-                self.attachable[obj.metadata.name] = _limits(encode(obj))
+                self.attachable[obj.metadata.name] = _attach_limits_of(encode(obj))
         named = {claim.spec.rest.get("volumeName") for claim in self.claims.values()}
         self.reserved: dict[str, str] = {}
         self.free: list[tuple[PersistentVolume, Volume]] = []
-        for name, volume in sorted(self.volumes.items(), key=lambda each: _size(each[1])):
+        for name, volume in sorted(
+            self.volumes.items(), key=lambda each: _storage_capacity(each[1])
+        ):
             if held := volume.spec.rest.get("claimRef"):
                 if volume.status.phase not in ("Released", "Failed"):
                     self.reserved[f"{held.get('namespace', 'default')}/{held.get('name')}"] = name
             elif name not in named and not is_deleting(volume):
-                self.free.append((volume, Volume(name, _reach_of(volume))))
+                self.free.append((volume, Volume(name, _volume_affinity_of(volume))))
 
     def claims_of(self, namespace: str, spec: PodSpec) -> tuple[Claim, ...]:
         """The claims of a pod, each once."""
@@ -130,12 +132,12 @@ class Storage:
                     yield Claim(meta.name, each=True, unknown=f"claim templates with {error}")
                 else:
                     yield evolve(self._read(claim), each=True, one_pod=False)
-            elif any(source in volume for source in (*MIGRATED, "iscsi", "rbd")):
+            elif any(source in volume for source in (*MIGRATED_CSI_DRIVERS, "iscsi", "rbd")):
                 key = f"{namespace}/{volume.get('name')}"
                 yield Claim(key, each=True, unknown="disks that a pod names without a claim")
 
     def _read(self, claim: PersistentVolumeClaim) -> Claim:
-        found = Claim(key_of(claim), one_pod="ReadWriteOncePod" in _modes(claim))
+        found = Claim(key_of(claim), one_pod="ReadWriteOncePod" in _access_modes(claim))
         if is_deleting(claim):
             return evolve(found, refusal="is being deleted")
         name = claim.spec.rest.get("volumeName") or self.reserved.get(found.key)
@@ -144,7 +146,7 @@ class Storage:
         volume = self.volumes.get(name or "")
         if volume is None:
             return evolve(found, unknown="claims whose volumes are not among the manifests")
-        return evolve(found, reach=_reach_of(volume), driver=_driver(volume))
+        return evolve(found, reach=_volume_affinity_of(volume), driver=_csi_driver(volume))
 
     def _unbound(self, claim: PersistentVolumeClaim, found: Claim) -> Claim:
         """A claim of a cluster is taken as it is; one that is yet to be applied gets its chance."""
@@ -156,7 +158,9 @@ class Storage:
                 return evolve(found, unknown="claims whose classes are not among the manifests")
             return evolve(found, refusal="is not bound, and its class does not wait for a pod")
         wanted = (name or "") if of is None else of.metadata.name
-        choices = tuple(each for volume, each in self.free if _suffices(volume, claim, wanted))
+        choices = tuple(
+            each for volume, each in self.free if _satisfies_claim(volume, claim, wanted)
+        )
         if of is None and name != "" and not choices:
             return evolve(found, assumed=True)
         if of is None or of.provisioner == "kubernetes.io/no-provisioner":
@@ -174,18 +178,18 @@ class Storage:
             return evolve(
                 found, unknown="claims of a class with allowedTopologies and free volumes"
             )
-        reach: Reach = (terms,) if terms else ()
+        reach: VolumeAffinity = (terms,) if terms else ()
         if node := claim.metadata.annotations.get("volume.kubernetes.io/selected-node"):
-            reach += (only_on(node),)
+            reach += (node_name_terms(node),)
         return evolve(found, reach=reach, driver=of.provisioner, assumed=not waits)
 
 
-def only_on(node: str) -> tuple[NodeSelectorTerm, ...]:
+def node_name_terms(node: str) -> tuple[NodeSelectorTerm, ...]:
     """The terms that this node alone matches."""
     return (NodeSelectorTerm((), (Requirement("metadata.name", "In", (node,)),)),)
 
 
-def _limits(csi_node: Mapping[str, Any]) -> FrozenMap[str, int]:
+def _attach_limits_of(csi_node: Mapping[str, Any]) -> FrozenMap[str, int]:
     return FrozenMap(
         (driver.get("name", ""), count)
         for driver in (csi_node.get("spec") or {}).get("drivers") or ()
@@ -193,11 +197,11 @@ def _limits(csi_node: Mapping[str, Any]) -> FrozenMap[str, int]:
     )
 
 
-def _size(volume: PersistentVolume) -> int:
+def _storage_capacity(volume: PersistentVolume) -> int:
     return volume.spec.capacity.get("storage", 0)
 
 
-def _modes(obj: PersistentVolume | PersistentVolumeClaim) -> set[str]:
+def _access_modes(obj: PersistentVolume | PersistentVolumeClaim) -> set[str]:
     return set(obj.spec.rest.get("accessModes") or ())
 
 
@@ -206,31 +210,36 @@ def _class_name(obj: PersistentVolume | PersistentVolumeClaim) -> str | None:
     return said.get("volume.beta.kubernetes.io/storage-class", obj.spec.storage_class_name)
 
 
-def _driver(volume: PersistentVolume) -> str:
+def _csi_driver(volume: PersistentVolume) -> str:
     said = volume.spec.rest
-    older = next((driver for source, driver in MIGRATED.items() if source in said), "")
+    older = next((driver for source, driver in MIGRATED_CSI_DRIVERS.items() if source in said), "")
     return str((said.get("csi") or {}).get("driver", older))
 
 
-def _suffices(volume: PersistentVolume, claim: PersistentVolumeClaim, of_class: str) -> bool:
+def _satisfies_claim(volume: PersistentVolume, claim: PersistentVolumeClaim, of_class: str) -> bool:
     has, asks = volume.spec.rest, claim.spec.rest
     selector = asks.get("selector")
     return (
         _class_name(volume) == of_class
-        and _size(volume) >= claim.spec.resources.requests.get("storage", 0)
-        and _modes(claim) <= _modes(volume)
+        and _storage_capacity(volume) >= claim.spec.resources.requests.get("storage", 0)
+        and _access_modes(claim) <= _access_modes(volume)
         and has.get("volumeMode", "Filesystem") == asks.get("volumeMode", "Filesystem")
-        and (not selector or selects(decode(LabelSelector, thaw(selector)), volume.metadata.labels))
+        and (
+            not selector
+            or selector_matches(decode(LabelSelector, thaw(selector)), volume.metadata.labels)
+        )
     )
 
 
-def _reach_of(volume: PersistentVolume) -> Reach:
+def _volume_affinity_of(volume: PersistentVolume) -> VolumeAffinity:
     """By its node affinity and its labels; those mean nothing to a node of no zone or region."""
     found = []
     if required := (volume.spec.rest.get("nodeAffinity") or {}).get("required"):
         terms = required.get("nodeSelectorTerms") or ()
         found.append(tuple(decode(NodeSelectorTerm, thaw(term)) for term in terms))
-    older = {key: key.replace("topology", "failure-domain.beta") for key in (ZONE, REGION)}
+    older = {
+        key: key.replace("topology", "failure-domain.beta") for key in (ZONE_LABEL, REGION_LABEL)
+    }
     for key, old in older.items():
         for label in (key, old):
             if said := volume.metadata.labels.get(label):

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import Any
 
-from wavetank.invariants.etcd.servers import describe_change, stores_to_converge
+from wavetank.invariants.etcd.servers import describe_changed_keys, stores_to_converge
 from wavetank.invariants.invariant import eventually, sometimes, transition
 from wavetank.model.api.kinds import store_key
 from wavetank.model.apiserver.api_server import ApiServer
@@ -16,7 +16,7 @@ from wavetank.model.world import Action
 from wavetank.model.worlds.full_world import FullWorld
 
 
-def shown(server: ApiServer) -> FrozenMap[str, tuple[Any, int]]:
+def cached_objects(server: ApiServer) -> FrozenMap[str, tuple[Any, int]]:
     """What the cache of an API server shows: object and resourceVersion, by key in the store."""
     assert server.cache is not None
     return FrozenMap(
@@ -28,7 +28,7 @@ def shown(server: ApiServer) -> FrozenMap[str, tuple[Any, int]]:
     )
 
 
-def stored(keys: FrozenMap[str, KeyValue]) -> FrozenMap[str, tuple[Any, int]]:
+def stored_objects(keys: FrozenMap[str, KeyValue]) -> FrozenMap[str, tuple[Any, int]]:
     """The same of what a store has."""
     return FrozenMap({key: (kv.value, kv.mod_revision) for key, kv in keys.items()})
 
@@ -49,9 +49,12 @@ def api_servers_show_what_etcd_has(
     for name, server in plane.servers.items():
         if server.cache is None or server.cache.revision != plane.store.revision:
             continue
-        shows, has = shown(server), stored(plane.store.keys)
+        shows, has = cached_objects(server), stored_objects(plane.store.keys)
         if shows != has:
-            yield f"at revision {plane.store.revision} {name} shows: {describe_change(shows, has)}"
+            yield (
+                f"at revision {plane.store.revision} {name} shows: "
+                f"{describe_changed_keys(shows, has)}"
+            )
 
 
 @transition(

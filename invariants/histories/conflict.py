@@ -9,20 +9,20 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from wavetank.invariants.histories.recorded import (
+from wavetank.invariants.histories.offline import (
     Operation,
     Specification,
-    check,
-    first_unexplained,
-    known_until,
+    check_linearizability,
+    find_first_violation,
+    history_until,
 )
 from wavetank.model.evolve import evolve
 
-TRY_LEAST = 20_000
+BASE_STEPS_PER_CHECK = 20_000
 """Steps to see whether an answer can be left out, beside twice the verdict's; else it stays."""
 
 
-def conflict(
+def find_minimal_conflict(
     operations: Sequence[Operation], specification: Specification, *, steps: int | None = None
 ) -> tuple[Operation, ...]:
     """Operations whose answers contradict each other, in the order of their calls; without any of
@@ -30,27 +30,29 @@ def conflict(
 
     Empty when the history is linearizable, or that was not decided within ``steps``.
     """
-    verdict = check(operations, specification, steps=steps)
+    verdict = check_linearizability(operations, specification, steps=steps)
     if verdict.linearizable is not False:
         return ()
-    steps = TRY_LEAST + 2 * verdict.steps
+    steps = BASE_STEPS_PER_CHECK + 2 * verdict.steps
     history = list(verdict.refuted)
-    wrong = first_unexplained(history, specification, steps=steps)
+    wrong = find_first_violation(history, specification, steps=steps)
     until = max(each.returned or 0 for each in ([wrong] if wrong else history))
-    found = _needed(list(known_until(history, until)), specification, steps)
+    found = _minimize_responses(list(history_until(history, until)), specification, steps)
     if set(history) <= set(operations):
         return found
     needed = {(each.client, each.called) for each in found}  # of a coarser history
-    part = known_until((each for each in operations if each.key == verdict.key), until)
-    history = [each if (each.client, each.called) in needed else _unanswered(each) for each in part]
-    return _needed(history, specification, steps)
+    part = history_until((each for each in operations if each.key == verdict.key), until)
+    history = [
+        each if (each.client, each.called) in needed else _without_response(each) for each in part
+    ]
+    return _minimize_responses(history, specification, steps)
 
 
-def _unanswered(operation: Operation) -> Operation:
+def _without_response(operation: Operation) -> Operation:
     return evolve(operation, returned=None, result=None)
 
 
-def _needed(
+def _minimize_responses(
     history: list[Operation], specification: Specification, steps: int
 ) -> tuple[Operation, ...]:
     """Of a history that is not linearizable the answers that cannot be left out."""
@@ -62,8 +64,8 @@ def _needed(
             chunk = answered[first : first + size]
             fewer = list(history)
             for number in chunk:
-                fewer[number] = _unanswered(history[number])
-            if check(fewer, specification, steps=steps).linearizable is False:
+                fewer[number] = _without_response(history[number])
+            if check_linearizability(fewer, specification, steps=steps).linearizable is False:
                 history = fewer
             else:
                 kept += chunk

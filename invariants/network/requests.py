@@ -28,11 +28,13 @@ from wavetank.model.services.outcome import ANSWERED, Requested
 from wavetank.model.sorts import Moment
 from wavetank.model.world import Action
 
-Members = FrozenMap[str, frozenset[str]]
+PodUidsByService = FrozenMap[str, frozenset[str]]
 """By Service, the uids of all pods that it has ever selected."""
 
 
-def _selected(members: Members, services: Iterable[Service], pods: Sequence[Pod]) -> Members:
+def _add_selected_pods(
+    members: PodUidsByService, services: Iterable[Service], pods: Sequence[Pod]
+) -> PodUidsByService:
     """With these pods, as far as these Services select them."""
     for service in services:
         wanted = dict(service.spec.selector).items()
@@ -49,23 +51,23 @@ def _selected(members: Members, services: Iterable[Service], pods: Sequence[Pod]
     return members
 
 
-def _selected_at_first(plane: ControlPlane) -> Members:
-    return _selected(FrozenMap(), plane.objects(Service.kind), plane.objects(Pod.kind))
+def _initially_selected_pods(plane: ControlPlane) -> PodUidsByService:
+    return _add_selected_pods(FrozenMap(), plane.objects(Service.kind), plane.objects(Pod.kind))
 
 
-@ghost("network", start=_selected_at_first, sees=(ApiEvent,))
+@ghost("network", start=_initially_selected_pods, sees=(ApiEvent,))
 def pods_ever_selected(
-    members: Members, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Members:
+    members: PodUidsByService, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> PodUidsByService:
     """By Service, the uids of all pods that it has ever selected."""
     obj = seen.obj
     if seen.verb == "deleted" or seen.kind not in (Pod.kind, Service.kind):
         return members
     if seen.kind == Service.kind:
-        return _selected(members, (obj,), after.objects(Pod.kind))
+        return _add_selected_pods(members, (obj,), after.objects(Pod.kind))
     if seen.before is not None and seen.before.metadata.labels == obj.metadata.labels:
         return members
-    return _selected(members, after.objects(Service.kind), (obj,))
+    return _add_selected_pods(members, after.objects(Service.kind), (obj,))
 
 
 @transition(
@@ -79,7 +81,7 @@ def only_pods_of_a_service_are_asked(
     action: Action,
     after: ControlPlane,
     observed: tuple[Requested, ...],
-    members: Members,
+    members: PodUidsByService,
 ) -> Iterator[str]:
     """A request to a Service comes to no pod that the Service has never selected."""
     for seen in observed:
@@ -111,14 +113,14 @@ def a_local_policy_keeps_requests_on_the_node(
             yield f"{seen.sentence()} on {where}, though it came to {seen.entry}"
 
 
-Latest = FrozenMap[str, Requested]
-NOTHING_ASKED: Latest = FrozenMap()
+LatestRequests = FrozenMap[str, Requested]
+NO_REQUESTS: LatestRequests = FrozenMap()
 
 
-@ghost("network", start=lambda plane: NOTHING_ASKED, sees=(Requested,))
+@ghost("network", start=lambda plane: NO_REQUESTS, sees=(Requested,))
 def last_requests(
-    latest: Latest, before: ControlPlane, seen: Requested, after: ControlPlane
-) -> Latest:
+    latest: LatestRequests, before: ControlPlane, seen: Requested, after: ControlPlane
+) -> LatestRequests:
     """What became of the last request for each name and URL, from inside and from outside."""
     return latest.set(f"{seen.to} {'inside' if seen.client else 'outside'}", seen)
 
@@ -129,18 +131,24 @@ def last_requests(
     within=rounds_to_converge,
     ghosts=(last_requests,),
 )
-def every_service_with_a_ready_pod_answers(plane: ControlPlane, latest: Latest) -> Iterator[str]:
+def every_service_with_a_ready_pod_answers(
+    plane: ControlPlane, latest: LatestRequests
+) -> Iterator[str]:
     """Whoever asks a Service that has a ready pod is answered, by name and through an Ingress."""
     for seen in latest.values():
         service = plane.object(Service.kind, seen.service)
-        if service is None or seen.outcome.fate == ANSWERED or _is_for_some(service, seen):
+        if (
+            service is None
+            or seen.outcome.fate == ANSWERED
+            or _has_restricted_backends(service, seen)
+        ):
             continue
         pods = backend_pods(service, plane.objects(Pod.kind))
         if any(endpoint_conditions(service, pod)[1] for pod in pods):
             yield seen.sentence()
 
 
-def _is_for_some(service: Service, seen: Requested) -> bool:
+def _has_restricted_backends(service: Service, seen: Requested) -> bool:
     """Whether only pods of some nodes may answer, or one pod was meant."""
     said = service.spec.rest
     policies = (said.get("internalTrafficPolicy"), said.get("externalTrafficPolicy"))
@@ -148,7 +156,7 @@ def _is_for_some(service: Service, seen: Requested) -> bool:
 
 
 @frozen
-class _Kept:
+class _AffinityEntry:
     """``pod``: uid of who answered a client last, ``at`` a time."""
 
     pod: str
@@ -156,26 +164,29 @@ class _Kept:
 
 
 @frozen
-class Clients:
+class SessionAffinityState:
     """Whom clients have been sent to by Services that keep them.
 
     ``pods``: by client, node and what was asked for. ``broken``: sentences about those who were
     sent to somebody else.
     """
 
-    pods: FrozenMap[str, _Kept] = FrozenMap()
+    pods: FrozenMap[str, _AffinityEntry] = FrozenMap()
     broken: tuple[str, ...] = ()
 
 
-@ghost("network", start=lambda plane: Clients(), sees=(Requested, RulesWritten))
+@ghost("network", start=lambda plane: SessionAffinityState(), sees=(Requested, RulesWritten))
 def kept_clients(
-    known: Clients, before: ControlPlane, seen: Requested | RulesWritten, after: ControlPlane
-) -> Clients:
+    known: SessionAffinityState,
+    before: ControlPlane,
+    seen: Requested | RulesWritten,
+    after: ControlPlane,
+) -> SessionAffinityState:
     """To which pod each client was sent last; all are free when the rules of their node change."""
     if isinstance(seen, RulesWritten):
         left = {who: pod for who, pod in known.pods.items() if f" {seen.node} " not in who}
         return known if len(left) == len(known.pods) else evolve(known, pods=FrozenMap(left))
-    seconds = _keeps_for(after, seen)
+    seconds = _affinity_timeout(after, seen)
     if not seconds or not seen.outcome.uid:
         return known
     who = f"{seen.client} {seen.entry} {seen.to}"
@@ -183,10 +194,12 @@ def kept_clients(
     broken = known.broken
     if had and had.pod != seen.outcome.uid and after.clock - had.at < seconds:
         broken = (*broken, f"{seen.sentence()}, and not by the pod that it had before")
-    return Clients(known.pods.set(who, _Kept(seen.outcome.uid, after.clock)), broken)
+    return SessionAffinityState(
+        known.pods.set(who, _AffinityEntry(seen.outcome.uid, after.clock)), broken
+    )
 
 
-def _keeps_for(plane: ControlPlane, seen: Requested) -> int:
+def _affinity_timeout(plane: ControlPlane, seen: Requested) -> int:
     """For how many seconds the Service keeps a client, in all its versions; 0: not."""
     found = []
     for each in (*plane.config.objects, *plane.config.edits):
@@ -204,14 +217,14 @@ def _keeps_for(plane: ControlPlane, seen: Requested) -> int:
     reads=lambda plane: None,
     ghosts=(kept_clients,),
 )
-def a_client_keeps_its_pod(nothing: None, clients: Clients) -> Iterator[str]:
+def a_client_keeps_its_pod(nothing: None, clients: SessionAffinityState) -> Iterator[str]:
     """With sessionAffinity ClientIP a client comes to the same pod while the rules stay the
     same."""
     yield from clients.broken
 
 
 @frozen
-class Failures:
+class RequestFailures:
     """What became of the last request that failed though a pod of its Service could have answered.
 
     ``sent_in_vain``: to an address where nobody listened; ``sent_nowhere``: for want of endpoints.
@@ -222,15 +235,15 @@ class Failures:
     sent_nowhere: str = ""
 
 
-@ghost("network", start=lambda plane: Failures(), sees=(Requested,))
+@ghost("network", start=lambda plane: RequestFailures(), sees=(Requested,))
 def last_failures(
-    known: Failures, before: ControlPlane, seen: Requested, after: ControlPlane
-) -> Failures:
+    known: RequestFailures, before: ControlPlane, seen: Requested, after: ControlPlane
+) -> RequestFailures:
     """The last request that failed though a pod of its Service could have answered."""
     service = after.object(Service.kind, seen.service)
-    if seen.outcome.fate == ANSWERED or service is None or _is_for_some(service, seen):
+    if seen.outcome.fate == ANSWERED or service is None or _has_restricted_backends(service, seen):
         return known
-    serves = next(serving(after, service), None)
+    serves = next(serving_pod_keys(after, service), None)
     if serves is None:
         return known
     said = f"{seen.sentence()}, while pod {serves} runs and is ready"
@@ -239,7 +252,7 @@ def last_failures(
     return evolve(known, sent_nowhere=said) if seen.entry else known
 
 
-def serving(plane: ControlPlane, service: Service) -> Iterator[str]:
+def serving_pod_keys(plane: ControlPlane, service: Service) -> Iterator[str]:
     """The pods of a Service that could answer, whatever anybody thinks of them."""
     for pod in backend_pods(service, plane.objects(Pod.kind)):
         machine = plane.machines.get(pod.spec.node_name)
@@ -255,7 +268,9 @@ def serving(plane: ControlPlane, service: Service) -> Iterator[str]:
     reads=lambda plane: None,
     ghosts=(last_failures,),
 )
-def no_request_is_sent_to_a_pod_that_has_ended(nothing: None, failures: Failures) -> Iterator[str]:
+def no_request_is_sent_to_a_pod_that_has_ended(
+    nothing: None, failures: RequestFailures
+) -> Iterator[str]:
     """While a Service has a pod that serves, no request to it is sent to one that does not."""
     if failures.sent_in_vain:
         yield failures.sent_in_vain
@@ -268,13 +283,15 @@ def no_request_is_sent_to_a_pod_that_has_ended(nothing: None, failures: Failures
     reads=lambda plane: None,
     ghosts=(last_failures,),
 )
-def a_service_with_a_serving_pod_has_endpoints(nothing: None, failures: Failures) -> Iterator[str]:
+def a_service_with_a_serving_pod_has_endpoints(
+    nothing: None, failures: RequestFailures
+) -> Iterator[str]:
     """While a Service has a pod that serves, no node says that there is nobody."""
     if failures.sent_nowhere:
         yield failures.sent_nowhere
 
 
 @sometimes("network", source="KEP-1669", reads=lambda plane: None, ghosts=(last_requests,))
-def a_request_fails(nothing: None, latest: Latest) -> bool:
+def a_request_fails(nothing: None, latest: LatestRequests) -> bool:
     """Somebody was not answered."""
     return any(seen.outcome.fate != ANSWERED for seen in latest.values())

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.network.requests import serving
-from wavetank.invariants.operations.days import a_workload_has_its_pods
+from wavetank.invariants.network.requests import serving_pod_keys
+from wavetank.invariants.operations.rollouts_and_drains import a_workload_has_its_pods
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
@@ -34,7 +34,7 @@ def no_request_fails(
         service = after.object(Service.kind, seen.service)
         if service is None or seen.outcome.fate == ANSWERED:
             continue
-        if next(serving(after, service), None) is not None:
+        if next(serving_pod_keys(after, service), None) is not None:
             yield f"Service {seen.service} loses requests"
             yield seen.sentence()
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.own.alone import started_anew
-from wavetank.invariants.own.brought import (
-    Belongings,
+from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE, PRECONDITIONS_SOURCE
+from wavetank.invariants.own.tracking import (
+    CreatedObjects,
     belongings,
-    controller_called,
-    program_of,
+    controller_for_process,
+    find_requesting_program,
 )
-from wavetank.invariants.own.sources import FAQ, PRECONDITIONS
+from wavetank.invariants.own.trial_restart import run_trial_restart
 from wavetank.model.api.kinds import owners_kind, store_key_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.apiserver.requests import Delete, Response
@@ -23,20 +23,20 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
 
-FOREIGN = "example.org/of-somebody-else"
+FOREIGN_FINALIZER = "example.org/of-somebody-else"
 
 
-@transition("kube", source=FAQ, sees=(ApiEvent,), ghosts=(belongings,))
+@transition("kube", source=CONTROLLER_FAQ_SOURCE, sees=(ApiEvent,), ghosts=(belongings,))
 def a_controller_deletes_only_its_own(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    made: Belongings,
+    made: CreatedObjects,
 ) -> Iterator[str]:
     """A controller deletes what it has made or owns, and nothing of anybody else's."""
     for seen in observed:
-        controller = controller_called(seen.by)
+        controller = controller_for_process(seen.by)
         if controller is None or not _is_deletion(seen):
             continue
         kind, known = controller.reconciles, made.get(seen.uid)
@@ -49,18 +49,18 @@ def a_controller_deletes_only_its_own(
             )
 
 
-@transition("kube", source=PRECONDITIONS, sees=(ApiEvent,))
+@transition("kube", source=PRECONDITIONS_SOURCE, sees=(ApiEvent,))
 def a_controller_deletes_what_it_has_seen(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A deletion is of the object that was looked at, and not of a later one of that name."""
     for seen in observed:
-        if controller_called(seen.by) is None or not _is_deletion(seen):
+        if controller_for_process(seen.by) is None or not _is_deletion(seen):
             continue
-        running = program_of(before, seen)
+        running = find_requesting_program(before, seen)
         if running is None or not isinstance(seen.request, Delete) or seen.request.uid is not None:
             continue
-        known = _known_as(running, seen.kind, seen.key)
+        known = _observed_uids(running, seen.kind, seen.key)
         if known and seen.uid not in known:
             yield (
                 f"{seen.by} deletes {seen.kind} {seen.key} by name: it has looked at one "
@@ -69,27 +69,30 @@ def a_controller_deletes_what_it_has_seen(
             )
 
 
-@transition("kube", source=FAQ, sees=(ApiEvent,))
+@transition("kube", source=CONTROLLER_FAQ_SOURCE, sees=(ApiEvent,))
 def a_controller_leaves_the_finalizers_of_others(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """Where a controller takes a finalizer off, that of somebody else would have stayed."""
     for seen in observed:
-        controller, was = controller_called(seen.by), seen.before
+        controller, was = controller_for_process(seen.by), seen.before
         if controller is None or was is None or not (held := was.metadata.finalizers):
             continue
         if seen.verb == "deleted" or seen.obj.metadata.finalizers != held:
-            shared = evolve(was, metadata=evolve(was.metadata, finalizers=(FOREIGN, *held)))
+            shared = evolve(
+                was, metadata=evolve(was.metadata, finalizers=(FOREIGN_FINALIZER, *held))
+            )
             plane = evolve(before, store=before.store.put(store_key_of(was), shared))
-            left = started_anew(controller, plane).plane.object(seen.kind, seen.key)
-            if left is None or FOREIGN not in left.metadata.finalizers:
+            left = run_trial_restart(controller, plane).plane.object(seen.kind, seen.key)
+            if left is None or FOREIGN_FINALIZER not in left.metadata.finalizers:
                 yield (
-                    f"{seen.by} would also take a finalizer {FOREIGN} off {seen.kind} {seen.key}: "
+                    f"{seen.by} would also take a finalizer "
+                    f"{FOREIGN_FINALIZER} off {seen.kind} {seen.key}: "
                     "remove only your own"
                 )
 
 
-def _known_as(running: Running, kind: str, key: str) -> tuple[str, ...]:
+def _observed_uids(running: Running, kind: str, key: str) -> tuple[str, ...]:
     """The uids of what a program has seen under this name: in its cache, and in answers."""
     views = [each for each in running.waiting.arguments if isinstance(each, View)]
     cached = [view.get(kind, key) for view in views if kind in view.kinds]

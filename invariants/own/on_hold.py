@@ -10,21 +10,21 @@ from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.cluster.cluster import ControlPlane
 
-_PAUSE = re.compile("pause|suspend|unmanaged", re.IGNORECASE)
+_PAUSE_FIELD = re.compile("pause|suspend|unmanaged", re.IGNORECASE)
 
 
 def is_paused(obj: KubeObject) -> bool:
     """Whether a custom resource says ``paused: true``, or the like."""
     spec = obj.spec if isinstance(obj, CustomResource) and isinstance(obj.spec, Mapping) else {}
     return any(
-        it == "Unmanaged" or (it is True and _PAUSE.search(name)) for name, it in spec.items()
+        it == "Unmanaged" or (it is True and _PAUSE_FIELD.search(name)) for name, it in spec.items()
     )
 
 
-def names_what_is_gone(plane: ControlPlane, spec: Any) -> bool:
+def references_deleted_object(plane: ControlPlane, spec: Any) -> bool:
     """Whether a text in the spec names an object that the world began with and has lost."""
     if isinstance(spec, Mapping | tuple):
         inside = spec.values() if isinstance(spec, Mapping) else spec
-        return any(names_what_is_gone(plane, each) for each in inside)
+        return any(references_deleted_object(plane, each) for each in inside)
     named = (obj for obj in plane.config.objects if obj.metadata.name == spec)
     return any(plane.object(obj.kind, key_of(obj)) is None for obj in named)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.own.brought import controller_called
-from wavetank.invariants.own.sources import PRUNING
+from wavetank.invariants.own.sources import PRUNING_SOURCE
+from wavetank.invariants.own.tracking import controller_for_process
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.meta import key_of
@@ -18,7 +18,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Action
 
 
-@transition("kube", source=PRUNING, sees=(Asked,))
+@transition("kube", source=PRUNING_SOURCE, sees=(Asked,))
 def a_controller_writes_what_the_schema_keeps(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
@@ -27,8 +27,8 @@ def a_controller_writes_what_the_schema_keeps(
         if not isinstance(seen.request, Create | Update | UpdateStatus):
             continue
         obj = seen.request.obj
-        if isinstance(obj, CustomResource) and controller_called(seen.process):
-            for path in _dropped(after, obj):
+        if isinstance(obj, CustomResource) and controller_for_process(seen.process):
+            for path in _pruned_fields(after, obj):
                 yield (
                     f"{seen.process} writes {path} of {obj.kind} {key_of(obj)}, and the API server "
                     "drops it without an error: the schema has no such field; mend the name, or "
@@ -36,7 +36,7 @@ def a_controller_writes_what_the_schema_keeps(
                 )
 
 
-def _dropped(plane: ControlPlane, obj: CustomResource) -> Iterator[str]:
+def _pruned_fields(plane: ControlPlane, obj: CustomResource) -> Iterator[str]:
     for definition in plane.objects(CustomResourceDefinition.kind):
         for names, row in defined_kinds(definition):
             if names == (obj.api_version, obj.custom_kind) and row.schema is not None:

@@ -1,5 +1,7 @@
 """Where the stock checks come from."""
 
-FAQ = "Kubernetes documentation: Controllers; controller-runtime: FAQ, level-based reconciling"
-PRECONDITIONS = "client-go: DeleteOptions, preconditions"
-PRUNING = "Kubernetes documentation: CustomResourceDefinitions, field pruning"
+CONTROLLER_FAQ_SOURCE = (
+    "Kubernetes documentation: Controllers; controller-runtime: FAQ, level-based reconciling"
+)
+PRECONDITIONS_SOURCE = "client-go: DeleteOptions, preconditions"
+PRUNING_SOURCE = "Kubernetes documentation: CustomResourceDefinitions, field pruning"

@@ -11,35 +11,39 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import BASE_ROUNDS
-from wavetank.invariants.own.alone import started_anew
-from wavetank.invariants.own.brought import Belongings, belongings, brought
-from wavetank.invariants.own.sources import FAQ
+from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE
+from wavetank.invariants.own.tracking import CreatedObjects, belongings, registered_controllers
+from wavetank.invariants.own.trial_restart import run_trial_restart
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 
-OF_THE_PRESENT = re.compile("observedGeneration|replicas|(ready|available|updated)(Replicas)?")
+CURRENT_STATE_FIELDS = re.compile(
+    "observedGeneration|replicas|(ready|available|updated)(Replicas)?"
+)
 """Fields of a status that by the conventions of the API tell how things stand now."""
 
-RUN_ONCE = ("Job", "Pod")
+RUN_ONCE_KINDS = ("Job", "Pod")
 """Kinds that need not come again."""
 
 
-@eventually("kube", source=FAQ, within=BASE_ROUNDS, ghosts=(belongings,))
-def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: Belongings) -> Iterator[str]:
+@eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))
+def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: CreatedObjects) -> Iterator[str]:
     """A status is kept up to date, and what a user has deleted comes again whatever it says."""
-    for name, controller in brought().items():
+    for name, controller in registered_controllers().items():
         runs = controller.reconciles and name in plane.processes
         for obj in plane.objects(controller.reconciles) if runs else ():
             if not isinstance(obj, CustomResource) or not obj.status or is_deleting(obj):
                 continue
             key, store = key_of(obj), plane.store.put(store_key_of(obj), obj.with_status({}))
-            tried = started_anew(controller, evolve(plane, store=store))
+            tried = run_trial_restart(controller, evolve(plane, store=store))
             last = {(each.kind, each.key): each for each in made.values() if each.parent == key}
             for at, each in last.items():
-                is_missing = each.is_lost and each.kind not in RUN_ONCE and not plane.object(*at)
+                is_missing = (
+                    each.is_lost and each.kind not in RUN_ONCE_KINDS and not plane.object(*at)
+                )
                 if is_missing and tried.plane.object(*at):
                     yield (
                         f"{each.kind} {each.key} was deleted, and {name} does not make it again, "
@@ -48,7 +52,7 @@ def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: Belongings) ->
             today = tried.plane.object(obj.kind, key)
             if today is None or any(each.kind != obj.kind for each in tried.changes):
                 continue
-            for field in filter(OF_THE_PRESENT.fullmatch, obj.status):
+            for field in filter(CURRENT_STATE_FIELDS.fullmatch, obj.status):
                 if today.status.get(field) not in (None, obj.status[field]):
                     yield (
                         f"status.{field} of {obj.kind} {key} is {obj.status[field]!r}, and {name} "

@@ -7,7 +7,7 @@ from collections.abc import Generator, Iterator
 from attrs import frozen
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.raft.majorities import has
+from wavetank.invariants.raft.quorums import has_entry
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import (
@@ -37,7 +37,7 @@ class CommittedLog:
     leaders: FrozenMap[Term, BecameLeader] = FrozenMap()
 
 
-def _disagreements(
+def _find_conflicting_entries(
     entries: FrozenMap[Index, Entry], fresh: tuple[Entry, ...], who: str, was: str
 ) -> Iterator[str]:
     for entry in fresh:
@@ -46,9 +46,9 @@ def _disagreements(
             yield f"{who} {entry.sentence()}, but {other.sentence()} was {was} there"
 
 
-def _incomplete(leader: BecameLeader, entry: Entry, term: Term) -> Iterator[str]:
+def _check_leader_has_entry(leader: BecameLeader, entry: Entry, term: Term) -> Iterator[str]:
     """Whether a leader lacks an entry that was committed in an earlier term."""
-    if term < leader.term and not has(leader.log, entry.index, entry.term):
+    if term < leader.term and not has_entry(leader.log, entry.index, entry.term):
         yield (
             f"member {leader.member} leads term {leader.term} without {entry.sentence()}, "
             f"which was committed in term {term}"
@@ -66,7 +66,7 @@ def leader_completeness(
 ) -> Generator[str, None, CommittedLog]:
     """An entry committed in a term is in the log of the leader of every later term."""
     if isinstance(seen, Committed):
-        yield from _disagreements(
+        yield from _find_conflicting_entries(
             committed.entries, seen.entries, f"member {seen.member} knows committed:", "committed"
         )
         known = committed.known_in
@@ -75,7 +75,7 @@ def leader_completeness(
             return committed
         for leader in committed.leaders.values():
             for entry in fresh:
-                yield from _incomplete(leader, entry, seen.term)
+                yield from _check_leader_has_entry(leader, entry, seen.term)
         return evolve(
             committed,
             entries=FrozenMap({**{e.index: e for e in fresh}, **committed.entries}),
@@ -83,7 +83,7 @@ def leader_completeness(
         )
     if isinstance(seen, BecameLeader):
         for index, entry in committed.entries.items():
-            said = tuple(_incomplete(seen, entry, committed.known_in[index]))
+            said = tuple(_check_leader_has_entry(seen, entry, committed.known_in[index]))
             if said:
                 yield from said
                 break
@@ -99,7 +99,7 @@ class AppliedLog:
     upto: FrozenMap[MemberId, Index] = FrozenMap()
 
 
-def _in_snapshot(
+def _check_snapshot_contents(
     entries: FrozenMap[Index, Entry], snapshot: Snapshot, member: int
 ) -> Iterator[str]:
     """Whether a snapshot holds just what was applied up to its index."""
@@ -132,7 +132,7 @@ def state_machine_safety(
     if isinstance(seen, Crashed):
         return evolve(applied, upto=applied.upto.discard(seen.member))
     if isinstance(seen, Restarted | Restored):
-        yield from _in_snapshot(applied.entries, seen.snapshot, seen.member)
+        yield from _check_snapshot_contents(applied.entries, seen.snapshot, seen.member)
         if seen.snapshot.index < applied.upto.get(seen.member, 0):
             yield f"member {seen.member} goes back to a snapshot up to {seen.snapshot.index}"
         return evolve(applied, upto=applied.upto.set(seen.member, seen.snapshot.index))
@@ -142,7 +142,7 @@ def state_machine_safety(
     indexes = [entry.index for entry in seen.entries]
     if indexes != list(range(expected, expected + len(indexes))):
         yield f"member {seen.member} applies {indexes}, expected from {expected} on"
-    yield from _disagreements(
+    yield from _find_conflicting_entries(
         applied.entries, seen.entries, f"member {seen.member} applies", "applied"
     )
     return AppliedLog(

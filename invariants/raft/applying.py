@@ -11,8 +11,8 @@ from operator import attrgetter
 
 from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.raft.flow_control import encoded_size, payload_of
-from wavetank.invariants.raft.inputs import goes_on_leading, of_inputs
-from wavetank.invariants.raft.majorities import Members, members_of, nodes_changed
+from wavetank.invariants.raft.inputs import input_invariant, remains_leader
+from wavetank.invariants.raft.quorums import Members, changed_nodes, members_of
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.observed import Applied
@@ -22,7 +22,7 @@ from wavetank.model.raft.node import Node
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action
 
-_NEED_THE_DISK = (
+_WAIT_FOR_DISK_TYPES = (
     Type.APP_RESP,
     Type.VOTE,
     Type.VOTE_RESP,
@@ -62,7 +62,7 @@ def what_is_applied_makes_room(
     if was.memory is None or now.memory is None:
         return
     old, new = was.memory.node, now.memory.node
-    if new.applied > old.applied and goes_on_leading(old, new) and new.log is old.log:
+    if new.applied > old.applied and remains_leader(old, new) and new.log is old.log:
         freed = sum(len(payload_of(each)) for each in old.log.between(old.applied, new.applied))
         if new.uncommitted_size != max(0, old.uncommitted_size - freed):
             yield (
@@ -76,7 +76,7 @@ def a_snapshot_shortens_the_log(
     before: RaftGroup, action: Action, after: RaftGroup
 ) -> Iterator[str]:
     """What a snapshot has leaves the log, but for what is kept for slow followers."""
-    for member_id, old, new in nodes_changed(before.members, after.members):
+    for member_id, old, new in changed_nodes(before.members, after.members):
         if new.snapshot is old.snapshot or old.unstable.snapshot is not None:
             continue
         saved = new.snapshot.index
@@ -102,7 +102,9 @@ def an_entry_is_applied_once(
                 yield f"member {seen.member} applies {values} to {was.state}, and has {now.state}"
 
 
-@of_inputs(Type.SNAP, Type.STORAGE_APPEND_RESP, source="etcd-io/raft log_unstable.go stableSnapTo")
+@input_invariant(
+    Type.SNAP, Type.STORAGE_APPEND_RESP, source="etcd-io/raft log_unstable.go stableSnapTo"
+)
 def a_snapshot_is_written_once(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A snapshot is handed to the disk once, and is unstable until the disk names that very one."""
     waits, still = old.unstable.snapshot, new.unstable.snapshot
@@ -125,5 +127,5 @@ def nothing_is_held_back(member_id: MemberId, member: Member) -> Iterator[str]:
         yield f"member {member_id} has messages or reads left that no Ready has taken"
     if node.config.async_storage_writes and memory.writes:
         for message in memory.writes[-1].messages:
-            if message.type not in _NEED_THE_DISK:
+            if message.type not in _WAIT_FOR_DISK_TYPES:
                 yield f"member {member_id} lets {message.sentence()} wait for its disk"

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from itertools import combinations
 
 from wavetank.invariants.invariant import sometimes
-from wavetank.invariants.raft.majorities import members_of, nodes_of
+from wavetank.invariants.raft.quorums import members_of, nodes_of
 from wavetank.model.raft.group.application import ValueList
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
@@ -14,11 +14,11 @@ from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role
 from wavetank.model.sorts import Index, MemberId
 
-OFTEN = 4
+HIGH_FAULT_LIMIT = 4
 """A run that may compact or reorder so many times is one for the long stories about that."""
 
 
-def _with(*bounds: str) -> Callable[[RaftGroup], bool]:
+def _raft_alone_with(*bounds: str) -> Callable[[RaftGroup], bool]:
     """Whether Raft runs alone, and may use some of each."""
     return lambda group: (
         all(getattr(group.config, name) for name in bounds)
@@ -26,7 +26,7 @@ def _with(*bounds: str) -> Callable[[RaftGroup], bool]:
     )
 
 
-def _on_the_way(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, Node]]:
+def _in_flight(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, Node]]:
     """Messages of a kind, each with the node that will heed it."""
     for queue in group.network.queues.values():
         for message in queue:
@@ -36,20 +36,24 @@ def _on_the_way(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, 
                     yield message, node
 
 
-def _changes_until(node: Node, index: int) -> bool:
+def _has_unapplied_change(node: Node, index: int) -> bool:
     return any(e.change and e.index <= index for e in node.log.entries_after(node.applied))
 
 
-@sometimes("raft", source="Raft paper, figure 2: AppendEntries", needs=_with("proposals"))
+@sometimes(
+    "raft", source="Raft paper, figure 2: AppendEntries", needs=_raft_alone_with("proposals")
+)
 def an_append_is_late(group: RaftGroup) -> bool:
     """An append is on its way to a member that has more already, and not all of it committed."""
     return any(
         node.log.last_index > max(node.commit, message.index + len(message.entries))
-        for message, node in _on_the_way(group, MessageType.APP)
+        for message, node in _in_flight(group, MessageType.APP)
     )
 
 
-@sometimes("raft", source="Raft paper, section 7", needs=_with("snapshots"), when=members_of)
+@sometimes(
+    "raft", source="Raft paper, section 7", needs=_raft_alone_with("snapshots"), when=members_of
+)
 def a_leader_has_applied_what_a_follower_may_lack(group: RaftGroup) -> bool:
     """Were the leader to compact its log now, it would have to send a snapshot."""
     return any(
@@ -60,17 +64,20 @@ def a_leader_has_applied_what_a_follower_may_lack(group: RaftGroup) -> bool:
     )
 
 
-@sometimes("raft", source="Raft paper, figure 13, step 6", needs=_with("snapshots"))
+@sometimes("raft", source="Raft paper, figure 13, step 6", needs=_raft_alone_with("snapshots"))
 def a_snapshot_meets_a_log(group: RaftGroup) -> bool:
     """A snapshot is on its way to a member that has an uncommitted entry at its index or beyond."""
     return any(
         message.snapshot and node.log.last_index >= max(message.snapshot.index, node.commit + 1)
-        for message, node in _on_the_way(group, MessageType.SNAP)
+        for message, node in _in_flight(group, MessageType.SNAP)
     )
 
 
 @sometimes(
-    "raft", source="Raft paper, figure 13, step 8", needs=_with("snapshots"), when=members_of
+    "raft",
+    source="Raft paper, figure 13, step 8",
+    needs=_raft_alone_with("snapshots"),
+    when=members_of,
 )
 def a_follower_lags_in_log_and_application(group: RaftGroup) -> bool:
     """A member has entries to apply, and another has applied beyond the end of its log."""
@@ -83,20 +90,27 @@ def a_follower_lags_in_log_and_application(group: RaftGroup) -> bool:
     )
 
 
-@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_with("snapshots"), each=members_of)
+@sometimes(
+    "raft",
+    source="etcd-io/raft log_unstable.go",
+    needs=_raft_alone_with("snapshots"),
+    each=members_of,
+)
 def a_snapshot_waits_for_the_disk(member_id: MemberId, member: Member) -> bool:
     """A node has taken a snapshot for its log, and has not heard that it is written."""
     return member.memory is not None and member.memory.node.unstable.snapshot is not None
 
 
-@sometimes("raft", source="dissertation 4.1", needs=_with("changes"), each=members_of)
+@sometimes("raft", source="dissertation 4.1", needs=_raft_alone_with("changes"), each=members_of)
 def a_follower_has_a_change_to_apply(member_id: MemberId, member: Member) -> bool:
     """A follower knows that a change is committed, and does not act on it yet."""
     node = None if member.memory is None else member.memory.node
-    return node is not None and node.role is Role.FOLLOWER and _changes_until(node, node.commit)
+    return (
+        node is not None and node.role is Role.FOLLOWER and _has_unapplied_change(node, node.commit)
+    )
 
 
-@sometimes("raft", source="dissertation 4.3", needs=_with("changes"), each=members_of)
+@sometimes("raft", source="dissertation 4.3", needs=_raft_alone_with("changes"), each=members_of)
 def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Member) -> bool:
     """A follower is on its way out, and may still have to lead."""
     node = None if member.memory is None else member.memory.node
@@ -105,27 +119,36 @@ def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Memb
     return member_id in node.configuration.outgoing and member_id not in node.configuration.voters
 
 
-@sometimes("raft", source="dissertation 3.10", needs=_with("changes", "transfers"), each=members_of)
+@sometimes(
+    "raft",
+    source="dissertation 3.10",
+    needs=_raft_alone_with("changes", "transfers"),
+    each=members_of,
+)
 def a_leader_hands_over_during_a_change(member_id: MemberId, member: Member) -> bool:
     """A leader hands over while it has a change of the configuration that is not applied."""
     node = None if member.memory is None else member.memory.node
     return (
-        node is not None and node.transferee != NONE and _changes_until(node, node.log.last_index)
+        node is not None
+        and node.transferee != NONE
+        and _has_unapplied_change(node, node.log.last_index)
     )
 
 
 def _compacts_often(group: RaftGroup) -> bool:
-    return group.config.snapshots >= OFTEN and _with()(group)
+    return group.config.snapshots >= HIGH_FAULT_LIMIT and _raft_alone_with()(group)
 
 
 def _reorders_often(group: RaftGroup) -> bool:
-    return group.config.faults.get("reorder", 0) >= OFTEN and _with("proposals")(group)
+    return group.config.faults.get("reorder", 0) >= HIGH_FAULT_LIMIT and _raft_alone_with(
+        "proposals"
+    )(group)
 
 
 @sometimes("raft", source="Raft paper, figure 13", needs=_compacts_often)
 def a_snapshot_is_on_its_way(group: RaftGroup) -> bool:
     """A snapshot is on its way to a member that will heed it."""
-    return any(_on_the_way(group, MessageType.SNAP))
+    return any(_in_flight(group, MessageType.SNAP))
 
 
 @sometimes("raft", source="Raft paper, figure 13, step 6", needs=_compacts_often)
@@ -133,7 +156,7 @@ def a_snapshot_is_late(group: RaftGroup) -> bool:
     """A snapshot is on its way to a member that knows all of it committed."""
     return any(
         message.snapshot and message.snapshot.index <= node.commit
-        for message, node in _on_the_way(group, MessageType.SNAP)
+        for message, node in _in_flight(group, MessageType.SNAP)
     )
 
 
@@ -152,15 +175,15 @@ def a_snapshot_is_outdated_on_its_way(group: RaftGroup) -> bool:
     """A leader has committed more than its snapshot has, and is about to hear of the receiver."""
     return any(
         one.snapshot and two.source == one.target and leader.commit > one.snapshot.index
-        for one, _ in _on_the_way(group, MessageType.SNAP)
-        for two, leader in _on_the_way(group, MessageType.HEARTBEAT_RESP)
+        for one, _ in _in_flight(group, MessageType.SNAP)
+        for two, leader in _in_flight(group, MessageType.HEARTBEAT_RESP)
     )
 
 
-_REPORTS_LATE = _with("late_reports", "snapshots")
+_HAS_LATE_REPORTS = _raft_alone_with("late_reports", "snapshots")
 
 
-@sometimes("raft", source="etcd issue 18055", needs=_REPORTS_LATE, when=members_of)
+@sometimes("raft", source="etcd issue 18055", needs=_HAS_LATE_REPORTS, when=members_of)
 def a_snapshot_is_outdated_before_it_is_written(group: RaftGroup) -> bool:
     """A member still writes a snapshot, and its leader's log begins later by now."""
     nodes = nodes_of(group.members)
@@ -168,16 +191,16 @@ def a_snapshot_is_outdated_before_it_is_written(group: RaftGroup) -> bool:
     return any(node.unstable.snapshot and node.log.last_index < begins for node in nodes)
 
 
-@sometimes("raft", source="etcd issue 18055", needs=_REPORTS_LATE)
+@sometimes("raft", source="etcd issue 18055", needs=_HAS_LATE_REPORTS)
 def two_snapshots_are_under_way(group: RaftGroup) -> bool:
     """A snapshot is on its way to a member that has yet to write an older one."""
     ends = {(node.id, node.unstable.snapshot) for node in nodes_of(group.members)}
-    ends |= {(node.id, each.snapshot) for each, node in _on_the_way(group, MessageType.SNAP)}
+    ends |= {(node.id, each.snapshot) for each, node in _in_flight(group, MessageType.SNAP)}
     receivers = [member for member, snapshot in ends if snapshot]
     return len(receivers) > len({*receivers})
 
 
-def _conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
+def _log_conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
     """A leader, a member with an entry of an older term where the leader has another; the index."""
     nodes = nodes_of(group.members)
     for leader in nodes:
@@ -192,20 +215,20 @@ def _conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
 def a_leader_has_applied_what_a_member_has_otherwise(group: RaftGroup) -> bool:
     """Where a snapshot of the leader would end, a member has an entry that must give way."""
     return any(
-        at <= leader.applied <= node.log.last_index for leader, node, at in _conflicts(group)
+        at <= leader.applied <= node.log.last_index for leader, node, at in _log_conflicts(group)
     )
 
 
 @sometimes("raft", source="Raft paper, figure 13, step 7", needs=_compacts_often, when=members_of)
 def a_leader_has_compacted_what_a_member_has_otherwise(group: RaftGroup) -> bool:
     """Only a snapshot can tell a member that an entry of its log must give way."""
-    return any(at == leader.log.compacted for leader, _, at in _conflicts(group))
+    return any(at == leader.log.compacted for leader, _, at in _log_conflicts(group))
 
 
-_WRITES_BEHIND = _with("async_storage_writes", "proposals", "snapshots")
+_HAS_ASYNC_WRITES = _raft_alone_with("async_storage_writes", "proposals", "snapshots")
 
 
-@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_WRITES_BEHIND, when=members_of)
+@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_HAS_ASYNC_WRITES, when=members_of)
 def a_member_has_a_part_of_what_another_still_writes(group: RaftGroup) -> bool:
     """Of the entries that a member's disk has not confirmed, another one has the first alone."""
     nodes = nodes_of(group.members)
@@ -214,16 +237,16 @@ def a_member_has_a_part_of_what_another_still_writes(group: RaftGroup) -> bool:
     )
 
 
-@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_WRITES_BEHIND, when=members_of)
+@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_HAS_ASYNC_WRITES, when=members_of)
 def a_part_of_what_is_being_written_must_give_way(group: RaftGroup) -> bool:
     """A leader has the first of the entries that a member still writes, and another for a later."""
-    return any(node.unstable.offset < at for _, node, at in _conflicts(group))
+    return any(node.unstable.offset < at for _, node, at in _log_conflicts(group))
 
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
 def a_rejection_is_on_its_way(group: RaftGroup) -> bool:
     """A follower has refused an append, and its leader has not heard of that."""
-    return any(message.reject for message, _ in _on_the_way(group, MessageType.APP_RESP))
+    return any(message.reject for message, _ in _in_flight(group, MessageType.APP_RESP))
 
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
@@ -231,7 +254,7 @@ def a_rejection_is_outdated(group: RaftGroup) -> bool:
     """A follower has the entry by now, for want of which it has refused an append."""
     return any(
         message.reject and group.members[message.source].disk.synced.log.last_index >= message.index
-        for message, _ in _on_the_way(group, MessageType.APP_RESP)
+        for message, _ in _in_flight(group, MessageType.APP_RESP)
     )
 
 
@@ -240,18 +263,20 @@ def a_rejection_is_overtaken(group: RaftGroup) -> bool:
     """A leader knows that a follower has the entry whose rejection is still on its way."""
     return any(
         message.source in node.progress and node.progress[message.source].match == message.index
-        for message, node in _on_the_way(group, MessageType.APP_RESP)
+        for message, node in _in_flight(group, MessageType.APP_RESP)
         if message.reject
     )
 
 
-@sometimes("raft", source="Raft paper, figure 8 (b)", needs=_with("transfers"), when=members_of)
+@sometimes(
+    "raft", source="Raft paper, figure 8 (b)", needs=_raft_alone_with("transfers"), when=members_of
+)
 def an_overruled_member_could_lead_again(group: RaftGroup) -> bool:
     """A leader alone has written its own entry where another has an older one; a term is left.
 
     It is sought in the wide worlds, those with transfers too, where many situations compete.
     """
-    for leader, node, at in _conflicts(group):
+    for leader, node, at in _log_conflicts(group):
         terms = [each.disk.written.log.term_at(at) for each in group.members.values()]
         if terms.count(leader.term) == 1 and node.term <= leader.term < group.config.terms:
             return True

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 from operator import attrgetter
 
-from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import always, transition
-from wavetank.invariants.raft.inputs import sent
-from wavetank.invariants.raft.majorities import (
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.raft.inputs import sent_messages
+from wavetank.invariants.raft.quorums import (
     Members,
-    every_quorum_meets,
-    has,
+    can_campaign,
+    changed_nodes,
+    has_entry,
+    intersects_every_quorum,
     is_quorum,
-    leads_within,
-    may_stand,
+    is_voting_leader,
     members_of,
-    nodes_changed,
     nodes_of,
 )
 from wavetank.model.raft.group.member import Member
@@ -35,7 +35,7 @@ def committed_is_durable_on_a_quorum(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
     """What a leader commits is synced on a majority of voters then, of both halves when joint."""
-    for member_id, old, new in nodes_changed(before, after):
+    for member_id, old, new in changed_nodes(before, after):
         if new.role is not Role.LEADER or new.commit <= old.commit:
             continue
         memory = before[member_id].memory
@@ -44,7 +44,7 @@ def committed_is_durable_on_a_quorum(
         term = new.log.term_at(new.commit)
         if term is None:
             continue
-        holders = [i for i, m in after.items() if has(m.disk.synced.log, new.commit, term)]
+        holders = [i for i, m in after.items() if has_entry(m.disk.synced.log, new.commit, term)]
         if not any(is_quorum(each.configuration, holders) for each in (old, new)):
             yield (
                 f"leader {member_id} has committed {term}/{new.commit} in "
@@ -66,8 +66,10 @@ def every_quorum_has_what_is_applied(members: Members) -> Iterator[str]:
     term = furthest.log.term_at(furthest.applied)
     if term is None:
         return
-    holders = [i for i, m in members.items() if has(m.disk.synced.log, furthest.applied, term)]
-    if not every_quorum_meets(furthest.configuration, holders):
+    holders = [
+        i for i, m in members.items() if has_entry(m.disk.synced.log, furthest.applied, term)
+    ]
+    if not intersects_every_quorum(furthest.configuration, holders):
         yield (
             f"{term}/{furthest.applied} is applied at member {furthest.id}, but is synced only on "
             f"{holders or 'no disk'}: a quorum of {furthest.configuration.sentence()} is without it"
@@ -89,7 +91,7 @@ def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
     if term is None:
         return
     for node in nodes:
-        if has(node.log, furthest.commit, term) or not may_stand(node):
+        if has_entry(node.log, furthest.commit, term) or not can_campaign(node):
             continue
         disks = [(i, m.disk.synced.log) for i, m in members.items()]
         last = (node.log.last_term, node.log.last_index)
@@ -105,7 +107,7 @@ def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
 @always("raft", source="etcd-io/raft tracker/progress.go", reads=members_of)
 def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
     """A leader never believes that an entry is on a follower's disk that is not; match < next."""
-    for node in filter(leads_within, nodes_of(members)):
+    for node in filter(is_voting_leader, nodes_of(members)):
         for peer, progress in node.progress.items():
             if progress.next <= progress.match:
                 yield f"leader {node.id}: match {progress.match}, next {progress.next}"
@@ -115,11 +117,13 @@ def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
             if newest <= node.term and progress.match > last:
                 yield (
                     f"leader {node.id} counts member {peer} at {progress.match}, "
-                    f"its disk has {counted(last, 'entry', 'entries')}"
+                    f"its disk has {format_count(last, 'entry', 'entries')}"
                 )
             elif newest <= node.term and progress.match:
                 term = node.log.term_at(progress.match)
-                if term is not None and not has(follower.disk.synced.log, progress.match, term):
+                if term is not None and not has_entry(
+                    follower.disk.synced.log, progress.match, term
+                ):
                     yield (
                         f"leader {node.id} counts member {peer} at {term}/{progress.match}, "
                         "its disk has another entry there"
@@ -164,7 +168,7 @@ def what_a_node_takes_for_stable_is_on_its_disk(
     node = memory.node
     index = node.unstable.offset - 1
     term = node.log.term_at(index)
-    if index and term is not None and not has(member.disk.synced.log, index, term):
+    if index and term is not None and not has_entry(member.disk.synced.log, index, term):
         there = member.disk.synced.log.term_at(index)
         yield (
             f"member {member_id} takes {term}/{index} for stable, its disk has "
@@ -206,7 +210,9 @@ def what_is_handed_out_can_be_applied(member_id: MemberId, member: Member) -> It
     node, last = memory.node, memory.to_apply[-1]
     if node.unstable.snapshot is not None:
         yield f"member {member_id} is to apply {last.sentence()} while a snapshot waits"
-    if node.config.async_storage_writes and not has(member.disk.synced.log, last.index, last.term):
+    if node.config.async_storage_writes and not has_entry(
+        member.disk.synced.log, last.index, last.term
+    ):
         yield f"member {member_id} is to apply {last.sentence()}, which is not on its disk"
 
 
@@ -244,7 +250,7 @@ def a_candidate_asks_once_its_term_is_durable(
         if memory is None:
             return
         held = [*memory.node.outbox, *(m for write in memory.writes for m in write.messages)]
-        for message in sent(seen.before, seen.after, MessageType.VOTE):
+        for message in sent_messages(seen.before, seen.after, MessageType.VOTE):
             if message.term > member.disk.synced.term and message not in held:
                 yield f"{message.sentence()}: that term is not on the disk of its sender yet"
 

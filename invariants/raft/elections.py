@@ -8,11 +8,11 @@ from functools import partial
 from attrs import frozen
 
 from wavetank.invariants.invariant import always, history, transition
-from wavetank.invariants.raft.majorities import (
+from wavetank.invariants.raft.quorums import (
     Members,
+    changed_nodes,
     is_quorum,
     members_of,
-    nodes_changed,
     voters_in,
 )
 from wavetank.model.frozen_map import FrozenMap
@@ -51,7 +51,7 @@ def election_safety(
     return leaders.set(seen.term, seen.member)
 
 
-def _vote(seen: Observation) -> tuple[MemberId, Term, MemberId] | None:
+def _granted_vote(seen: Observation) -> tuple[MemberId, Term, MemberId] | None:
     """(voter, term, candidate) when a vote was given."""
     if not isinstance(seen, Promised) or seen.message.type is not MessageType.VOTE_RESP:
         return None
@@ -65,7 +65,7 @@ def one_vote_a_term(
     votes: FrozenMap[tuple[MemberId, Term], MemberId], seen: Observation
 ) -> Generator[str, None, FrozenMap[tuple[MemberId, Term], MemberId]]:
     """A member votes for at most one candidate a term, also across its restarts."""
-    vote = _vote(seen)
+    vote = _granted_vote(seen)
     if vote is None:
         return votes
     voter, term, candidate = vote
@@ -92,7 +92,7 @@ def elected_by_a_quorum_of_voters(
     given: GivenVotes, seen: Observation
 ) -> Generator[str, None, GivenVotes]:
     """Who is elected was given the votes of a majority of voters in that term, of both halves."""
-    vote = _vote(seen)
+    vote = _granted_vote(seen)
     if vote is not None:
         voter, term, candidate = vote
         voters = given.voters.get((term, candidate), ())
@@ -114,7 +114,7 @@ def only_voters_stand_for_election(
 ) -> Iterator[str]:
     """Who becomes a candidate is a voter of the configuration that it has applied."""
     standing = (Role.PRE_CANDIDATE, Role.CANDIDATE)
-    for member_id, old, new in nodes_changed(before, after):
+    for member_id, old, new in changed_nodes(before, after):
         if new.role in standing and old.role not in standing:
             voters = voters_in(new.configuration)
             if member_id not in voters:
@@ -126,7 +126,7 @@ def pre_candidates_keep_term_and_vote(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
     """Asking whether it could win changes neither a member's term nor its vote."""
-    for member_id, old, new in nodes_changed(before, after):
+    for member_id, old, new in changed_nodes(before, after):
         asks_first = new.role is Role.PRE_CANDIDATE and old.role is not Role.PRE_CANDIDATE
         if asks_first and (new.term, new.vote) != (old.term, old.vote):
             yield (
@@ -140,7 +140,7 @@ def a_transferee_has_caught_up(
     before: RaftGroup, action: Action, after: RaftGroup
 ) -> Iterator[str]:
     """Who is told to stand at once has all that is then in the log of the leader that says so."""
-    for source, _, leader in nodes_changed(before.members, after.members):
+    for source, _, leader in changed_nodes(before.members, after.members):
         target = leader.transferee
         if target == NONE:
             continue
@@ -163,7 +163,7 @@ def a_transferring_leader_takes_no_proposals(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
     """While a leader hands over, its log does not grow."""
-    for member_id, old, new in nodes_changed(before, after):
+    for member_id, old, new in changed_nodes(before, after):
         hands_over = NONE != old.transferee == new.transferee and old.term == new.term
         if hands_over and new.log.last_index > old.log.last_index:
             yield (

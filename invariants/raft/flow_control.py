@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.raft.inputs import TICK, goes_on_leading, of_inputs, sent
+from wavetank.invariants.raft.inputs import TICK, input_invariant, remains_leader, sent_messages
 from wavetank.model.raft.log import Entry, Explicit, Log
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
@@ -16,7 +16,7 @@ from wavetank.model.raft.node import Node
 from wavetank.model.raft.progress import ProgressState as State
 
 
-def _field(value: int | bytes) -> bytes:
+def _encode_field(value: int | bytes) -> bytes:
     """One field of a protocol buffer; its tag is one byte, whichever."""
     number, content = (value, b"") if isinstance(value, int) else (len(value), value)
     digits = [number % 128]
@@ -32,11 +32,11 @@ def payload_of(entry: Entry) -> bytes:
         if isinstance(data, Explicit):
             return b""
         return data.encode() if isinstance(data, str) else bytes(data.size())  # type: ignore[attr-defined]
-    singles = [_field(0) + _field(each.node) for each in change.changes]
+    singles = [_encode_field(0) + _encode_field(each.node) for each in change.changes]
     if change.v1:
         return singles[0]
     has_transition = isinstance(data, Explicit) or not change.leaves_joint
-    return _field(0) * has_transition + b"".join(map(_field, singles))
+    return _encode_field(0) * has_transition + b"".join(map(_encode_field, singles))
 
 
 def encoded_size(entry: Entry) -> int:
@@ -45,14 +45,14 @@ def encoded_size(entry: Entry) -> int:
         entry.change is not None or isinstance(entry.data, Explicit),
         payload_of(entry),
     )
-    head = _field(0) * has_type + _field(entry.term) + _field(entry.index)
-    return len(head + (payload and _field(payload)))
+    head = _encode_field(0) * has_type + _encode_field(entry.term) + _encode_field(entry.index)
+    return len(head + (payload and _encode_field(payload)))
 
 
-@of_inputs(Type.PROP, source="etcd-io/raft raft.go MaxUncommittedEntriesSize")
+@input_invariant(Type.PROP, source="etcd-io/raft raft.go MaxUncommittedEntriesSize")
 def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Iterator[str]:
     """What a leader appends is counted by its payload, and is just what fits the limit."""
-    if not goes_on_leading(old, new):
+    if not remains_leader(old, new):
         return
     appended = new.log.entries[len(old.log.entries) :]
     size = sum(len(payload_of(each)) for each in appended or given.entries)
@@ -66,10 +66,10 @@ def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Itera
         yield f"drops a proposal of {size} bytes, with {used} of {limit} uncommitted"
 
 
-@of_inputs(Type.SNAP_STATUS, Type.UNREACHABLE, source="etcd-io/raft design.md: Progress")
+@input_invariant(Type.SNAP_STATUS, Type.UNREACHABLE, source="etcd-io/raft design.md: Progress")
 def a_report_makes_a_leader_probe(old: Node, given: Message, new: Node) -> Iterator[str]:
     """After a snapshot that has arrived a leader probes behind it, else behind what is matched."""
-    if not goes_on_leading(old, new) or given.source not in old.progress:
+    if not remains_leader(old, new) or given.source not in old.progress:
         return
     was, now = old.progress[given.source], new.progress[given.source]
     is_of_snapshot = given.type is Type.SNAP_STATUS
@@ -83,28 +83,30 @@ def a_report_makes_a_leader_probe(old: Node, given: Message, new: Node) -> Itera
         yield f"believes that {given.source} was told of commit index {now.sent_commit}"
 
 
-@of_inputs(Type.APP_RESP, source="etcd-io/raft design.md: Progress; tracker/progress.go")
+@input_invariant(Type.APP_RESP, source="etcd-io/raft design.md: Progress; tracker/progress.go")
 def only_news_move_a_followers_progress(old: Node, given: Message, new: Node) -> Iterator[str]:
     """An outdated rejection does nothing; a follower needs no snapshot once the log reaches it."""
     was = old.progress.get(given.source)
     if was is None or not (given.reject or was.state is State.SNAPSHOT):
         return
-    if given.term != old.term or not goes_on_leading(old, new):
+    if given.term != old.term or not remains_leader(old, new):
         return
     now = new.progress[given.source]
     if given.reject:
         streams = was.state is State.REPLICATE
         is_news = given.index > was.match if streams else given.index == was.next - 1
-        has_moved = (now.state, now.next) != (was.state, was.next) or sent(old, new, Type.APP)
+        has_moved = (now.state, now.next) != (was.state, was.next) or sent_messages(
+            old, new, Type.APP
+        )
         if has_moved and not is_news:
             yield f"heeds {given.sentence()}, which is outdated"
     elif (now.state is State.REPLICATE) != (was.match < given.index >= old.log.compacted):
         yield f"has {given.source} in {now.state.value} after {given.sentence()}"
-    elif any(each.target == given.source for each in sent(old, new, Type.SNAP)):
+    elif any(each.target == given.source for each in sent_messages(old, new, Type.SNAP)):
         yield f"sends another snapshot after {given.sentence()}"
 
 
-def _last_that_may_match(log: Log, index: int, term: int) -> tuple[int, int]:
+def _find_conflict_by_term(log: Log, index: int, term: int) -> tuple[int, int]:
     """Index and term of the last entry that is later in neither; term 0 where it is compacted."""
     known = [(log.compacted, log.compacted and log.compacted_term)]
     known += [(entry.index, entry.term) for entry in log.entries]
@@ -112,27 +114,31 @@ def _last_that_may_match(log: Log, index: int, term: int) -> tuple[int, int]:
     return max(fitting, default=(min(index, log.compacted - 1), 0))
 
 
-@of_inputs(Type.APP, Type.APP_RESP, source="Raft paper, section 5.3; log.go findConflictByTerm")
+@input_invariant(
+    Type.APP, Type.APP_RESP, source="Raft paper, section 5.3; log.go findConflictByTerm"
+)
 def a_rejection_skips_whole_terms(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A follower names the last entry that may match, and its leader probes no later than that."""
     if given.type is Type.APP:
-        for answer in sent(old, new, Type.APP_RESP) if new.log is old.log else ():
-            due = _last_that_may_match(old.log, given.index, given.log_term)
+        for answer in sent_messages(old, new, Type.APP_RESP) if new.log is old.log else ():
+            due = _find_conflict_by_term(old.log, given.index, given.log_term)
             if answer.reject and (answer.reject_hint, answer.log_term) != due:
                 yield f"answers {answer.sentence()}; the last that may match is {due[1]}/{due[0]}"
     elif given.reject and given.log_term:
-        last, _ = _last_that_may_match(old.log, given.reject_hint, given.log_term)
-        for probe in sent(old, new, Type.APP):
+        last, _ = _find_conflict_by_term(old.log, given.reject_hint, given.log_term)
+        for probe in sent_messages(old, new, Type.APP):
             if probe.index > max(last, old.progress[probe.target].match):
                 yield f"probes at {probe.index} after {given.sentence()}; {last} at most may match"
 
 
-@of_inputs(TICK, Type.PROP, Type.APP_RESP, Type.HEARTBEAT_RESP, source="tracker/progress.go")
+@input_invariant(TICK, Type.PROP, Type.APP_RESP, Type.HEARTBEAT_RESP, source="tracker/progress.go")
 def a_leader_knows_what_it_has_sent(old: Node, given: Message, new: Node) -> Iterator[str]:
     """It notes the commit index that is on its way, and has one probe or a window in flight."""
-    if new.outbox is old.outbox or not goes_on_leading(old, new):
+    if new.outbox is old.outbox or not remains_leader(old, new):
         return
-    last = {each.target: each for each in sent(old, new, Type.APP, Type.HEARTBEAT, Type.SNAP)}
+    last = {
+        each.target: each for each in sent_messages(old, new, Type.APP, Type.HEARTBEAT, Type.SNAP)
+    }
     for peer, message in last.items():
         now = new.progress[peer]
         if message.type is Type.SNAP:
@@ -143,33 +149,33 @@ def a_leader_knows_what_it_has_sent(old: Node, given: Message, new: Node) -> Ite
         elif message.type is Type.APP and now.state is State.PROBE:
             if now.paused != bool(message.entries):
                 yield f"{'waits' if now.paused else 'does not wait'} after {message.sentence()}"
-        elif message.entries and _fill_the_window(new, now.inflights[:-1]):
+        elif message.entries and _is_window_full(new, now.inflights[:-1]):
             yield f"sends {message.sentence()}, though as much as allowed is in flight"
 
 
-def _fill_the_window(node: Node, inflights: tuple[tuple[int, int], ...]) -> bool:
+def _is_window_full(node: Node, inflights: tuple[tuple[int, int], ...]) -> bool:
     most = node.config.max_inflight_bytes
     is_heavy = most is not None and sum(size for _, size in inflights) >= most
     return is_heavy or len(inflights) >= node.config.max_inflight
 
 
-@of_inputs(Type.APP_RESP, Type.HEARTBEAT_RESP, source="etcd-io/raft design.md: Flow Control")
+@input_invariant(Type.APP_RESP, Type.HEARTBEAT_RESP, source="etcd-io/raft design.md: Flow Control")
 def an_answer_sets_the_flow_going(old: Node, given: Message, new: Node) -> Iterator[str]:
     """Who acknowledges is sent all that the window allows, and nothing that it cannot use."""
     peer = given.source
     if given.reject or given.term != old.term or peer == old.id or peer not in old.progress:
         return
-    if not goes_on_leading(old, new) or new.progress[peer].state is State.SNAPSHOT:
+    if not remains_leader(old, new) or new.progress[peer].state is State.SNAPSHOT:
         return
     was, now = old.progress[peer], new.progress[peer]
-    appends = [each for each in sent(old, new, Type.APP) if each.target == peer]
+    appends = [each for each in sent_messages(old, new, Type.APP) if each.target == peer]
     if given.type is Type.HEARTBEAT_RESP:
         if was.state is State.PROBE and not appends:
             yield f"does not probe {peer}, which answers heartbeats"
     elif was.state is State.PROBE and (now.state is State.PROBE) != (given.index < was.match):
         yield f"has {peer} in {now.state.value} after {given.sentence()}"
     elif given.index > was.match:
-        if now.next <= new.log.last_index and not _fill_the_window(new, now.inflights):
+        if now.next <= new.log.last_index and not _is_window_full(new, now.inflights):
             yield f"could send {now.next} to {peer}, and does not"
         has_news = new.commit > old.commit or was.sent_commit < min(new.commit, now.next - 1)
         if appends and not appends[0].entries and not has_news and was.state is not State.SNAPSHOT:

@@ -10,22 +10,22 @@ from collections.abc import Callable, Iterator
 from functools import wraps
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.raft.majorities import Members, members_of
+from wavetank.invariants.raft.quorums import Members, members_of
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node, Role
 from wavetank.model.world import Action
 
-Check = Callable[[Node, Message, Node], Iterator[str]]
+InputCheck = Callable[[Node, Message, Node], Iterator[str]]
 
 TICK = MessageType.BEAT
 """How a tick is told among the inputs; an election timer that fires is a MsgHup."""
 
 
-def of_inputs(*kinds: MessageType, source: str) -> Callable[[Check], Check]:
+def input_invariant(*kinds: MessageType, source: str) -> Callable[[InputCheck], InputCheck]:
     """Declare ``check(node before, input, node after)`` of inputs of these kinds; none: of all."""
 
-    def declare(check: Check) -> Check:
+    def declare(check: InputCheck) -> InputCheck:
         @wraps(check)
         def asked(
             before: Members, action: Action, after: Members, observed: tuple[Handled, ...]
@@ -41,12 +41,12 @@ def of_inputs(*kinds: MessageType, source: str) -> Callable[[Check], Check]:
     return declare
 
 
-def sent(old: Node, new: Node, *kinds: MessageType) -> list[Message]:
+def sent_messages(old: Node, new: Node, *kinds: MessageType) -> list[Message]:
     """The messages of these kinds that the input has made the node send, now or after a sync."""
     fresh = new.outbox[len(old.outbox) :] + new.after_append[len(old.after_append) :]
     return [message for message in fresh if message.type in kinds]
 
 
-def goes_on_leading(old: Node, new: Node) -> bool:
+def remains_leader(old: Node, new: Node) -> bool:
     """Whether it leads before the input and after it."""
     return old.role is Role.LEADER and new.role is Role.LEADER

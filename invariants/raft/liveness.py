@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Generator, Hashable, Iterator
 from itertools import combinations
 
-from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import eventually
-from wavetank.invariants.raft.majorities import (
-    everybody_in,
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.raft.quorums import (
     is_quorum,
-    leads_within,
+    is_voting_leader,
+    members_in,
     nodes_of,
     voters_in,
 )
@@ -23,39 +23,40 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.node import NONE, Node, Role
 from wavetank.model.sorts import MemberId
 
-ROUNDS = 40
+BASE_ROUNDS = 40
 
-PLAIN_TIMEOUT = 7
+DEFAULT_MAX_ELECTION_TICKS = 7
 """Ticks within which every election timer of the plain group fires."""
 
-LASTING = 16
+STABLE_LEADER_ROUNDS = 16
 """More than two election timeouts: a member that nobody leads stands within one."""
 
 
 def rounds_to_settle(group: RaftGroup) -> int:
-    """``ROUNDS``; more in proportion where timeouts are longer, and for work that has piled up.
+    """``BASE_ROUNDS``; more in proportion where timeouts are longer, and for work that has piled
+    up.
 
     The narrowest window carries an entry a round; the slowest application applies one.
     """
-    longest = max(group.config.election_timeout + len(group.ids), PLAIN_TIMEOUT)
+    longest = max(group.config.election_timeout + len(group.ids), DEFAULT_MAX_ELECTION_TICKS)
     disks = [member.disk.written for member in group.members.values()]
     entries = max(disk.log.last_index for disk in disks) - min(disk.commit for disk in disks)
     writes = max(len(each.memory.writes) if each.memory else 0 for each in group.members.values())
-    return ROUNDS * longest // PLAIN_TIMEOUT + entries + writes
+    return BASE_ROUNDS * longest // DEFAULT_MAX_ELECTION_TICKS + entries + writes
 
 
-def _leader(group: RaftGroup) -> Node | None:
+def _current_leader(group: RaftGroup) -> Node | None:
     """Who leads the latest term, if anybody does."""
     leaders = [node for node in nodes_of(group.members) if node.role is Role.LEADER]
     return max(leaders, key=lambda node: node.term, default=None)
 
 
-def _followers(group: RaftGroup, leader: Node) -> list[MemberId]:
+def _surviving_members(group: RaftGroup, leader: Node) -> list[MemberId]:
     """The members, but for a minority that never comes back."""
-    return sorted(everybody_in(leader.configuration) - {*group.gone()})
+    return sorted(members_in(leader.configuration) - {*group.gone()})
 
 
-def _outsiders_may_disturb(group: RaftGroup) -> bool:
+def _has_disruptive_server(group: RaftGroup) -> bool:
     """Whether a server that is no member any more may unseat every leader there will be.
 
     It does so where it does not know that it was removed, and PreVote and CheckQuorum are off
@@ -66,12 +67,12 @@ def _outsiders_may_disturb(group: RaftGroup) -> bool:
     nodes = nodes_of(group.members)
     latest = max(nodes, key=lambda node: node.applied).configuration if nodes else Configuration()
     return any(
-        node.id not in everybody_in(latest) and node.id in voters_in(node.configuration)
+        node.id not in members_in(latest) and node.id in voters_in(node.configuration)
         for node in nodes
     )
 
 
-def _some_quorum_is_connected(group: RaftGroup) -> bool:
+def _has_connected_quorum(group: RaftGroup) -> bool:
     """Whether there is a quorum of which every two members reach each other, both ways."""
     if not group.broken:
         return True
@@ -87,7 +88,7 @@ def _some_quorum_is_connected(group: RaftGroup) -> bool:
     )
 
 
-def _is_left_behind(group: RaftGroup) -> bool:
+def _is_stuck_after_leader_removal(group: RaftGroup) -> bool:
     """Whether the members that stay need, as far as they know, votes that they will never get.
 
     A leader that removes itself, or gives up its vote, applies that first and steps down. Those
@@ -97,25 +98,25 @@ def _is_left_behind(group: RaftGroup) -> bool:
     """
     nodes = nodes_of(group.members)
     furthest = max(nodes, key=lambda node: node.applied, default=None)
-    if furthest is None or _leader(group) is not None:
+    if furthest is None or _current_leader(group) is not None:
         return False
     voters = voters_in(furthest.configuration)
     stay = [node for node in nodes if node.id in voters]
-    best = max(map(_end_of_log, stay), default=None)
-    return not any(is_quorum(n.configuration, voters) for n in stay if _end_of_log(n) == best)
+    best = max(map(_last_entry_id, stay), default=None)
+    return not any(is_quorum(n.configuration, voters) for n in stay if _last_entry_id(n) == best)
 
 
-def _end_of_log(node: Node) -> tuple[int, int]:
+def _last_entry_id(node: Node) -> tuple[int, int]:
     return node.log.last_term, node.log.last_index
 
 
-def _owed(leader: Node) -> int:
+def _required_commit_index(leader: Node) -> int:
     """How far a leader must commit its log.
 
     One that stays without a vote does not count again what was acknowledged before it lost that
     (raft.go ``switchToConfig``), and no further acknowledgement need come.
     """
-    return leader.log.last_index if leads_within(leader) else leader.commit
+    return leader.log.last_index if is_voting_leader(leader) else leader.commit
 
 
 @eventually(
@@ -126,7 +127,7 @@ def _owed(leader: Node) -> int:
 )
 def a_group_outlives_its_leaders_leaving(group: RaftGroup) -> Iterator[str]:
     """Who stays when a leader removes itself is led again. Not so with two voters in etcd."""
-    if not group.broken and _is_left_behind(group):
+    if not group.broken and _is_stuck_after_leader_removal(group):
         yield "nobody leads: who stays counts on votes of members that have left"
 
 
@@ -136,13 +137,13 @@ def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
 
     Not asked of those whom a leader has left behind (W3), see ``docs/raft.md``.
     """
-    if group.broken or _outsiders_may_disturb(group) or _is_left_behind(group):
+    if group.broken or _has_disruptive_server(group) or _is_stuck_after_leader_removal(group):
         return
-    leader = _leader(group)
+    leader = _current_leader(group)
     if leader is None:
         yield "nobody leads"
         return
-    for member_id in _followers(group, leader):
+    for member_id in _surviving_members(group, leader):
         node = group.node(member_id)
         if node is None or node.leader != leader.id:
             yield f"member {member_id} does not follow {leader.id}"
@@ -151,8 +152,8 @@ def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
 @eventually(
     "raft",
     source="dissertation 4.2.3 and 9.6; Howard and Abraham 2020; etcd-io/raft raft.go",
-    within=lambda group: ROUNDS + rounds_to_settle(group),
-    lasting=LASTING,
+    within=lambda group: BASE_ROUNDS + rounds_to_settle(group),
+    lasting=STABLE_LEADER_ROUNDS,
 )
 def a_leader_stays(group: RaftGroup) -> Generator[str, None, Hashable]:
     """With PreVote and CheckQuorum a leader is found that commits, and nobody unseats it.
@@ -161,9 +162,9 @@ def a_leader_stays(group: RaftGroup) -> Generator[str, None, Hashable]:
     """
     if not (group.config.pre_vote and group.config.check_quorum):
         return None
-    if not _some_quorum_is_connected(group) or _is_left_behind(group):
+    if not _has_connected_quorum(group) or _is_stuck_after_leader_removal(group):
         return None
-    leader = _leader(group)
+    leader = _current_leader(group)
     if leader is None:
         yield "nobody leads"
         return None
@@ -175,24 +176,24 @@ def a_leader_stays(group: RaftGroup) -> Generator[str, None, Hashable]:
 @eventually("raft", source="Raft paper, section 5.3: followers catch up", within=rounds_to_settle)
 def members_converge(group: RaftGroup) -> Iterator[str]:
     """All members have the same log as their leader, all of it committed and applied."""
-    if group.broken or _outsiders_may_disturb(group) or _is_left_behind(group):
+    if group.broken or _has_disruptive_server(group) or _is_stuck_after_leader_removal(group):
         return
-    leader = _leader(group)
+    leader = _current_leader(group)
     if leader is None:
         yield "nobody leads"
         return
     last = (leader.log.last_index, leader.log.last_term)
-    for member_id in _followers(group, leader):
+    for member_id in _surviving_members(group, leader):
         node = group.node(member_id)
         if node is None or (node.log.last_index, node.log.last_term) != last:
-            has = "nothing" if node is None else _entries(node)
+            has = "nothing" if node is None else _format_entry_count(node)
             yield f"member {member_id} has {has}, its leader {last[0]}"
-        elif node.applied < _owed(leader):
-            yield f"member {node.id} has applied {node.applied} of {_entries(node)}"
+        elif node.applied < _required_commit_index(leader):
+            yield f"member {node.id} has applied {node.applied} of {_format_entry_count(node)}"
 
 
-def _entries(node: Node) -> str:
-    return counted(node.log.last_index, "entry", "entries")
+def _format_entry_count(node: Node) -> str:
+    return format_count(node.log.last_index, "entry", "entries")
 
 
 @eventually(
@@ -204,11 +205,11 @@ def joint_configurations_are_left(group: RaftGroup) -> Iterator[str]:
     Not asked once a transfer of the leadership was: a leader that hands over drops its own proposal
     to leave, and makes it again only when it applies another entry (raft.go ``appliedTo``).
     """
-    leader = _leader(group)
+    leader = _current_leader(group)
     if (
         leader is None
         or group.broken
-        or _outsiders_may_disturb(group)
+        or _has_disruptive_server(group)
         or group.used.get("transfers")
     ):
         return
@@ -224,17 +225,17 @@ def nothing_waits_for_ever(group: RaftGroup) -> Iterator[str]:
     Not asked of reads once the members have changed: etcd looks at them again only when an answer
     comes, and nobody may be left to give one.
     """
-    leader = _leader(group)
-    if leader is None or group.broken or _outsiders_may_disturb(group):
+    leader = _current_leader(group)
+    if leader is None or group.broken or _has_disruptive_server(group):
         return
     waiting = len(leader.pending_reads) + len(leader.postponed_reads)
     if waiting and group.used.get("reads") and not group.used.get("changes"):
-        yield f"leader {leader.id} has {counted(waiting, 'read')} to confirm"
+        yield f"leader {leader.id} has {format_count(waiting, 'read')} to confirm"
     if leader.transferee != NONE:
         yield f"leader {leader.id} hands over to {leader.transferee}"
     if (
         leader.uncommitted_size
-        and _owed(leader) == leader.log.last_index
+        and _required_commit_index(leader) == leader.log.last_index
         and group.used.get("proposals")
         and group.config.max_uncommitted_size
     ):

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import always, transition
-from wavetank.invariants.raft.majorities import (
+from wavetank.invariants.raft.quorums import (
     Members,
-    changed,
-    disagreements,
+    changed_members,
+    changed_nodes,
     disks_of,
+    diverging_pairs,
     members_of,
-    nodes_changed,
 )
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.log import Log, shared_by
@@ -36,7 +36,7 @@ def _first_mismatch(left: Log, right: Log) -> Index | None:
 @always("raft", source="Raft paper, figure 3 and section 5.3", reads=members_of, when=disks_of)
 def log_matching(members: Members) -> Iterator[str]:
     """Two logs with an entry of equal index and term are identical up to that entry."""
-    for one, two in disagreements(members):
+    for one, two in diverging_pairs(members):
         left, right = members[one].disk.written.log, members[two].disk.written.log
         index = _first_mismatch(left, right)
         if index is not None:
@@ -81,7 +81,7 @@ def no_member_panics(member_id: MemberId, member: Member) -> Iterator[str]:
         yield f"member {member_id} panics: {member.memory.node.panic}"
 
 
-def _went_back(
+def _find_regressions(
     old: Node | Stable, new: Node | Stable, indexes: tuple[str, ...], where: str = ""
 ) -> Iterator[str]:
     """What has decreased, and whether the vote of a term was changed."""
@@ -97,8 +97,8 @@ def term_and_commit_never_decrease(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
     """Term, commit and applied index never go back on a running member, nor a vote in a term."""
-    for member_id, old, new in nodes_changed(before, after):
-        for words in _went_back(old, new, ("term", "commit", "applied")):
+    for member_id, old, new in changed_nodes(before, after):
+        for words in _find_regressions(old, new, ("term", "commit", "applied")):
             yield f"member {member_id}: {words}"
 
 
@@ -107,9 +107,9 @@ def term_and_commit_never_decrease(
 )
 def the_disk_never_goes_back(before: Members, action: Action, after: Members) -> Iterator[str]:
     """Term and commit on a disk never decrease, nor changes a vote in a term; restarts included."""
-    for member_id, was, now in changed(before, after):
+    for member_id, was, now in changed_members(before, after):
         if was.disk.synced is not now.disk.synced:
-            for words in _went_back(
+            for words in _find_regressions(
                 was.disk.synced, now.disk.synced, ("term", "commit"), " on disk"
             ):
                 yield f"member {member_id}: {words}"
@@ -118,7 +118,7 @@ def the_disk_never_goes_back(before: Members, action: Action, after: Members) ->
 @transition("raft", source="Raft paper, figure 3: leader append-only", reads=members_of)
 def leader_append_only(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A leader never overwrites or deletes entries of its own log, but by compaction."""
-    for member_id, old, new in nodes_changed(before, after):
+    for member_id, old, new in changed_nodes(before, after):
         leads = old.role is Role.LEADER and new.role is Role.LEADER and old.term == new.term
         if leads and new.log is not old.log:
             first = max(old.log.compacted, new.log.compacted)
@@ -132,7 +132,7 @@ def leader_append_only(before: Members, action: Action, after: Members) -> Itera
 )
 def committed_entries_are_kept(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A running member never loses or changes an entry that it knows committed."""
-    for member_id, old, new in nodes_changed(before, after):
+    for member_id, old, new in changed_nodes(before, after):
         if new.log is old.log:
             continue
         first = max(old.log.compacted, new.log.compacted)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import always, transition
-from wavetank.invariants.raft.majorities import (
+from wavetank.invariants.raft.quorums import (
     Members,
-    everybody_in,
+    changed_nodes,
+    members_in,
     members_of,
-    nodes_changed,
     voters_in,
 )
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, Configuration, Transition
@@ -89,7 +89,7 @@ def configurations_agree(members: Members) -> Iterator[str]:
             )
 
 
-def _after(now: Configuration, change: ConfChange) -> Configuration:
+def _apply_conf_change(now: Configuration, change: ConfChange) -> Configuration:
     """The specification: everybody has a part, and a change gives some another one, or none.
 
     What has no meaning where it is applied changes nothing.
@@ -114,13 +114,13 @@ def _after(now: Configuration, change: ConfChange) -> Configuration:
 @transition("raft", source="dissertation 4.1 to 4.3; etcd-io/raft ConfChangeV2", reads=members_of)
 def changes_do_what_they_say(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A configuration is what the applied changes make of it, and its leader acts on that."""
-    for member_id, old, new in nodes_changed(before, after):
+    for member_id, old, new in changed_nodes(before, after):
         is_same = new.applied == old.applied and new.configuration is old.configuration
         if is_same or new.log.compacted > old.applied:  # a snapshot brings its own
             continue
         due = old.configuration
         for entry in old.log.between(old.applied, new.applied):
-            due = due if entry.change is None else _after(due, entry.change)
+            due = due if entry.change is None else _apply_conf_change(due, entry.change)
         if new.configuration != due:
             yield (
                 f"member {member_id} has applied up to {new.applied} and is in "
@@ -142,7 +142,7 @@ def progress_matches_the_configuration(member_id: MemberId, member: Member) -> I
     node = member.memory.node
     now = node.configuration
     learners = [peer for peer, each in node.progress.items() if each.learner]
-    if set(node.progress) != everybody_in(now) or tuple(learners) != now.learners:
+    if set(node.progress) != members_in(now) or tuple(learners) != now.learners:
         yield (
             f"member {member_id} tracks {list(node.progress)}, {learners} as learners, "
             f"in {now.sentence()}"

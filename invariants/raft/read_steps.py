@@ -4,26 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.raft.inputs import goes_on_leading, of_inputs, sent
-from wavetank.invariants.raft.majorities import is_quorum, voters_in
+from wavetank.invariants.raft.inputs import input_invariant, remains_leader, sent_messages
+from wavetank.invariants.raft.quorums import is_quorum, voters_in
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, ReadOnly, Role
 
-OF_READS = (Type.READ_INDEX, Type.READ_INDEX_RESP, Type.HEARTBEAT_RESP, Type.APP_RESP)
+READ_INPUT_TYPES = (Type.READ_INDEX, Type.READ_INDEX_RESP, Type.HEARTBEAT_RESP, Type.APP_RESP)
 
 
-def _answered(old: Node, new: Node) -> list[tuple[str, int]]:
+def _released_reads(old: Node, new: Node) -> list[tuple[str, int]]:
     """The reads that may be served now, here or by who has asked, each with its index."""
     here = [(read.context, read.index) for read in new.ready_reads[len(old.ready_reads) :]]
-    return [*here, *((m.context, m.index) for m in sent(old, new, Type.READ_INDEX_RESP))]
+    return [*here, *((m.context, m.index) for m in sent_messages(old, new, Type.READ_INDEX_RESP))]
 
 
-@of_inputs(*OF_READS, source="dissertation, section 6.4, steps 1 to 3")
+@input_invariant(*READ_INPUT_TYPES, source="dissertation, section 6.4, steps 1 to 3")
 def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A read has the commit index of its arrival, and is answered when a quorum was heard since."""
-    answered = _answered(old, new)
-    if any(each.target == old.id for each in sent(old, new, Type.READ_INDEX_RESP)):
+    answered = _released_reads(old, new)
+    if any(each.target == old.id for each in sent_messages(old, new, Type.READ_INDEX_RESP)):
         yield "sends itself the answer to a read, which a leader ignores"
     if old.role is not Role.LEADER:
         told = [(given.context, given.index)] if given.type is Type.READ_INDEX_RESP else []
@@ -40,7 +40,7 @@ def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[st
     heard = len(old.pending_reads) if given.type is Type.HEARTBEAT_RESP else 0
     if heard and given.context.isdigit():
         heard = int(given.context) - old.confirmed_reads
-        if goes_on_leading(old, new) and new.confirmed_reads != old.confirmed_reads + len(answered):
+        if remains_leader(old, new) and new.confirmed_reads != old.confirmed_reads + len(answered):
             yield "loses count of its reads, so that an old answer will confirm a new one"
     confirmed = 0
     for number, read in enumerate(old.pending_reads, start=1):
@@ -59,18 +59,20 @@ def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[st
             yield f"answers {context} with index {index}, which no quorum has confirmed"
 
 
-@of_inputs(*OF_READS, source="etcd-io/raft raft.go MsgReadIndex")
+@input_invariant(*READ_INPUT_TYPES, source="etcd-io/raft raft.go MsgReadIndex")
 def no_read_is_lost(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A follower passes a read on; with a leader that stays, each waits or is answered."""
     is_asked = given.type is Type.READ_INDEX
-    if goes_on_leading(old, new):
+    if remains_leader(old, new):
         had = len(old.pending_reads) + len(old.postponed_reads) + is_asked
-        has = len(new.pending_reads) + len(new.postponed_reads) + len(_answered(old, new))
+        has = len(new.pending_reads) + len(new.postponed_reads) + len(_released_reads(old, new))
         if has != had:
             yield f"was asked for {had} reads; {has} wait or are answered"
     elif old.role is Role.FOLLOWER and old.leader != NONE:
-        if is_asked and [m.target for m in sent(old, new, Type.READ_INDEX)] != [old.leader]:
+        if is_asked and [m.target for m in sent_messages(old, new, Type.READ_INDEX)] != [
+            old.leader
+        ]:
             yield f"does not pass {given.context} on to {old.leader}"
         is_answer = given.type is Type.READ_INDEX_RESP and given.term == old.term
-        if is_answer and not _answered(old, new):
+        if is_answer and not _released_reads(old, new):
             yield f"drops the answer to {given.context}"

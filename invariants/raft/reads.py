@@ -20,8 +20,8 @@ from wavetank.model.raft.group.observed import (
 from wavetank.model.raft.message import MessageType
 from wavetank.model.world import Observation
 
-SEEN = (BecameLeader, Committed, ReadInvoked, ReadConfirmed)
-ASKED = MessageType.READ_INDEX
+READ_OBSERVATIONS = (BecameLeader, Committed, ReadInvoked, ReadConfirmed)
+READ_REQUEST_TYPE = MessageType.READ_INDEX
 
 
 @frozen
@@ -59,12 +59,12 @@ class ReadFloors:
         return seen.term in self.lone and committed.get(seen.term, 0) < self.own.get(seen.term, inf)
 
 
-def _noted(floors: ReadFloors, seen: Observation) -> ReadFloors:
+def _update_floors(floors: ReadFloors, seen: Observation) -> ReadFloors:
     """The floors after an observation. A read that is asked again keeps its first floor."""
     if isinstance(seen, BecameLeader):
         alone = len(seen.configuration.voters) == 1 and not seen.configuration.outgoing
         return evolve(floors, lone=floors.lone | {seen.term}) if alone else floors
-    if isinstance(seen, Handled) and seen.given.type is ASKED:
+    if isinstance(seen, Handled) and seen.given.type is READ_REQUEST_TYPE:
         node, now = seen.before, seen.before.configuration
         if node.leader == node.id not in now.voters and len(now.voters) == 1 and not now.outgoing:
             return evolve(floors, usurped=floors.usurped | {seen.given.context})
@@ -89,7 +89,7 @@ def _noted(floors: ReadFloors, seen: Observation) -> ReadFloors:
     return floors
 
 
-def _stale(floors: ReadFloors, seen: ReadConfirmed) -> str:
+def _describe_stale_read(floors: ReadFloors, seen: ReadConfirmed) -> str:
     floor = floors.floors.get(seen.context, 0)
     if seen.index >= floor:
         return ""
@@ -103,8 +103,8 @@ def _stale(floors: ReadFloors, seen: ReadConfirmed) -> str:
     "raft",
     source="dissertation, section 6.4; etcd-io/raft read_only.go",
     start=ReadFloors(),
-    sees=(*SEEN, Handled),
-    of=(ASKED.value,),
+    sees=(*READ_OBSERVATIONS, Handled),
+    of=(READ_REQUEST_TYPE.value,),
 )
 def read_index_is_fresh(floors: ReadFloors, seen: Observation) -> Generator[str, None, ReadFloors]:
     """A read that a quorum confirms includes all that was committed when it was asked.
@@ -117,18 +117,18 @@ def read_index_is_fresh(floors: ReadFloors, seen: Observation) -> Generator[str,
         and not seen.on_lease
         and not floors.is_answered_unasked(seen)
     ):
-        stale = _stale(floors, seen)
+        stale = _describe_stale_read(floors, seen)
         if stale:
             yield stale
-    return _noted(floors, seen)
+    return _update_floors(floors, seen)
 
 
 @history(
     "raft",
     source="dissertation, section 6.4, step 1; etcd-io/raft raft.go, IsSingleton",
     start=ReadFloors(),
-    sees=(*SEEN, Handled),
-    of=(ASKED.value,),
+    sees=(*READ_OBSERVATIONS, Handled),
+    of=(READ_REQUEST_TYPE.value,),
     anomaly="W4",
 )
 def reads_of_a_lone_voter_are_fresh(
@@ -136,17 +136,17 @@ def reads_of_a_lone_voter_are_fresh(
 ) -> Generator[str, None, ReadFloors]:
     """A read of a lone voter includes all that was committed when it was asked. Not so in etcd."""
     if isinstance(seen, ReadConfirmed) and floors.is_answered_unasked(seen):
-        stale = _stale(floors, seen)
+        stale = _describe_stale_read(floors, seen)
         if stale:
             yield stale
-    return _noted(floors, seen)
+    return _update_floors(floors, seen)
 
 
 @history(
     "raft",
     source="dissertation, section 6.4.1; etcd-io/raft issue 166",
     start=ReadFloors(),
-    sees=SEEN,
+    sees=READ_OBSERVATIONS,
     anomaly="R10",
 )
 def lease_reads_are_fresh(
@@ -154,14 +154,17 @@ def lease_reads_are_fresh(
 ) -> Generator[str, None, ReadFloors]:
     """A read that is served on a lease includes all that was committed when it was asked."""
     if isinstance(seen, ReadConfirmed) and seen.on_lease:
-        stale = _stale(floors, seen)
+        stale = _describe_stale_read(floors, seen)
         if stale:
             yield stale
-    return _noted(floors, seen)
+    return _update_floors(floors, seen)
 
 
 @history(
-    "raft", source="dissertation, section 6.4, step 1; section 5.4", start=ReadFloors(), sees=SEEN
+    "raft",
+    source="dissertation, section 6.4, step 1; section 5.4",
+    start=ReadFloors(),
+    sees=READ_OBSERVATIONS,
 )
 def lease_reads_include_their_own_term(
     floors: ReadFloors, seen: Observation
@@ -175,4 +178,4 @@ def lease_reads_include_their_own_term(
                 f"read {seen.context} may be served at index {seen.index} by member {seen.member} "
                 f"in term {seen.term}, but index {floor} was committed in that term or before"
             )
-    return _noted(floors, seen)
+    return _update_floors(floors, seen)

@@ -4,67 +4,73 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.raft.inputs import TICK, of_inputs, sent
-from wavetank.invariants.raft.majorities import is_quorum, may_stand, voters_in
+from wavetank.invariants.raft.inputs import TICK, input_invariant, sent_messages
+from wavetank.invariants.raft.quorums import can_campaign, is_quorum, voters_in
 from wavetank.model.raft.message import TRANSFER, Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, Role
 
-ASKS = (Type.VOTE, Type.PRE_VOTE)
-ANSWERS = (Type.VOTE_RESP, Type.PRE_VOTE_RESP)
-OF_A_LEADER = (Type.APP, Type.HEARTBEAT, Type.SNAP)
+VOTE_REQUESTS = (Type.VOTE, Type.PRE_VOTE)
+VOTE_RESPONSES = (Type.VOTE_RESP, Type.PRE_VOTE_RESP)
+LEADER_MESSAGES = (Type.APP, Type.HEARTBEAT, Type.SNAP)
 
 
-def _is_behind(asked: Message, node: Node) -> bool:
+def _has_older_log(asked: Message, node: Node) -> bool:
     return (asked.log_term, asked.index) < (node.log.last_term, node.log.last_index)
 
 
-def _is_against_a_lease(asked: Message, node: Node) -> bool:
+def _is_within_leader_lease(asked: Message, node: Node) -> bool:
     heard = node.leader != NONE and node.election_elapsed < node.config.election_timeout
     unseats = asked.term > node.term and asked.context != TRANSFER
     return node.config.check_quorum and heard and unseats
 
 
-def _stands(old: Node, new: Node) -> bool:
+def _campaigns(old: Node, new: Node) -> bool:
     """Whether it asks for votes, if only for its own."""
-    return bool(sent(old, new, *ASKS)) or any(m.target == new.id for m in sent(old, new, *ANSWERS))
+    return bool(sent_messages(old, new, *VOTE_REQUESTS)) or any(
+        m.target == new.id for m in sent_messages(old, new, *VOTE_RESPONSES)
+    )
 
 
-@of_inputs(*ASKS, source="Raft paper, section 5.4.1; dissertation 9.6")
+@input_invariant(*VOTE_REQUESTS, source="Raft paper, section 5.4.1; dissertation 9.6")
 def no_vote_for_an_older_log(old: Node, given: Message, new: Node) -> Iterator[str]:
     """Neither a vote nor a pre-vote is granted to a log that is older than the voter's."""
-    if _is_behind(given, old) and any(not answer.reject for answer in sent(old, new, *ANSWERS)):
+    if _has_older_log(given, old) and any(
+        not answer.reject for answer in sent_messages(old, new, *VOTE_RESPONSES)
+    ):
         last = f"{old.log.last_term}/{old.log.last_index}"
         yield f"grants {given.sentence()}, its own log ends at {last}"
 
 
-@of_inputs(*ASKS, source="dissertation 4.2.3 and 9.6")
+@input_invariant(*VOTE_REQUESTS, source="dissertation 4.2.3 and 9.6")
 def nobody_helps_to_unseat_a_leader(old: Node, given: Message, new: Node) -> Iterator[str]:
     """With CheckQuorum, who has just heard its leader ignores rivals; a pre-vote moves nobody."""
     moved = (old.term, old.vote, old.leader) != (new.term, new.vote, new.leader)
-    if _is_against_a_lease(given, old) and (moved or sent(old, new, *ANSWERS)):
+    if _is_within_leader_lease(given, old) and (moved or sent_messages(old, new, *VOTE_RESPONSES)):
         yield f"heeds {given.sentence()} within the lease of {old.leader}"
     elif moved and given.type is Type.PRE_VOTE:
         yield f"changes term, vote or leader for {given.sentence()}"
 
 
-@of_inputs(*ASKS, source="Raft paper, figure 2: RequestVote; etcd-io/raft raft.go Step")
+@input_invariant(
+    *VOTE_REQUESTS, source="Raft paper, figure 2: RequestVote; etcd-io/raft raft.go Step"
+)
 def a_candidate_is_answered(old: Node, given: Message, new: Node) -> Iterator[str]:
     """Outside a lease a good log gets the vote of a new term; a refusal tells the voter's term."""
-    if _is_against_a_lease(given, old) or (given.type is Type.VOTE and given.term < old.term):
+    if _is_within_leader_lease(given, old) or (given.type is Type.VOTE and given.term < old.term):
         return
-    answers = sent(old, new, ANSWERS[ASKS.index(given.type)])
+    answers = sent_messages(old, new, VOTE_RESPONSES[VOTE_REQUESTS.index(given.type)])
     if not answers:
         yield f"does not answer {given.sentence()}"
     is_free = given.term > old.term or (given.term == old.term and old.vote == given.source)
     for answer in answers:
-        if answer.reject and is_free and not _is_behind(given, old):
+        if answer.reject and is_free and not _has_older_log(given, old):
             yield f"refuses {given.sentence()} without a reason"
         if answer.term != (new.term if answer.reject else given.term):
             yield f"is in term {new.term} and answers {given.sentence()} for term {answer.term}"
 
 
-@of_inputs(TICK, *OF_A_LEADER, source="Raft paper, section 5.2")
+@input_invariant(TICK, *LEADER_MESSAGES, source="Raft paper, section 5.2")
 def nobody_stands_against_a_leader_it_hears(old: Node, given: Message, new: Node) -> Iterator[str]:
     """Who hears its leader follows it, and lets a whole election timeout pass before it stands."""
     if given.type is not TICK:
@@ -74,31 +80,36 @@ def nobody_stands_against_a_leader_it_hears(old: Node, given: Message, new: Node
             yield f"hears leader {given.source} and {how}"
     elif old.role is not Role.LEADER:
         waited, timeout = old.election_elapsed + 1, old.config.election_timeout
-        if new.election_elapsed > waited or (waited < timeout and _stands(old, new)):
+        if new.election_elapsed > waited or (waited < timeout and _campaigns(old, new)):
             yield f"does not wait for its election timeout, at tick {waited} of {timeout}"
 
 
-@of_inputs(Type.HUP, Type.TIMEOUT_NOW, source="dissertation 3.10 and 4.1; etcd-io/raft hup")
+@input_invariant(Type.HUP, Type.TIMEOUT_NOW, source="dissertation 3.10 and 4.1; etcd-io/raft hup")
 def who_may_stand_does(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A voter of either half stands when it is time, unless it has yet to apply a change."""
     told = old.role is Role.FOLLOWER and given.term == old.term
-    if (given.type is Type.HUP or told) and _stands(old, new) != may_stand(old):
+    if (given.type is Type.HUP or told) and _campaigns(old, new) != can_campaign(old):
         yield (
-            f"{'does not stand' if may_stand(old) else 'stands'} in {old.configuration.sentence()} "
+            f"{'does not stand' if can_campaign(old) else 'stands'} "
+            f"in {old.configuration.sentence()} "
             f"with {old.applied} of {old.commit} committed entries applied"
         )
 
 
-@of_inputs(
-    TICK, Type.HUP, Type.TIMEOUT_NOW, *ANSWERS, source="Raft paper, figure 2; dissertation 9.6"
+@input_invariant(
+    TICK,
+    Type.HUP,
+    Type.TIMEOUT_NOW,
+    *VOTE_RESPONSES,
+    source="Raft paper, figure 2; dissertation 9.6",
 )
 def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
     """Who stands tells every voter its log and term, and counts the answers to that alone."""
-    if given.type in ANSWERS and given.term <= old.term:
+    if given.type in VOTE_RESPONSES and given.term <= old.term:
         asked_as = Role.CANDIDATE if given.type is Type.VOTE_RESP else Role.PRE_CANDIDATE
         if old.role is not asked_as and (old.role, old.votes) != (new.role, new.votes):
             yield f"counts {given.sentence()} as a {old.role.value}"
-    if not _stands(old, new):
+    if not _campaigns(old, new):
         return
     if new.votes or new.leader != NONE:
         yield "stands, and keeps the votes or the leader of before"
@@ -107,17 +118,22 @@ def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
     context = TRANSFER if given.type is Type.TIMEOUT_NOW else ""
     asks_first = new.config.pre_vote and given.type in (TICK, Type.HUP)
     kind, term = (Type.PRE_VOTE, new.term + 1) if asks_first else (Type.VOTE, new.term)
-    asked, log = sent(old, new, *ASKS), new.log
+    asked, log = sent_messages(old, new, *VOTE_REQUESTS), new.log
     for voter in sorted(voters_in(new.configuration) - {new.id}):
         due = Message(kind, new.id, voter, term, log.last_term, log.last_index, context=context)
         if due not in asked:
             yield f"stands, and does not send {due.sentence()}"
 
 
-@of_inputs(Type.VOTE, Type.VOTE_RESP, source="Raft paper, figure 2; etcd-io/raft raft.go poll")
+@input_invariant(
+    Type.VOTE, Type.VOTE_RESP, source="Raft paper, figure 2; etcd-io/raft raft.go poll"
+)
 def votes_are_heeded(old: Node, given: Message, new: Node) -> Iterator[str]:
     """Who gives a vote waits a whole timeout; a candidate that cannot win any more gives up."""
-    if any(not each.reject for each in sent(old, new, Type.VOTE_RESP)) and new.election_elapsed:
+    if (
+        any(not each.reject for each in sent_messages(old, new, Type.VOTE_RESP))
+        and new.election_elapsed
+    ):
         yield f"votes for {given.source}, and lets its election timer run on"
     if new.role is Role.CANDIDATE and new.votes is not old.votes:
         left = [each for each in voters_in(new.configuration) if new.votes.get(each, True)]

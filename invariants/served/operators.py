@@ -24,46 +24,46 @@ from wavetank.model.cluster.operators import OPERATOR, LeftAlone
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
-Made = FrozenMap[str, str]
+CreatedByUid = FrozenMap[str, str]
 """By uid, the key of what the operator has made."""
 
-PASSING = ("Event", "IPAddress", "Lease", "RangeAllocation")
+IGNORED_KINDS = ("Event", "IPAddress", "Lease", "RangeAllocation")
 """Kinds that say how the operator is doing, or the cluster: they are not what it is for."""
 
 
-def _nothing(plane: ControlPlane) -> Made:
+def _no_created_objects(plane: ControlPlane) -> CreatedByUid:
     return FrozenMap()
 
 
-@ghost("served", start=_nothing, sees=(ApiEvent,))
+@ghost("served", start=_no_created_objects, sees=(ApiEvent,))
 def made_by_the_operator(
-    made: Made, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Made:
+    made: CreatedByUid, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> CreatedByUid:
     """Every object that the operator has ever created."""
-    return made_with(made, seen)
+    return record_creation(made, seen)
 
 
-def made_with(made: Made, seen: ApiEvent) -> Made:
+def record_creation(made: CreatedByUid, seen: ApiEvent) -> CreatedByUid:
     """What the operator has made, after one more write."""
     is_new = seen.by == OPERATOR and seen.verb == "created"
     return made.set(seen.uid, f"{seen.kind} {seen.key}") if is_new else made
 
 
-def present(plane: ControlPlane, made: Made) -> dict[str, Any]:
+def summarize_operator_objects(plane: ControlPlane, made: CreatedByUid) -> dict[str, Any]:
     """What there is of the operator's, by kind and key, and the custom resources that it is for.
 
     Of a custom resource only whether it is there, and whether it is being deleted. What has lost
     its owner is left out: the garbage collector takes it. A uid is told as whose it is.
     """
     objects = [kv.value for kv in plane.store.keys.values()]
-    uids = {obj.metadata.uid: f"<uid of {_called(obj)}>" for obj in objects}
+    uids = {obj.metadata.uid: f"<uid of {_display_name(obj)}>" for obj in objects}
     found: dict[str, Any] = {}
     for obj in objects:
-        if obj.metadata.uid in made and obj.kind not in PASSING:
+        if obj.metadata.uid in made and obj.kind not in IGNORED_KINDS:
             data = encode_object(obj)
             if _is_orphan(data, uids):
                 continue
-            said = _named(
+            said = _replace_uids(
                 {"labels": data["metadata"].get("labels", {}), **desired_state(data)}, uids
             )
         elif isinstance(obj, CustomResource):
@@ -72,7 +72,7 @@ def present(plane: ControlPlane, made: Made) -> dict[str, Any]:
         else:
             continue
         stem = data["metadata"].get("generateName")
-        key = _named(_called(obj), uids)
+        key = _replace_uids(_display_name(obj), uids)
         if stem:
             alike = f"{key[: -len(obj.metadata.name)]}{stem}"
             key = f"{alike}*{sum(each.startswith(f'{alike}*') for each in found)}"
@@ -80,23 +80,23 @@ def present(plane: ControlPlane, made: Made) -> dict[str, Any]:
     return found
 
 
-def _called(obj: Any) -> str:
+def _display_name(obj: Any) -> str:
     return f"{obj.kind.partition('.')[0]} {key_of(obj)}"
 
 
-UID = re.compile(r"uid-\d+")
+UID_PATTERN = re.compile(r"uid-\d+")
 """As the model's API servers make them."""
 
 
-def _named(data: Any, uids: Mapping[str, str]) -> Any:
+def _replace_uids(data: Any, uids: Mapping[str, str]) -> Any:
     """The data with uids, which depend on what else was made before, told as whose they are."""
     if isinstance(data, dict):
-        return {_named(key, uids): _named(value, uids) for key, value in data.items()}
+        return {_replace_uids(key, uids): _replace_uids(value, uids) for key, value in data.items()}
     if isinstance(data, list):
-        return [_named(item, uids) for item in data]
+        return [_replace_uids(item, uids) for item in data]
     if not isinstance(data, str):
         return data
-    return UID.sub(lambda found: uids.get(found[0], "<uid of what is gone>"), data)
+    return UID_PATTERN.sub(lambda found: uids.get(found[0], "<uid of what is gone>"), data)
 
 
 def _is_orphan(data: Mapping[str, Any], uids: Collection[str]) -> bool:
@@ -128,15 +128,17 @@ def the_end_is_as_if_nothing_had_gone_wrong(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    made: Made,
+    made: CreatedByUid,
 ) -> Iterator[str]:
     """Once faults are over, there is what there would be without them."""
     for seen in observed:
         if seen.undisturbed:
-            yield from _unlike(json_value(seen.undisturbed), present(after, made))
+            yield from _describe_differences(
+                json_value(seen.undisturbed), summarize_operator_objects(after, made)
+            )
 
 
-def _unlike(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
+def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
     for key in sorted({*expected, *found}):
         if key not in found:
             yield f"{key} is missing"
@@ -158,11 +160,11 @@ def the_operator_leaves_nothing_behind(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    made: Made,
+    made: CreatedByUid,
 ) -> Iterator[str]:
     """Where no custom resource is left, nothing is that the operator has made for them."""
     if not any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
-        for key in present(after, made):
+        for key in summarize_operator_objects(after, made):
             yield f"{key} is left, and nothing that it was made for"
 
 
@@ -177,7 +179,7 @@ def the_operator_deletes_only_its_own(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    made: Made,
+    made: CreatedByUid,
 ) -> Iterator[str]:
     """An operator deletes what it has made itself, and its own custom resources."""
     for seen in observed:

@@ -12,7 +12,7 @@ from wavetank.checks.placement import place
 from wavetank.cli import main
 from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
-from wavetank.support.deadlines import TimeIsUp, deadline
+from wavetank.support.deadlines import DeadlineExceeded, deadline
 
 FOUND = TESTS / "cli" / "regressions" / "manifests"
 
@@ -268,7 +268,7 @@ def test_a_budget_bounds_the_whole_answer(tmp_path: Path) -> None:
 
 
 def test_what_takes_too_long_is_interrupted() -> None:
-    with pytest.raises(TimeIsUp), deadline(0.05) as end:
+    with pytest.raises(DeadlineExceeded), deadline(0.05) as end:
         while True:
             pass
     assert end.passed

@@ -12,7 +12,7 @@ import pytest
 from tests.apart import Done
 from tests.paths import ROOT
 from wavetank.cli import COMMANDS, main
-from wavetank.hunts.order import Order
+from wavetank.hunts.request import HuntRequest
 from wavetank.support.errors import BadInput
 
 
@@ -223,8 +223,8 @@ def test_a_reader_that_goes_away_is_no_error(folder: Path) -> None:
 
 
 def test_what_a_hunt_is_to_do_without_never_strikes_in_it() -> None:
-    order = Order.of(world="full", without=("crash", "crash node"))
+    order = HuntRequest.of(world="full", without=("crash", "crash node"))
     assert (order.config.raft.faults["crash"], order.config.kube.faults["crash node"]) == (0, 0)
     assert order.config.raft.faults["cut"] == 1
     with pytest.raises(BadInput, match=r"--without crsh: no such fault .*did you mean 'crash'"):
-        Order.of(world="raft", without=("crsh",))
+        HuntRequest.of(world="raft", without=("crsh",))

@@ -38,17 +38,17 @@ def _without_local_constants():
 
 def hunted_actions(world, driver, seed, steps, defect=None):
     """Run a hunt, and return the number of its actions and a digest of them in order."""
-    from wavetank.hunts.hunt import Ground, hunt
-    from wavetank.hunts.order import Order
-    from wavetank.traces.codec import plain
+    from wavetank.hunts.hunt import HuntOptions, hunt
+    from wavetank.hunts.request import HuntRequest
+    from wavetank.traces.codec import to_json_data
 
-    order = Order.of(world=world, budget=str(steps), seed=seed, driver=driver, defect=defect)
+    order = HuntRequest.of(world=world, budget=str(steps), seed=seed, driver=driver, defect=defect)
     runs = []
 
     def record(run):
-        runs.append([[order.layer.name_of(action), plain(action)] for action in run.actions])
+        runs.append([[order.layer.name_of(action), to_json_data(action)] for action in run.actions])
 
-    ground = Ground(
+    ground = HuntOptions(
         order.variants, order.names, order.swarm, driver=driver, shrinks=False, on_run=record
     )
     with nullcontext() if driver in ("walk", "explore") else _without_local_constants():

@@ -28,7 +28,7 @@ def subcommands(parser):
 
 @pytest.mark.parametrize("release", RELEASES, ids=label)
 def test_every_command_accepts_its_flags(release):
-    top = cli.parser(*cli.COMMANDS)
+    top = cli.build_parser(*cli.COMMANDS)
     for command, old in frozen(release, "commands").items():
         parser = top
         for word in command.split():

@@ -167,7 +167,7 @@ def test_constructors_accept_the_arguments_of_the_first_release(run):
 
 
 OLD_FUNCTIONS = """
-from invariants.feasibility.check import objections, place_greedily
+from invariants.feasibility.placement_checker import objections, place_greedily
 from model.control_plane.listing import only_if, while_budget_lasts
 from model.raft.member_rules import CRASHES
 from model.raft.kinds import TimeOut

@@ -9,8 +9,8 @@ import pytest
 
 from tests.compat.fixtures import EXHAUSTIVE, SECOND, frozen
 from wavetank.cli import main
-from wavetank.drivers.corpus import actions_of, read_corpus, shelf_of, way_of
-from wavetank.hunts.order import Order
+from wavetank.drivers.corpus import corpus_key, decode_actions, encode_actions, read_corpus
+from wavetank.hunts.request import HuntRequest
 from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import read_trace
 
@@ -20,13 +20,13 @@ COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
 
 @pytest.mark.parametrize("model", ["raft", "etcd", "kube"])
 def test_a_corpus_opens_whole(model):
-    order, corpus = Order.of(world=model), read_corpus(SECOND / "corpus", model)
+    order, corpus = HuntRequest.of(world=model), read_corpus(SECOND / "corpus", model)
     assert len(corpus) == len(list(SECOND.glob(f"corpus/{model}-*"))) > 0
     ways = [way for shelf in corpus.values() for each in shelf.values() for way in each]
     assert ways
     for way in ways:
-        assert way_of(order.layer, actions_of(order.layer, way)) == way
-    assert shelf_of(order.layer, order.config) in corpus
+        assert encode_actions(order.layer, decode_actions(order.layer, way)) == way
+    assert corpus_key(order.layer, order.config) in corpus
 
 
 @pytest.fixture
@@ -141,11 +141,11 @@ def test_histories_get_their_verdicts():
 
 
 def test_cached_measurements_of_older_code_are_neither_reused_nor_lost(tmp_path, capsys):
-    from wavetank.mutants.campaign import Results
+    from wavetank.mutants.campaign import VerdictCache
 
     shutil.copytree(SECOND / "keep", tmp_path, dirs_exist_ok=True)
     assert main(["bench", "defects", "R3", "--keep", str(tmp_path / "defects.json")]) == 2
     assert "made with other code" in capsys.readouterr().err
-    assert Results(tmp_path / "mutants.jsonl").known == {}
+    assert VerdictCache(tmp_path / "mutants.jsonl").known == {}
     for path in (SECOND / "keep").iterdir():
         assert (tmp_path / path.name).read_bytes() == path.read_bytes()

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.conform.raft.raft import ScriptResult, run_script
+from wavetank.conform.raft.runner import ScriptResult, run_script
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node
 

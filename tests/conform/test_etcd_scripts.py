@@ -12,7 +12,7 @@ import pytest
 
 from tests.external_data import skip_reason
 from tests.paths import SHARED
-from wavetank.conform.raft.raft import find_scripts, run_script
+from wavetank.conform.raft.runner import find_scripts, run_script
 
 BESIDE = SHARED / "conformance" / "raft"
 GIVEN = os.environ.get("ETCD_RAFT_SCRIPTS")

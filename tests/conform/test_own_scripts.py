@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.conform.raft.raft import find_scripts, run_script
+from wavetank.conform.raft.runner import find_scripts, run_script
 
 SCRIPTS = find_scripts(Path(__file__).parent / "scripts")
 

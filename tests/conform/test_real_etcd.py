@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.conform.etcd.releases import DIFFERENCES, model_as
+from wavetank.conform.etcd.releases import DIFFERENCES, emulate_release
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.etcd.requests import Put, Txn
 from wavetank.real_etcd.server import find_binary
@@ -17,31 +17,34 @@ from wavetank.support.errors import BadInput
 @pytest.fixture(scope="module")
 def real() -> Iterator[Any]:
     pytest.importorskip("aetcd", reason="no client of etcd: pip install 'wavetank[etcd]'")
-    from wavetank.conform.etcd.campaign import WITH_QUOTA, connected
+    from wavetank.conform.etcd.differential import QUOTA_FLAG, start_etcd_with_client
 
     try:
         binary = find_binary()
     except BadInput as missing:
         pytest.skip(str(missing))
-    with connected(binary, WITH_QUOTA) as (server, client), model_as(server.version):
+    with (
+        start_etcd_with_client(binary, QUOTA_FLAG) as (server, client),
+        emulate_release(server.version),
+    ):
         yield server, client
 
 
 def test_the_model_answers_as_a_real_etcd(real: Any) -> None:
-    from wavetank.conform.etcd.campaign import compare
+    from wavetank.conform.etcd.differential import run_random_sequences
 
-    outcome = compare(*real, requests=400, first_seed=0)
+    outcome = run_random_sequences(*real, requests=400, first_seed=0)
     assert outcome.found is None
     assert outcome.asked.total() >= 400
 
 
 def test_a_wrong_model_is_found_out(real: Any) -> None:
-    from wavetank.conform.etcd.side_by_side import SideBySide
+    from wavetank.conform.etcd.comparison import SequenceComparison
 
     steps = [Put("a", "1"), Txn((), (Put("a", "2"), Put("b", "1")))]
-    assert SideBySide(*real).run(steps) is None
+    assert SequenceComparison(*real).run(steps) is None
     with put_back(defect_named("E23")):  # a transaction takes a revision for each of its writes
-        difference = SideBySide(*real).run(steps)
+        difference = SequenceComparison(*real).run(steps)
     assert difference is not None
     assert isinstance(difference.request, Txn)
 
@@ -49,12 +52,14 @@ def test_a_wrong_model_is_found_out(real: Any) -> None:
 def test_a_difference_that_does_not_repeat_is_told(
     real: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from wavetank.conform.etcd.campaign import compare
-    from wavetank.conform.etcd.side_by_side import Difference, SideBySide
+    from wavetank.conform.etcd.comparison import ResponseDifference, SequenceComparison
+    from wavetank.conform.etcd.differential import run_random_sequences
 
-    late, run = [Difference(Put("a", "1"), words="too late")], SideBySide.run
-    monkeypatch.setattr(SideBySide, "run", lambda *given: late.pop() if late else run(*given))
-    outcome = compare(*real, requests=1, first_seed=0)
+    late, run = [ResponseDifference(Put("a", "1"), words="too late")], SequenceComparison.run
+    monkeypatch.setattr(
+        SequenceComparison, "run", lambda *given: late.pop() if late else run(*given)
+    )
+    outcome = run_random_sequences(*real, requests=1, first_seed=0)
     assert outcome.found is None
     assert outcome.once[0].difference.words == "too late"
 

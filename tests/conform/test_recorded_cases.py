@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.conform.json_lines import json_lines
-from wavetank.conform.kubernetes.apiserver import run_sequence
-from wavetank.conform.kubernetes.baseline import mark
+from wavetank.conform.json_lines import read_json_lines
+from wavetank.conform.kubernetes.baseline import mark_responses
 from wavetank.conform.kubernetes.record.cases import read_cases
 from wavetank.conform.kubernetes.recording import read_recording
+from wavetank.conform.kubernetes.replay import replay_sequence
 from wavetank.model.apiserver.release import RELEASES, V1_20
 from wavetank.support.errors import BadInput
 
@@ -23,14 +23,14 @@ LONG = ("all-addresses", "-families", "evict-crowded", "of-all-kinds")
 def test_the_cases_are_answered_alike(name: str) -> None:
     for sequence in read_recording(RECORDED / f"{name}.jsonl.gz"):
         if not sequence.name.endswith(LONG):
-            for outcome in run_sequence(sequence, RELEASES[sequence.release]):
+            for outcome in replay_sequence(sequence, RELEASES[sequence.release]):
                 assert outcome.agrees, outcome.difference()
 
 
 def test_a_baseline_marks_just_the_answer_that_differs() -> None:
-    _, data = next(iter(json_lines(RECORDED / "storage_1.20.jsonl.gz", "a sequence")))
+    _, data = next(iter(read_json_lines(RECORDED / "storage_1.20.jsonl.gz", "a sequence")))
     data["steps"][3]["response"]["code"] = 418
-    mark(data, V1_20)
+    mark_responses(data, V1_20)
     assert [n for n, step in enumerate(data["steps"]) if "differs" in step["response"]] == [3]
 
 

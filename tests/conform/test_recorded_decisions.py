@@ -8,14 +8,14 @@ from pathlib import Path
 import pytest
 
 from wavetank.cli import main
-from wavetank.conform.controllers.recordings import ask, find_recordings, read_cases
+from wavetank.conform.controllers.decision_files import find_recordings, read_cases, run_decision
 
 OWN = Path(__file__).parent / "controllers"
 
 
 @pytest.mark.parametrize("path", find_recordings(OWN), ids=lambda path: path.stem)
 def test_recorded_decisions_are_the_models_too(path: Path) -> None:
-    for outcome in map(ask, read_cases(path)):
+    for outcome in map(run_decision, read_cases(path)):
         assert outcome.agrees, outcome.difference()
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from wavetank.conform.etcd.recording import first_difference, read_sequences
-from wavetank.conform.json_lines import json_lines, new_recording
+from wavetank.conform.json_lines import new_recording, read_json_lines
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.support.errors import BadInput
 
@@ -26,6 +26,6 @@ def test_a_recording_never_replaces_another(tmp_path: Path) -> None:
         lines.append({"a": 1})
     with pytest.raises(BadInput, match="a new file"), new_recording(path):
         pass
-    assert list(json_lines(path, "anything")) == [(1, {"a": 1})]
+    assert list(read_json_lines(path, "anything")) == [(1, {"a": 1})]
     with pytest.raises(BadInput, match=r"new\.jsonl\.gz:1: expected a line of"):
         list(read_sequences(path))

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.conform.kubernetes.apiserver import run_sequence
-from wavetank.conform.kubernetes.recording import read_recording, sequence_of
+from wavetank.conform.kubernetes.recording import parse_sequence, read_recording
+from wavetank.conform.kubernetes.replay import replay_sequence
 from wavetank.model.apiserver.release import V1_34
 from wavetank.support.errors import BadInput
 
@@ -19,10 +19,10 @@ def test_the_cases_are_answered_alike(cases: str) -> None:
     if cases == "custom":
         pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")
     for sequence in read_recording(RECORDED / f"{cases}_1.34.jsonl.gz"):
-        for outcome in run_sequence(sequence, V1_34):
+        for outcome in replay_sequence(sequence, V1_34):
             assert outcome.agrees, outcome.difference()
 
 
 def test_a_recording_of_an_unknown_plugin_is_refused() -> None:
     with pytest.raises(BadInput, match="new:3: there is no admission plugin 'Priorty'"):
-        sequence_of({"steps": [], "plugins": "+ServiceAccount -Priorty"}, "new:3")
+        parse_sequence({"steps": [], "plugins": "+ServiceAccount -Priorty"}, "new:3")

@@ -10,9 +10,9 @@ import pytest
 from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.cli import main
-from wavetank.conform.kubernetes.apiserver import run_sequence
-from wavetank.conform.kubernetes.over_http import served_api_server
-from wavetank.conform.kubernetes.recording import Sequence, read_recording
+from wavetank.conform.kubernetes.over_http import serve_api_server
+from wavetank.conform.kubernetes.recording import RequestSequence, read_recording
+from wavetank.conform.kubernetes.replay import replay_sequence
 from wavetank.model.apiserver.release import CURRENT, RELEASES, V1_20
 
 REQUESTS = Path(__file__).parent / "requests"
@@ -23,22 +23,22 @@ PUBLIC = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
 
 
 @pytest.mark.parametrize("sequence", tuple(read_recording(OWN)), ids=lambda each: each.name)
-def test_a_recorded_sequence_is_answered_alike(sequence: Sequence) -> None:
-    for outcome in run_sequence(sequence):
+def test_a_recorded_sequence_is_answered_alike(sequence: RequestSequence) -> None:
+    for outcome in replay_sequence(sequence):
         assert outcome.agrees, outcome.difference()
 
 
 @pytest.mark.parametrize("sequence", tuple(read_recording(REASONED)), ids=lambda each: each.name)
-def test_what_nobody_has_recorded_is_answered_as_the_sources_say(sequence: Sequence) -> None:
-    for outcome in run_sequence(sequence, CURRENT):
+def test_what_nobody_has_recorded_is_answered_as_the_sources_say(sequence: RequestSequence) -> None:
+    for outcome in replay_sequence(sequence, CURRENT):
         assert outcome.agrees, outcome.difference()
 
 
 @pytest.mark.parametrize("sequence", tuple(read_recording(SAMPLE)), ids=lambda each: each.name)
-def test_what_the_recorder_has_asked_is_answered_alike(sequence: Sequence) -> None:
+def test_what_the_recorder_has_asked_is_answered_alike(sequence: RequestSequence) -> None:
     if sequence.name.startswith("rules"):
         pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")
-    for outcome in run_sequence(sequence, RELEASES[sequence.release]):
+    for outcome in replay_sequence(sequence, RELEASES[sequence.release]):
         assert outcome.agrees, outcome.difference()
 
 
@@ -49,15 +49,15 @@ def test_a_recording_is_never_written_over(capsys: pytest.CaptureFixture[str]) -
 
 def test_the_served_api_server_answers_by_http_as_the_function_does() -> None:
     sequence = next(iter(read_recording(OWN)))
-    with served_api_server(V1_20) as server:
-        outcomes = run_sequence(sequence, V1_20, server)
-    assert outcomes == run_sequence(sequence)
+    with serve_api_server(V1_20) as server:
+        outcomes = replay_sequence(sequence, V1_20, server)
+    assert outcomes == replay_sequence(sequence)
     assert {"create", "watch"} <= {outcome.verb for outcome in outcomes}
 
 
 @needs(PUBLIC)
 def test_all_recorded_sequences_are_answered_alike() -> None:
-    outcomes = [each for sequence in read_recording(PUBLIC) for each in run_sequence(sequence)]
+    outcomes = [each for sequence in read_recording(PUBLIC) for each in replay_sequence(sequence)]
     differing = [each.difference() for each in outcomes if not each.agrees]
     assert len(outcomes) > 7000
     assert not differing, "\n".join(differing[:5])

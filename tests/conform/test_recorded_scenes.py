@@ -7,8 +7,8 @@ import pytest
 
 from tests.paths import ROOT
 from wavetank.cli import main
-from wavetank.conform.scenes.modelled import first_difference
-from wavetank.conform.scenes.script import read_scenes, written
+from wavetank.conform.scenes.replay import first_difference
+from wavetank.conform.scenes.script import bundled_scenes, read_scenes
 
 RECORDING = ROOT / "tests/conform/recorded/scenes_1.34.jsonl.gz"
 
@@ -22,7 +22,7 @@ def test_the_scenes_that_differ_are_those_that_the_page_names() -> None:
 
 
 def test_words_become_objects() -> None:
-    scene = next(each for each in written() if each["name"] == "scheduler: to the last unit")
+    scene = next(each for each in bundled_scenes() if each["name"] == "scheduler: to the last unit")
     (put, kind, name, pod), deletion = scene["lines"][1]["moves"]
     assert (put, kind, name, deletion) == ("put", "Pod", "p", ["delete", "Pod", "p"])
     assert pod["spec"]["containers"][0]["resources"] == {"requests": {"cpu": "2001m"}}

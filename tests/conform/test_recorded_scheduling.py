@@ -11,8 +11,8 @@ import pytest
 from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.cli import main
-from wavetank.conform.controllers.recordings import ask, read_cases
-from wavetank.conform.scheduler.decisions import DECISIONS
+from wavetank.conform.controllers.decision_files import read_cases, run_decision
+from wavetank.conform.scheduler.decisions import SCHEDULER_DECISION
 
 OWN = Path(__file__).parent / "scheduler/decisions.jsonl"
 PUBLIC = SHARED / "conformance/kubernetes/scheduler/decisions.jsonl.gz"
@@ -20,16 +20,16 @@ PUBLIC = SHARED / "conformance/kubernetes/scheduler/decisions.jsonl.gz"
 
 def test_recorded_decisions_are_the_models_too() -> None:
     """Every plugin that says anything, and preemption with budgets."""
-    for case in read_cases(OWN, (DECISIONS,)):
-        outcome = ask(case)
+    for case in read_cases(OWN, (SCHEDULER_DECISION,)):
+        outcome = run_decision(case)
         assert outcome.agrees, outcome.difference()
 
 
 @needs(PUBLIC)
 def test_more_of_them_agree() -> None:
     """Each thirtieth; ``wavetank conform scheduler`` takes all 3,000 in some seconds."""
-    for case in islice(read_cases(PUBLIC, (DECISIONS,)), 0, None, 30):
-        outcome = ask(case)
+    for case in islice(read_cases(PUBLIC, (SCHEDULER_DECISION,)), 0, None, 30):
+        outcome = run_decision(case)
         assert outcome.agrees, outcome.difference()
 
 

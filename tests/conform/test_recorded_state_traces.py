@@ -6,7 +6,7 @@ from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.conform.raft_trace.read import read_trace
 from wavetank.conform.raft_trace.validate import validate
-from wavetank.conform.raft_trace.verdict import Outcome, describe
+from wavetank.conform.raft_trace.verdict import TraceStatus, describe_result
 
 RECORDED = SHARED / "conformance/raft_state_traces"
 
@@ -16,4 +16,4 @@ def test_recorded_traces_are_explained() -> None:
     """Each sixth; ``wavetank conform trace`` takes all of them in a few seconds."""
     for path in sorted(RECORDED.glob("*.ndjson"))[::6]:
         verdict = validate(read_trace(str(path)), path.name)
-        assert verdict.outcome is Outcome.EXPLAINED, "\n".join(describe(verdict))
+        assert verdict.outcome is TraceStatus.EXPLAINED, "\n".join(describe_result(verdict))

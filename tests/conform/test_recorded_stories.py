@@ -7,10 +7,10 @@ import pytest
 
 from tests.paths import ROOT
 from wavetank.cli import main
-from wavetank.conform.cluster.modelled import first_difference
-from wavetank.conform.cluster.stories import read_stories
-from wavetank.conform.kubernetes.apiserver import run_sequence
+from wavetank.conform.cluster.recording import read_scenarios
+from wavetank.conform.cluster.replay import first_difference
 from wavetank.conform.kubernetes.recording import read_recording
+from wavetank.conform.kubernetes.replay import replay_sequence
 from wavetank.model.apiserver.release import RELEASES
 
 RECORDED = Path(__file__).with_name("recorded")
@@ -19,7 +19,9 @@ RECORDED = Path(__file__).with_name("recorded")
 @pytest.fixture(scope="module")
 def stories() -> dict:
     """The first twelve rounds of one story of each theme; `wavetank conform cluster` asks all."""
-    every = sorted(read_stories(RECORDED / "stories_1.34.jsonl.gz"), key=lambda s: len(s["rounds"]))
+    every = sorted(
+        read_scenarios(RECORDED / "stories_1.34.jsonl.gz"), key=lambda s: len(s["rounds"])
+    )
     return {s["name"].partition("-")[0]: s | {"rounds": s["rounds"][:12]} for s in every}
 
 
@@ -43,12 +45,12 @@ def test_what_is_wrong_with_a_story_is_told(stories, tmp_path, capsys, right, wr
 def test_webhooks_are_called_and_clients_warned_as_by_a_real_server() -> None:
     for sequence in read_recording(RECORDED / "requests_1.34.jsonl.gz"):
         if sequence.name.startswith(("webhooks", "warnings-31-1")):
-            assert all(each.agrees for each in run_sequence(sequence, RELEASES["1.34"]))
+            assert all(each.agrees for each in replay_sequence(sequence, RELEASES["1.34"]))
 
 
 def test_nodes_daemons_and_the_others_live_through_written_stories_alike() -> None:
     """Every tenth, but for those that docs/stories.md names as different."""
     page = (ROOT / "docs" / "stories.md").read_text()
-    for story in list(read_stories(RECORDED / "infrastructure_1.34.jsonl.gz"))[::10]:
+    for story in list(read_scenarios(RECORDED / "infrastructure_1.34.jsonl.gz"))[::10]:
         name = story["name"].partition("-")[2].rpartition("-")[0]
         assert f"-{name}`" in page or first_difference(story) == {}, story["name"]

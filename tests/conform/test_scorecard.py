@@ -11,8 +11,8 @@ from wavetank.conform.kubernetes.exchanges import read_exchanges
 from wavetank.conform.kubernetes.storage_states import (
     STATES,
     Exchange,
-    State,
-    scorecard,
+    StorageState,
+    count_states,
     states_of,
 )
 from wavetank.model.cluster.clients import Call
@@ -25,13 +25,13 @@ REQUESTS = Path(__file__).parent / "requests"
 
 
 @cache
-def covered() -> dict[State, int]:
+def covered() -> dict[StorageState, int]:
     """By the requests of our tests, recorded or not."""
-    return scorecard(each for path in REQUESTS.glob("*.jsonl") for each in read_exchanges(path))
+    return count_states(each for path in REQUESTS.glob("*.jsonl") for each in read_exchanges(path))
 
 
 @pytest.mark.parametrize("state", STATES, ids=str)
-def test_a_request_reaches_it(state: State) -> None:
+def test_a_request_reaches_it(state: StorageState) -> None:
     assert covered()[state]
 
 

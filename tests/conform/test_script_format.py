@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from wavetank.conform.raft.directive import Argument, parse_directive
-from wavetank.conform.raft.go_text import CannotParse, parse_bool, parse_int, parse_uint, quote
-from wavetank.conform.raft.raft import find_scripts, run_script
+from wavetank.conform.raft.go_text import ParseError, parse_bool, parse_int, parse_uint, quote
+from wavetank.conform.raft.runner import find_scripts, run_script
 from wavetank.conform.raft.script import Block, read_script
 from wavetank.support.errors import BadInput
 
@@ -194,7 +194,7 @@ def test_numbers_and_words_are_those_of_go() -> None:
         (parse_int, ""),
         (parse_bool, "yes"),
     ):
-        with pytest.raises(CannotParse, match="invalid syntax"):
+        with pytest.raises(ParseError, match="invalid syntax"):
             parse(text)
-    with pytest.raises(CannotParse, match=r'ParseInt: parsing "9{19}": value out of range'):
+    with pytest.raises(ParseError, match=r'ParseInt: parsing "9{19}": value out of range'):
         parse_int("9" * 19)

@@ -10,7 +10,7 @@ import pytest
 
 from wavetank.cli import main
 from wavetank.cli.conform import SUITES
-from wavetank.conform.json_lines import json_lines
+from wavetank.conform.json_lines import read_json_lines
 from wavetank.conform.raft_trace.record import Plan, record
 from wavetank.conform.raft_trace.write import as_lines
 from wavetank.conform.suite import REGISTRY, load_suite, suite_for
@@ -41,7 +41,7 @@ def test_a_recording_gives_trials_that_can_be_pickled(name, file, tmp_path: Path
     elif file.endswith(".txt"):
         path = HERE / file
     else:
-        shortest = min((json.dumps(data) for _, data in json_lines(HERE / file, "")), key=len)
+        shortest = min((json.dumps(data) for _, data in read_json_lines(HERE / file, "")), key=len)
         (path := tmp_path / "one.jsonl").write_text(shortest)
     suite = suite_for(path)
     assert type(suite) is type(load_suite(name))
@@ -55,7 +55,7 @@ def test_a_file_of_no_suite_is_bad_input(tmp_path: Path) -> None:
 
 
 def test_a_scheduler_log_is_compared_pod_by_pod(tmp_path: Path, capsys) -> None:
-    ((_, log),) = json_lines(HERE / "recorded/scheduler_1.34.jsonl.gz", "")
+    ((_, log),) = read_json_lines(HERE / "recorded/scheduler_1.34.jsonl.gz", "")
     log["decisions"] = log["decisions"][:12]
     scored = next(each for each in log["decisions"] if each["scores"])
     next(iter(scored["scores"].values()))["TaintToleration"] = 7

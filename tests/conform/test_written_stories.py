@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.conform.cluster.modelled import first_difference, rehearsed
+from wavetank.conform.cluster.recording import read_scenarios
+from wavetank.conform.cluster.replay import first_difference, run_on_model
 from wavetank.conform.cluster.scripts import read_script
-from wavetank.conform.cluster.stories import read_stories
 from wavetank.support.errors import BadInput
 
 HERE = Path(__file__).parent
@@ -32,7 +32,7 @@ stories:
 def test_events_are_held_and_requests_refused(tmp_path: Path, story: str, pods: list[int]) -> None:
     (tmp_path / "mine.yaml").write_text(SCRIPT + story)
     (plot,) = read_script(tmp_path / "mine.yaml")
-    assert [len(picture) for _, picture in rehearsed(plot)] == pods
+    assert [len(picture) for _, picture in run_on_model(plot)] == pods
 
 
 @pytest.mark.parametrize(
@@ -46,5 +46,5 @@ def test_what_is_no_move_is_told(tmp_path: Path, story: str, said: str) -> None:
 
 def test_workloads_do_what_real_ones_have_done() -> None:
     """Every tenth story; `wavetank conform cluster` asks all."""
-    stories = list(read_stories(HERE / "recorded/workloads_1.34.jsonl.gz"))[::10]
+    stories = list(read_scenarios(HERE / "recorded/workloads_1.34.jsonl.gz"))[::10]
     assert {s["name"]: found for s in stories if (found := first_difference(s))} == {}

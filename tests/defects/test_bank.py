@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.shipped_traces import shipped_traces
-from wavetank.defects.bank import all_defects, defect_named, is_own, put_back
+from wavetank.defects.bank import all_defects, defect_named, is_user_defect, put_back
 from wavetank.defects.defect import Anomaly, Defect, Replacement
 from wavetank.model.raft import commit
 from wavetank.model.raft.conf_change import Configuration
@@ -117,4 +117,4 @@ def test_every_bug_of_etcd_has_a_trace_and_eight_are_seen_from_kubernetes() -> N
 
 def test_every_entry_of_the_bank_has_a_trace() -> None:
     traced = {path.name.split("-")[1] for path in shipped_traces()}
-    assert {defect.id for defect in all_defects() if not is_own(defect)} <= traced
+    assert {defect.id for defect in all_defects() if not is_user_defect(defect)} <= traced

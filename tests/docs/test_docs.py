@@ -11,8 +11,8 @@ import attrs
 import pytest
 
 from tests.paths import ROOT
-from wavetank.cli import COMMANDS, parser
-from wavetank.conform.raft.raft import run_script
+from wavetank.cli import COMMANDS, build_parser
+from wavetank.conform.raft.runner import run_script
 from wavetank.defects.bank import all_defects
 from wavetank.extensions import invariants_for
 from wavetank.model.raft.group.config import RaftConfig
@@ -161,7 +161,7 @@ def spans(page: Path) -> list[str]:
 @pytest.mark.parametrize("page", PAGES, ids=PAGE_NAMES)
 def test_every_command_of_ours_can_be_parsed(page: Path) -> None:
     """A command alone, named in a sentence, need not have its arguments."""
-    whole = parser(*COMMANDS)
+    whole = build_parser(*COMMANDS)
     shown = commands(page)
     for line in (*shown, *spans(page)):
         words = shlex.split(line, comments=True)[1:]

@@ -8,12 +8,12 @@ import pytest
 from attrs import evolve
 
 from wavetank.defects.bank import put_back
-from wavetank.drivers.choice import Choice
+from wavetank.drivers.action_sampler import ActionSampler
 from wavetank.drivers.corpus import read_corpus, write_corpus
-from wavetank.drivers.known_steps import KnownSteps
-from wavetank.drivers.pool import Pool
-from wavetank.drivers.random_walk import episodes
-from wavetank.hunts.order import Order
+from wavetank.drivers.pool import RunPool
+from wavetank.drivers.random_walk import generate_episodes
+from wavetank.drivers.step_cache import StepCache
+from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import example_node
 from wavetank.model.cluster.failures import BreakWatch
@@ -24,28 +24,31 @@ from wavetank.model.etcd.client_actions import Put, PutAll
 from wavetank.model.raft.group.rules import Cut, Sync, TimeOut
 from wavetank.model.worlds.kube import KUBE
 from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.run import Run, refusal
+from wavetank.runs.run import Run, why_not_enabled
 from wavetank.runs.shrink import shrink
-from wavetank.support.bundled_files import shipped
+from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput
-from wavetank.traces.keep import Meanwhile, keep
+from wavetank.traces.saving import ProvisionalTraces, save_traces
 from wavetank.traces.trace_file import read_trace
 
 
 def test_the_draw_is_as_a_blind_one_and_tells_its_refusals() -> None:
     world = RAFT.step(RAFT.start(RAFT.config()), TimeOut(1)).world
-    choice, random = Choice(RAFT, {"time_out": 4, "sync": 12, "deliver": 44}), Random(0).random
+    choice, random = (
+        ActionSampler(RAFT, {"time_out": 4, "sync": 12, "deliver": 44}),
+        Random(0).random,
+    )
     draws = [choice.draw(world, random, 1000) for _ in range(1000)]
     assert Counter(action for (_, action), _ in draws)[Sync(1)] == pytest.approx(500, rel=0.1)
     assert sum(refusals for _, refusals in draws) == pytest.approx(9000, rel=0.1)  # 6 of 60 can be
-    assert Choice(RAFT, {"deliver": 1}).draw(world, random, float("inf"))[0] is None
+    assert ActionSampler(RAFT, {"deliver": 1}).draw(world, random, float("inf"))[0] is None
 
 
 def canonical(defect: str, seed: int):
-    order = Order.of(defect=defect)
+    order = HuntRequest.of(defect=defect)
     checker = Checker.of(order.layer, [i for i in order.asked if i.name == order.defect.breaks[0]])
     with put_back(order.defect):
-        runs = episodes(order.layer, order.config, checker, Random(seed))
+        runs = generate_episodes(order.layer, order.config, checker, Random(seed))
         return shrink(next(run for run in runs if run.findings), canonical=True).run
 
 
@@ -62,11 +65,11 @@ def test_a_group_is_as_small_as_the_story_allows() -> None:
 
 def test_a_way_of_a_damaged_corpus_is_passed_over() -> None:
     run = Run(RAFT, RAFT.config(), Checker.of(RAFT, ()))
-    assert Pool(Random(0)).follow(run, [Cut(1, 9), TimeOut(1)]).actions == [TimeOut(1)]
+    assert RunPool(Random(0)).follow(run, [Cut(1, 9), TimeOut(1)]).actions == [TimeOut(1)]
 
 
 def test_a_step_is_made_once_for_all_cases_that_begin_alike() -> None:
-    known, start = KnownSteps(), Run(RAFT, RAFT.config(), Checker.of(RAFT, ()))
+    known, start = StepCache(), Run(RAFT, RAFT.config(), Checker.of(RAFT, ()))
     one, two, other = runs = [Run.resume(start) for _ in range(3)]
     for run, member in zip(runs, (1, 1, 2), strict=True):
         for action in (TimeOut(member), TimeOut(3)):
@@ -76,9 +79,9 @@ def test_a_step_is_made_once_for_all_cases_that_begin_alike() -> None:
 
 
 def test_what_was_saved_on_the_way_gives_way_but_not_what_was_there(tmp_path: Path) -> None:
-    old, early, last = map(read_trace, sorted(shipped(Path("traces")).glob("raft-*"))[:3])
-    keep([old], tmp_path)
-    meanwhile = Meanwhile(tmp_path)
+    old, early, last = map(read_trace, sorted(resolve_bundled(Path("traces")).glob("raft-*"))[:3])
+    save_traces([old], tmp_path)
+    meanwhile = ProvisionalTraces(tmp_path)
     meanwhile.save(old)
     meanwhile.save(early)
     meanwhile.give_way_to([last])
@@ -86,7 +89,7 @@ def test_what_was_saved_on_the_way_gives_way_but_not_what_was_there(tmp_path: Pa
 
 
 def test_servers_nodes_and_objects_that_need_not_take_part_go() -> None:
-    order, process = Order.of(defect="B1"), "replicaset-controller"
+    order, process = HuntRequest.of(defect="B1"), "replicaset-controller"
     made = [CatchUp("deployment-controller"), CatchUp(process)]
     detour = [CrashServer("api-1"), RestartServer("api-1"), Relist(f"{process}/ReplicaSet")]
     with put_back(order.defect):
@@ -98,7 +101,9 @@ def test_servers_nodes_and_objects_that_need_not_take_part_go() -> None:
 
 
 def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path) -> None:
-    order = Order.of(defect="R25", invariant="a_transferee_has_caught_up", budget="9000", samples=3)
+    order = HuntRequest.of(
+        defect="R25", invariant="a_transferee_has_caught_up", budget="9000", samples=3
+    )
     first = evolve(order, corpus={}).carry_out()
     assert len(first.causes) < sum(cause.times for cause in first.causes) == 3
     write_corpus(tmp_path, first.learned)
@@ -112,7 +117,7 @@ def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path)
 
 @pytest.mark.parametrize("driver", ["explore", "machine", "backend", "binary"])
 def test_every_driver_comes_to_the_same_trace(driver: str) -> None:
-    (trace,) = Order.of(defect="R26", driver=driver, budget="5000").carry_out().traces
+    (trace,) = HuntRequest.of(defect="R26", driver=driver, budget="5000").carry_out().traces
     assert (trace.driver, trace.actions) == (driver, (TimeOut(1),))
 
 
@@ -120,13 +125,13 @@ def test_without_the_action_that_adds_a_node_its_kubelet_is_passed_over() -> Non
     start = KUBE.start(KUBE.config(spare_nodes=(example_node("n4", "zone-a"),), rare_wishes=True))
     later = KUBE.step(start, AddNode("n4")).world
     for action in KUBE.enabled(later):
-        if refusal(KUBE, start, action) is None:
+        if why_not_enabled(KUBE, start, action) is None:
             assert "n4" not in repr(action)
     assert not Run(KUBE, start.config, Checker.of(KUBE, ())).try_step(CatchUp("kubelet-n4"))
 
 
 def test_one_write_is_plainer_than_many_and_one_client_than_two() -> None:
-    order = Order.of(defect="E5")
+    order = HuntRequest.of(defect="E5")
     trace = read_trace(next(Path("traces").glob("etcd-E5-*.json")))
     many = [PutAll("client 2", a.server) if isinstance(a, Put) else a for a in trace.actions]
     with put_back(order.defect):

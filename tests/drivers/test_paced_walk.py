@@ -5,32 +5,34 @@ from random import Random
 
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.drivers.fair_work import FairWork, Roles
-from wavetank.drivers.moments import Moment
+from wavetank.drivers.checkpoints import Checkpoint
+from wavetank.drivers.delay_scheduler import ActionRoles, DelayScheduler
 from wavetank.drivers.paced_walk import PacedWalk
-from wavetank.drivers.pool import Pool
+from wavetank.drivers.pool import RunPool
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
 from wavetank.model.cluster.work import CatchUp, Receive
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
-from wavetank.variants.building_blocks import ROLLING, quiet
+from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config
 
-COLD = quiet(web_deployment(1), nodes=1, faults=DEFAULT_FAULTS, warm_up=0, controllers=ROLLING)
+COLD = minimal_config(
+    web_deployment(1), nodes=1, faults=DEFAULT_FAULTS, warm_up=0, controllers=DEPLOYMENT_CONTROLLERS
+)
 
 
 def start() -> Run:
     return Run(KUBE, COLD, Checker.of(KUBE, ()))
 
 
-def work_from(run: Run) -> FairWork:
-    return FairWork(Moment(run), Roles(run), Pool(Random(0)), Random(0))
+def work_from(run: Run) -> DelayScheduler:
+    return DelayScheduler(Checkpoint(run), ActionRoles(run), RunPool(Random(0)), Random(0))
 
 
 def test_a_world_comes_to_rest_while_no_time_passes() -> None:
     work = work_from(start())
-    assert Roles(start()).clocks == {PassTime}
+    assert ActionRoles(start()).clocks == {PassTime}
     assert work.go_on()
     (pod,) = work.run.world.objects("Pod")
     assert (pod.status.ready, work.run.world.clock) == (True, 0)
@@ -47,7 +49,7 @@ def test_all_else_goes_on_while_one_watch_is_held_back() -> None:
 
 
 def test_the_actions_of_every_run_lead_to_its_world() -> None:
-    for run in islice(PacedWalk(start(), Pool(Random(0)), Random(0)), 20):
+    for run in islice(PacedWalk(start(), RunPool(Random(0)), Random(0)), 20):
         again = start()
         for action in run.actions:
             again.step(action)

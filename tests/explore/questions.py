@@ -3,23 +3,23 @@
 from collections.abc import Callable
 from typing import Any
 
-from wavetank.explore.bounds import question_of
-from wavetank.explore.space import ASKED, Question
+from wavetank.explore.bounds import build_search_problem
+from wavetank.explore.space import SAFETY_KINDS, SearchProblem
 from wavetank.extensions import invariants_for
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.worlds import layer_named
 
 
-def asking(line: str, *invariants: Invariant) -> Question:
+def asking(line: str, *invariants: Invariant) -> SearchProblem:
     """The world and bounds of a command line, with these invariants."""
     world, *words = line.split()
-    return question_of(layer_named(world), words, invariants)
+    return build_search_problem(layer_named(world), words, invariants)
 
 
-def asking_all(line: str) -> Question:
+def asking_all(line: str) -> SearchProblem:
     """With all that the world has."""
     every = invariants_for(layer_named(line.split()[0]))
-    return asking(line, *(inv for inv in every if inv.kind in ASKED))
+    return asking(line, *(inv for inv in every if inv.kind in SAFETY_KINDS))
 
 
 def invariant(

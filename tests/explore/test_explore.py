@@ -11,13 +11,13 @@ from tests.explore.questions import asking, asking_all, invariant
 from tests.model.worlds.contract.reachable import PINNED, SMALL
 from tests.paths import ROOT
 from wavetank.defects.bank import defect_named
-from wavetank.explore.bounds import UNBOUNDED
-from wavetank.explore.by_parts import ByParts
+from wavetank.explore.bounds import UNBOUNDED_ACTIONS
 from wavetank.explore.explore import explore
 from wavetank.explore.fingerprints import Fingerprinter
-from wavetank.explore.raft.tables import Tables
-from wavetank.explore.search import Limits, Means
-from wavetank.explore.space import Question
+from wavetank.explore.memoized_space import MemoizedSpace
+from wavetank.explore.raft.raft_space import RaftSpace
+from wavetank.explore.search import SearchLimits, SearchOptions
+from wavetank.explore.space import SearchProblem
 from wavetank.invariants.invariant import Kind
 from wavetank.model.raft.group.group import RaftGroup
 
@@ -29,7 +29,8 @@ from wavetank.model.raft.group.group import RaftGroup
 def test_as_many_worlds_as_a_naive_search_counts(name: str) -> None:
     small, pinned = SMALL[name], json.loads(PINNED.read_text())[name]
     explored = explore(
-        Question(small.layer, small.config, (), UNBOUNDED), limits=Limits(small.depth)
+        SearchProblem(small.layer, small.config, (), UNBOUNDED_ACTIONS),
+        limits=SearchLimits(small.depth),
     )
     found = explored.searched
     assert explored.how.startswith("by tables")
@@ -46,7 +47,7 @@ def test_as_many_worlds_as_a_naive_search_counts(name: str) -> None:
     ],
 )
 def test_the_tables_lead_where_the_rules_lead(line: str) -> None:
-    tables, random = (Tables if "raft" in line else ByParts)(asking_all(line)), Random(0)
+    tables, random = (RaftSpace if "raft" in line else MemoizedSpace)(asking_all(line)), Random(0)
     after = [tables.first()]
     for _ in range(50 if "raft" in line else 20):
         place = random.choice(after)
@@ -56,7 +57,7 @@ def test_the_tables_lead_where_the_rules_lead(line: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "way", [{}, {"how": "plain"}, {"how": "symmetry"}, {"means": Means(workers=2)}], ids=str
+    "way", [{}, {"how": "plain"}, {"how": "symmetry"}, {"means": SearchOptions(workers=2)}], ids=str
 )
 def test_the_way_to_a_bug_is_a_shortest_one(way: dict[str, Any]) -> None:
     trace = explore(asking_all("raft members=2"), defect=defect_named("R3"), **way).trace
@@ -90,7 +91,7 @@ def nobody_stands_late(before: RaftGroup, action: Any, after: RaftGroup) -> Iter
 def test_an_invariant_need_not_say_what_it_reads(asked: Any, steps: int) -> None:
     explored = explore(asking("raft", asked))
     assert explored.trace is not None
-    assert (len(explored.trace.actions), explored.how) == (steps, Tables.name)
+    assert (len(explored.trace.actions), explored.how) == (steps, RaftSpace.name)
 
 
 def test_what_python_hashes_alike_has_other_fingerprints() -> None:

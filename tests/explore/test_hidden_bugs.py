@@ -9,16 +9,16 @@ import pytest
 from attrs import evolve, frozen
 
 from tests.explore.questions import asking, invariant
-from wavetank.explore.bounds import question_of
+from wavetank.explore.bounds import build_search_problem
 from wavetank.explore.explore import explore
-from wavetank.explore.search import Limits, Means
-from wavetank.explore.space import Question
+from wavetank.explore.search import SearchLimits, SearchOptions
+from wavetank.explore.space import SearchProblem
 from wavetank.invariants.invariant import Kind
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.renaming import Symmetry
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
-from wavetank.report.explored import verdict
+from wavetank.report.search_summary import format_search_result
 from wavetank.support.errors import BadInput
 
 Who = NewType("Who", int)
@@ -41,7 +41,7 @@ def all_is_right(world: Counters) -> Iterator[str]:
     yield from ["it is not"] * world.is_wrong
 
 
-def counting(goes_wrong: Callable[[Counters, Who], bool], **shortcuts: Any) -> Question:
+def counting(goes_wrong: Callable[[Counters, Who], bool], **shortcuts: Any) -> SearchProblem:
     """Three count to five."""
 
     def count(world: Counters, action: Count) -> Transition[Counters]:
@@ -51,7 +51,7 @@ def counting(goes_wrong: Callable[[Counters, Who], bool], **shortcuts: Any) -> Q
     start = Counters(FrozenMap({1: 0, 2: 0, 3: 0}))
     rules, whole = (Rule(Count, count, lambda _: ((1, 2, 3),)),), (Component("all", lambda w: w),)
     layer = Layer("counters", object, lambda _: start, rules, whole, lambda _: (), **shortcuts)
-    return Question(layer, None, (invariant(all_is_right, of="all"),))
+    return SearchProblem(layer, None, (invariant(all_is_right, of="all"),))
 
 
 @pytest.mark.parametrize("special", [1, 2, 3])
@@ -65,7 +65,10 @@ def test_one_that_reads_more_than_its_twins(special: int) -> None:
 
 def test_a_verdict_says_that_it_rests_on_spot_checks() -> None:
     explored = explore(asking("etcd clients=2 requests=0"), how="spot checks")
-    assert any(line.startswith("Complete if names") for line in verdict(explored, Means()))
+    assert any(
+        line.startswith("Complete if names")
+        for line in format_search_result(explored, SearchOptions())
+    )
 
 
 def test_a_symmetry_that_takes_off_what_matters() -> None:
@@ -91,7 +94,7 @@ def test_an_invariant_of_steps_that_reads_all_links() -> None:
         yield from ["too many"] * (len(after) > 6)
 
     asked = invariant(looks, Kind.TRANSITION, reads=lambda group: group.network.queues)
-    explored = explore(asking("raft", asked), limits=Limits(2))
+    explored = explore(asking("raft", asked), limits=SearchLimits(2))
     assert "looks reads the links" in explored.method.given_up[0]
 
 
@@ -173,7 +176,7 @@ def test_what_a_users_code_imports_counts_too(
     monkeypatch.syspath_prepend(tmp_path)
     question = asking("raft members=1", invariant(__import__("my_law").law))
     request.addfinalizer(lambda: [sys.modules.pop(name) for name in ("my_law", "my_words")])
-    means = Means(checkpoint=tmp_path / "run")
+    means = SearchOptions(checkpoint=tmp_path / "run")
     assert "my_words.py, line 1" in explore(question, means=means).method.given_up[0]
     (tmp_path / "my_words.py").write_text("KIND = tuple\n")
     with pytest.raises(BadInput, match="code"):
@@ -187,4 +190,4 @@ def test_a_bound_that_would_cover_nothing_is_refused() -> None:
     with pytest.raises(BadInput, match="max_inflight"):
         asking("raft max_inflight=0")
     with pytest.raises(BadInput, match="some of 1,2,3"):
-        question_of(asking("raft").layer, (), (), only=["time_out member=9"])
+        build_search_problem(asking("raft").layer, (), (), only=["time_out member=9"])

@@ -10,7 +10,7 @@ from attrs import frozen
 from tests.explore.questions import invariant
 from tests.paths import ROOT
 from wavetank.explore.explore import explore
-from wavetank.explore.space import Question
+from wavetank.explore.space import SearchProblem
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action, Component, Layer, Rule, Schedule, Transition
@@ -104,7 +104,7 @@ def found_in(doors: str, calm: tuple[Action, ...], *invariants: Invariant) -> An
     )
     parts = (Component("rooms", lambda room: room),)
     layer = Layer("rooms", object, lambda _: "A", (go, fall, both), parts, lambda _: calm)
-    return explore(Question(layer, None, invariants), liveness=True).trace
+    return explore(SearchProblem(layer, None, invariants), liveness=True).trace
 
 
 def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_path: Path) -> None:

@@ -9,25 +9,25 @@ from attrs import evolve
 
 from tests.explore.questions import asking, asking_all, invariant
 from wavetank.defects.defect import Defect, Replacement
+from wavetank.explore.direct_space import DirectSpace
 from wavetank.explore.explore import explore
-from wavetank.explore.plain import Plain
 from wavetank.explore.raft.backlogs import Backlogs
 from wavetank.explore.raft.bundles import Bundles
-from wavetank.explore.raft.places import Places
-from wavetank.explore.raft.questions import Questions
-from wavetank.explore.raft.tables import Tables
-from wavetank.explore.search import Limits
-from wavetank.explore.space import Space
+from wavetank.explore.raft.encoding import GroupEncoding
+from wavetank.explore.raft.invariant_checks import InvariantChecks
+from wavetank.explore.raft.raft_space import RaftSpace
+from wavetank.explore.search import SearchLimits
+from wavetank.explore.space import StateSpace
 from wavetank.explore.symmetry import Renamings
 from wavetank.invariants.invariant import Kind
-from wavetank.invariants.raft.majorities import Members, members_of, nodes_of
+from wavetank.invariants.raft.quorums import Members, members_of, nodes_of
 from wavetank.model.raft.election import grants_vote
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.observed import Applied
 from wavetank.model.raft.group.symmetry import anonymous
 
 
-def places_of(space: Space, depth: int = 99) -> set[Any]:
+def places_of(space: StateSpace, depth: int = 99) -> set[Any]:
     places = level = {space.first()}
     for _ in range(depth):
         level = {then for after in space.after(list(level)) for then in after} - places
@@ -61,10 +61,12 @@ ORBITS = {
 @pytest.mark.parametrize("line", ORBITS)
 def test_as_many_orbits_as_when_every_whole_world_is_renamed(line: str) -> None:
     (names, depth), question = ORBITS[line], asking_all(line)
-    layer, worlds = question.layer, places_of(Plain(question), depth)
-    naive = Plain(question, Renamings(question, layer.start(question.config), layer.symmetries))
+    layer, worlds = question.layer, places_of(DirectSpace(question), depth)
+    naive = DirectSpace(
+        question, Renamings(question, layer.start(question.config), layer.symmetries)
+    )
     orbits = {frozenset(naive.twins(each)) for each in worlds}
-    explored = explore(question, how="symmetry", limits=Limits(depth))
+    explored = explore(question, how="symmetry", limits=SearchLimits(depth))
     assert explored.method.symmetry == names.split()
     assert explored.searched.distinct == len(orbits) < len(worlds)
 
@@ -91,7 +93,7 @@ def test_both_reductions_save_ninety_nine_steps_in_a_hundred() -> None:
 )
 def test_bundles_stand_for_just_the_worlds_that_there_are(words: str) -> None:
     question = asking_all(f"raft {words}")
-    every, reduced = Tables(question), Tables(question, confluence=True)
+    every, reduced = RaftSpace(question), RaftSpace(question, confluence=True)
     worlds, bundled = places_of(every), places_of(reduced)
     assert {every.number(each) for place in bundled for each in reduced.worlds(place)} == worlds
     assert len(bundled) < len(worlds)
@@ -152,9 +154,9 @@ def test_queues_that_are_not_asked_on_purpose_are_noticed(monkeypatch: pytest.Mo
 
     question = asking("raft proposals=0", invariant(no_message_is_from_the_future))
     assert explore(question, confluence=True).method.confluence
-    every = Places.with_single_queues
-    monkeypatch.setattr(Places, "with_single_queues", lambda *given: [*every(*given)][:1])
-    explored = explore(question, confluence=True, limits=Limits(places=3000))
+    every = GroupEncoding.with_single_queues
+    monkeypatch.setattr(GroupEncoding, "with_single_queues", lambda *given: [*every(*given)][:1])
+    explored = explore(question, confluence=True, limits=SearchLimits(places=3000))
     assert "was not asked" in explored.method.given_up[0]
 
 
@@ -163,8 +165,8 @@ def test_values_that_are_not_asked_on_purpose_are_noticed(monkeypatch: pytest.Mo
         bundle = questions.places.bundle
         return views_of(questions, (about[0], bundle(frozenset({min(bundle.values[about[1]])}))))
 
-    views_of = Questions._views_of
-    monkeypatch.setattr(Questions, "_views_of", the_first_alone)
+    views_of = InvariantChecks._views_of
+    monkeypatch.setattr(InvariantChecks, "_views_of", the_first_alone)
     explored = explore(asking_all("raft members=2"), confluence=True)
     assert "was not asked" in explored.method.given_up[0]
 
@@ -184,7 +186,7 @@ def test_a_world_after_an_ignored_message_is_asked_too() -> None:
 
 
 def test_symmetry_that_forgets_too_much_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
-    forgetful = "wavetank.explore.raft.places.anonymous"
+    forgetful = "wavetank.explore.raft.encoding.anonymous"
     monkeypatch.setattr(forgetful, lambda memory: evolve(anonymous(memory), writes=()))
     explored = explore(asking("raft members=2 proposals=0"), how="symmetry")
     assert "what is taken off a member" in explored.method.given_up[0]
@@ -221,6 +223,8 @@ def test_a_rule_that_looks_at_everybody_is_searched_by_parts() -> None:
         for rule in question.layer.rules
     )
     question = evolve(question, layer=evolve(question.layer, rules=rules))
-    explored, plain = (explore(question, limits=Limits(4), how=how) for how in ("tables", "plain"))
+    explored, plain = (
+        explore(question, limits=SearchLimits(4), how=how) for how in ("tables", "plain")
+    )
     assert "time_out looks at several members" in explored.method.given_up[0]
     assert explored.searched.distinct == plain.searched.distinct

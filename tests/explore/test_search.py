@@ -14,8 +14,8 @@ from attrs import evolve, frozen
 from tests.explore.questions import invariant
 from wavetank.explore.explore import explore
 from wavetank.explore.fingerprints import Fingerprinter
-from wavetank.explore.search import Limits, Means, Searched, shifts
-from wavetank.explore.space import Question
+from wavetank.explore.search import SearchLimits, SearchOptions, SearchResult, coordinator
+from wavetank.explore.space import SearchProblem
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
 from wavetank.support.errors import BadInput
 
@@ -41,7 +41,7 @@ def turn(dials: Dials, action: Turn) -> Transition[Dials]:
 TURN = Rule(Turn, turn, lambda dials: (range(3), (-1, 1)))
 PARTS = (Component("lock", lambda dials: dials),)
 LOCK = Layer("lock", Config, lambda _: (0, 0, 0), (TURN,), PARTS, lambda _: (), parts=("*",))
-QUESTION = Question(LOCK, Config(), ())
+QUESTION = SearchProblem(LOCK, Config(), ())
 ALL = (9**3, 6 * 9**3)
 
 
@@ -61,7 +61,7 @@ OPENS = evolve(QUESTION, invariants=(invariant(it_stays_shut, of="lock"),))
 @pytest.mark.parametrize("depth_first", [False, True])
 @pytest.mark.parametrize("workers", [1, 3])
 def test_each_world_is_expanded_once(depth_first: bool, workers: int, tmp_path: Path) -> None:
-    assert counts(means=Means(depth_first, workers, spill=tmp_path)) == ALL
+    assert counts(means=SearchOptions(depth_first, workers, spill=tmp_path)) == ALL
     assert not list(tmp_path.iterdir())
 
 
@@ -70,18 +70,26 @@ def test_whole_worlds_are_as_many_as_their_fingerprints() -> None:
 
 
 def test_depth_first_misses_nothing_within_its_depth() -> None:
-    assert counts(limits=Limits(6), means=Means(depth_first=True))[0] == counts(limits=Limits(6))[0]
+    assert (
+        counts(limits=SearchLimits(6), means=SearchOptions(depth_first=True))[0]
+        == counts(limits=SearchLimits(6))[0]
+    )
 
 
 def test_depth_first_is_complete_where_all_is_within_its_depth() -> None:
     deepest = explore(QUESTION).searched.depth
     for depth in (deepest, deepest + 1):
-        searched = explore(QUESTION, limits=Limits(depth), means=Means(depth_first=True)).searched
+        searched = explore(
+            QUESTION, limits=SearchLimits(depth), means=SearchOptions(depth_first=True)
+        ).searched
         assert searched.is_complete == (depth > deepest)
 
 
 def test_what_is_spilled_may_lie_in_the_checkpoint(tmp_path: Path) -> None:
-    assert counts(means=Means(spill=tmp_path / "run/table", checkpoint=tmp_path / "run")) == ALL
+    assert (
+        counts(means=SearchOptions(spill=tmp_path / "run/table", checkpoint=tmp_path / "run"))
+        == ALL
+    )
 
 
 def test_flags_without_a_name_are_told_apart() -> None:
@@ -90,8 +98,10 @@ def test_flags_without_a_name_are_told_apart() -> None:
 
 
 def test_a_shortest_way_outlives_a_checkpoint_and_other_workers(tmp_path: Path) -> None:
-    assert not explore(OPENS, limits=Limits(places=300), means=Means(checkpoint=tmp_path)).trace
-    explored = explore(OPENS, means=Means(workers=2, checkpoint=tmp_path))
+    assert not explore(
+        OPENS, limits=SearchLimits(places=300), means=SearchOptions(checkpoint=tmp_path)
+    ).trace
+    explored = explore(OPENS, means=SearchOptions(workers=2, checkpoint=tmp_path))
     assert explored.searched.resumed >= 300
     assert explored.trace is not None
     assert len(explored.trace.actions) == 4 + 3 + 3
@@ -99,19 +109,19 @@ def test_a_shortest_way_outlives_a_checkpoint_and_other_workers(tmp_path: Path) 
 
 @pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
 def test_a_search_that_is_ended_goes_on(ending: int, tmp_path: Path) -> None:
-    def end(now: Searched) -> None:
-        shifts.SAVE_SECONDS = 0 if 100 < now.distinct < 300 else 99
+    def end(now: SearchResult) -> None:
+        coordinator.CHECKPOINT_INTERVAL_SECONDS = 0 if 100 < now.distinct < 300 else 99
         if now.distinct > 400:
             os.kill(os.getpid(), ending)
 
     def begin() -> None:
         signal.signal(signal.SIGINT, signal.default_int_handler)
-        counts(means=Means(checkpoint=tmp_path), on_progress=end)
+        counts(means=SearchOptions(checkpoint=tmp_path), on_progress=end)
 
     process = multiprocessing.get_context("fork").Process(target=begin)
     process.start()
     process.join()
-    searched = explore(QUESTION, means=Means(checkpoint=tmp_path)).searched
+    searched = explore(QUESTION, means=SearchOptions(checkpoint=tmp_path)).searched
     assert (400 if ending == signal.SIGINT else 100) < searched.resumed < searched.distinct
     assert (searched.distinct, searched.generated) == ALL
 
@@ -119,16 +129,19 @@ def test_a_search_that_is_ended_goes_on(ending: int, tmp_path: Path) -> None:
 def test_a_search_that_loses_a_worker_is_not_complete() -> None:
     others = set(multiprocessing.active_children())
 
-    def kill(now: Searched) -> None:
+    def kill(now: SearchResult) -> None:
         for worker in set(multiprocessing.active_children()) - others:
             worker.kill()
 
-    assert explore(QUESTION, means=Means(workers=2), on_progress=kill).searched.stopped == "worker"
+    assert (
+        explore(QUESTION, means=SearchOptions(workers=2), on_progress=kill).searched.stopped
+        == "worker"
+    )
 
 
 def test_a_checkpoint_of_something_else_or_a_damaged_one_is_refused(tmp_path: Path) -> None:
-    means = Means(checkpoint=tmp_path)
-    counts(limits=Limits(2), means=means)
+    means = SearchOptions(checkpoint=tmp_path)
+    counts(limits=SearchLimits(2), means=means)
     with pytest.raises(BadInput, match="of a search with other invariants"):
         explore(OPENS, means=means)
     (tmp_path / "trail-0").write_bytes(b"")

@@ -5,8 +5,8 @@ import pytest
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget
-from wavetank.hunts.hunt import Progress, hunt
-from wavetank.hunts.order import Order
+from wavetank.hunts.hunt import HuntProgress, hunt
+from wavetank.hunts.request import HuntRequest
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.support.errors import BadInput
@@ -17,7 +17,7 @@ STEPS = Budget(steps=20_000)
 
 
 def hunt_for(name: str, seed: int = 0, budget: Budget = STEPS):
-    return Order.of(defect=name, seed=seed, budget=str(budget.steps)).carry_out()
+    return HuntRequest.of(defect=name, seed=seed, budget=str(budget.steps)).carry_out()
 
 
 FOUND = {"R2": 0, "R3": 0, "R6": 0, "R7": 0, "R13": 7, "R20": 0, "R25": 5, "R26": 0, "R28": 0}
@@ -93,7 +93,7 @@ def test_an_interrupt_while_shrinking_keeps_what_was_found() -> None:
     defect = defect_named("R3")
     layer = layer_named("raft")
 
-    def interrupt(progress: Progress) -> None:
+    def interrupt(progress: HuntProgress) -> None:
         if progress.doing.startswith("shrinking"):
             raise KeyboardInterrupt
 

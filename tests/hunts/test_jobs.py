@@ -8,20 +8,20 @@ from typing import Any
 
 import pytest
 
-from wavetank.cli.hunt import report
-from wavetank.hunts import rounds
-from wavetank.hunts.hunt import Progress
-from wavetank.hunts.on_dask import OnDask
-from wavetank.hunts.order import Order
-from wavetank.hunts.rounds import Whole, carry_out, hunt_by, tasks_of
-from wavetank.hunts.workers import Processes
+from wavetank.cli.hunt import report_hunt
+from wavetank.hunts import parallel
+from wavetank.hunts.dask_pool import DaskPool
+from wavetank.hunts.hunt import HuntProgress
+from wavetank.hunts.parallel import ParallelHunt, plan_round, run_parallel_hunt, run_task
+from wavetank.hunts.process_pool import ProcessPool
+from wavetank.hunts.request import HuntRequest
 
 WORDS = {"world": "raft", "defect": "R3", "seed": 7, "budget": "4000"}
 
 
 def test_who_does_a_task_makes_no_difference(wavetank: Callable[..., Any]) -> None:
-    (task,) = tasks_of(Whole(Order.of(**WORDS), WORDS), 0, ())
-    (found,) = carry_out(task).traces
+    (task,) = plan_round(ParallelHunt(HuntRequest.of(**WORDS), WORDS), 0, ())
+    (found,) = run_task(task).traces
     done = wavetank(
         *("hunt", "--defect", "R3", "--seed", "7", "--budget", "4000"),
         *("--jobs", "2", "--json", "--no-save"),
@@ -33,65 +33,74 @@ def test_who_does_a_task_makes_no_difference(wavetank: Callable[..., Any]) -> No
 
 
 def test_what_has_broken_is_not_asked_again_in_the_next_round() -> None:
-    (task,) = tasks_of(Whole(Order.of(**WORDS), WORDS), 0, ("match_is_on_the_followers_disk",))
-    traces = carry_out(task).traces
+    (task,) = plan_round(
+        ParallelHunt(HuntRequest.of(**WORDS), WORDS), 0, ("match_is_on_the_followers_disk",)
+    )
+    traces = run_task(task).traces
     assert "match_is_on_the_followers_disk" not in {
         json.loads(each)["invariant"] for each in traces
     }
 
 
 def test_tasks_share_the_steps_of_the_budget() -> None:
-    whole = Whole(Order.of(**{**WORDS, "budget": "50000"}), WORDS)
-    tasks = list(tasks_of(whole, 0, ()))
+    whole = ParallelHunt(HuntRequest.of(**{**WORDS, "budget": "50000"}), WORDS)
+    tasks = list(plan_round(whole, 0, ()))
     assert [task.words["budget"] for task in tasks] == ["20000", "20000", "10000"]
     assert len({task.words["seed"] for task in tasks}) == 3
 
 
 def test_what_a_task_finds_is_told_before_it_ends() -> None:
-    whole = Whole(Order.of(**WORDS), WORDS, findings_max=9)
+    whole = ParallelHunt(HuntRequest.of(**WORDS), WORDS, findings_max=9)
 
-    def interrupt(now: Progress) -> None:
+    def interrupt(now: HuntProgress) -> None:
         if now.found is not None and not steps:
             steps.append(now.steps)
             raise KeyboardInterrupt
 
-    class Mute(Processes):
+    class Mute(ProcessPool):
         def stop(self) -> Any:
             return ()
 
     steps: list[int] = []
-    assert hunt_by(Mute(1), whole, interrupt).traces
+    assert run_parallel_hunt(Mute(1), whole, interrupt).traces
     assert steps == [0]
 
 
 def test_a_finding_is_told_before_it_is_shrunk() -> None:
-    told: list[Progress] = []
-    (trace,) = Order.of(**WORDS).carry_out(1, told.append).traces
+    told: list[HuntProgress] = []
+    (trace,) = HuntRequest.of(**WORDS).carry_out(1, told.append).traces
     raw, shrunk = (each for each in told if each.found is not None)
     assert (raw.is_raw, shrunk.is_raw, shrunk.found) == (True, False, trace)
     assert not any(each.doing.startswith("shrinking") for each in told[: told.index(raw)])
 
 
 def test_a_hunt_without_a_run_is_undecided() -> None:
-    class Idle(Processes):
+    class Idle(ProcessPool):
         def wait(self, seconds: float) -> None:
             return None
 
     words = {"budget": "0.01s"}
-    assert report(hunt_by(Idle(1), Whole(Order.of(**words), words)), None, as_json=False) == 3
+    assert (
+        report_hunt(
+            run_parallel_hunt(Idle(1), ParallelHunt(HuntRequest.of(**words), words)),
+            None,
+            as_json=False,
+        )
+        == 3
+    )
 
 
 def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     distributed = pytest.importorskip("distributed")
-    monkeypatch.setattr(rounds, "TASK_STEPS", 40)
+    monkeypatch.setattr(parallel, "MAX_TASK_STEPS", 40)
     words = {
         "defect": "R26",
         "invariant": "pre_candidates_keep_term_and_vote",
         "budget": "80",
         "samples": 99,
     }
-    whole = Whole(Order.of(**words), words)
-    alone = [carry_out(task).result for task in tasks_of(whole, 0, ())]
+    whole = ParallelHunt(HuntRequest.of(**words), words)
+    alone = [run_task(task).result for task in plan_round(whole, 0, ())]
     with distributed.LocalCluster(
         n_workers=1,
         threads_per_worker=1,
@@ -100,11 +109,11 @@ def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPa
     ) as cluster:
         doomed = [cluster.workers[0].pid]
 
-        def kill_one(now: Progress) -> None:
+        def kill_one(now: HuntProgress) -> None:
             if now.steps and doomed:
                 os.kill(doomed.pop(), signal.SIGKILL)
 
-        result = hunt_by(OnDask(cluster.scheduler_address), whole, kill_one)
+        result = run_parallel_hunt(DaskPool(cluster.scheduler_address), whole, kill_one)
     assert not doomed
     assert result.steps == sum(part.steps for part in alone)
     assert result.causes[0].times == sum(part.counts[0][1] for part in alone)

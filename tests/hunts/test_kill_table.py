@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.hunts.kill_table import Shot, Shots, figures
+from wavetank.hunts.kill_table import DetectionCache, DetectionResult, summarize_detections
 from wavetank.support.errors import BadInput
 
 QUICKLY = ("--seeds", "2", "--budget", "3000", "--no-shrink")
@@ -49,17 +49,21 @@ def test_the_clean_model_has_no_bit_that_flips(wavetank) -> None:
 
 
 def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Path) -> None:
-    shots = Shots(tmp_path / "kills.json")
-    for shot in (Shot(10, 1.0, "law", 5), Shot(30, 3.0, "law", 7), Shot(5, 60.0)):
+    shots = DetectionCache(tmp_path / "kills.json")
+    for shot in (
+        DetectionResult(10, 1.0, "law", 5),
+        DetectionResult(30, 3.0, "law", 7),
+        DetectionResult(5, 60.0),
+    ):
         shots.add(str(shot.steps), shot)
-    row = figures(list(Shots(tmp_path / "kills.json").known.values()))
+    row = summarize_detections(list(DetectionCache(tmp_path / "kills.json").known.values()))
     assert (row["found"], row["median_steps"], row["length_max"]) == (2, 30, 7)
 
 
 @pytest.mark.parametrize("was, now", [('"code": "', '"code": "0'), ('"steps": 10', '"steps": "x"')])
 def test_a_kill_table_of_other_code_or_a_damaged_one(tmp_path: Path, was: str, now: str) -> None:
     kept = tmp_path / "kills.json"
-    Shots(kept).add("R1", Shot(10, 1.0))
+    DetectionCache(kept).add("R1", DetectionResult(10, 1.0))
     kept.write_text(kept.read_text().replace(was, now))
     with pytest.raises(BadInput, match="expected a new file"):
-        Shots(kept)
+        DetectionCache(kept)

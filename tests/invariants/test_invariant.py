@@ -5,11 +5,11 @@ from collections.abc import Iterator
 import pytest
 
 from wavetank.invariants import InvariantViolation, Kind, always, history
-from wavetank.invariants.invariant import declared
+from wavetank.invariants.invariant import declared_invariants
 
 
 def found(name: str):
-    return next(invariant for invariant in declared() if invariant.name == name)
+    return next(invariant for invariant in declared_invariants() if invariant.name == name)
 
 
 def test_the_function_itself_stays_what_it_was() -> None:

@@ -10,7 +10,7 @@ from tests.inventory.generated import policies, workloads
 from tests.whatif.dumps import ask, decoded, disks, node
 from wavetank.checks.placement import decide
 from wavetank.checks.placing.questions import Question
-from wavetank.invariants.feasibility.deadline import within
+from wavetank.invariants.feasibility.deadline import start_deadline
 from wavetank.inventory.configuration import config_of
 from wavetank.inventory.demand import Wanted
 from wavetank.inventory.workloads import about, all_workloads
@@ -18,7 +18,7 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.users import Apply, Drain, Scale
 from wavetank.whatif.load import cluster_of
-from wavetank.worlds import ORDINARY_DAYS, layer_named
+from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 NODES = node("n1", cpu=64), node("n2", cpu=64)
 SCALABLE = ("Deployment", "StatefulSet")
@@ -30,7 +30,7 @@ class Simulation:
 
     def __init__(self, initial, later):
         config, _ = config_of(Manifests(initial))
-        self.layer = layer_named(ORDINARY_DAYS)
+        self.layer = layer_named(OPERATIONS_WORLD)
         self.plane = self.layer.start(evolve(config, edits=later, wishes=100, warm_up=1))
 
     def do(self, action):
@@ -69,7 +69,7 @@ def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, repl
     for each in all_workloads(manifests):
         desired = len(NODES) if each.kind == "DaemonSet" else each.replicas
         assert desired - lacking.get(each.title, 0) == model.pods()[each.name]
-    verdict = decide(wanted, Question(), within(60)).verdict
+    verdict = decide(wanted, Question(), start_deadline(60)).verdict
     assert verdict == ("infeasible" if lacking else "feasible")
 
     web = next(obj for obj in later if obj.metadata.name == "web")
@@ -101,7 +101,9 @@ def test_replacements_are_admitted_as_in_the_model(policy, application):
     answer = ask("drain n1", cluster_of(dump))
     assert (answer.plan, answer.verdict) == (expected, expected)
     assert ask("lose n1", cluster_of(dump)).verdict == expected
-    placement = decide(Wanted(dump, dump.of_kind("Node")), Question(drain=("n1",)), within(60))
+    placement = decide(
+        Wanted(dump, dump.of_kind("Node")), Question(drain=("n1",)), start_deadline(60)
+    )
     assert placement.verdict in (
         ("feasible", "undecided") if expected == "works" else ("infeasible",)
     )

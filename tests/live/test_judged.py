@@ -9,18 +9,18 @@ from typing import Any
 import pytest
 
 from wavetank.cli import main
-from wavetank.live.explained import explained
-from wavetank.live.judged import judge
-from wavetank.live.notes import Line, told
+from wavetank.live.checker import check_history
+from wavetank.live.divergence import explain_divergence
+from wavetank.live.history import HistoryLine, entries_of
 
 
-def recorded(name: str) -> list[Line]:
+def recorded(name: str) -> list[HistoryLine]:
     path = Path(__file__).with_name("recorded") / f"etcd-3.5.1-{name}.jsonl.gz"
     return [json.loads(line) for line in gzip.decompress(path.read_bytes()).splitlines()]
 
 
-def broken(lines: list[Line]) -> list[str]:
-    return [promise.name for promise in judge(lines).promises if promise.broken]
+def broken(lines: list[HistoryLine]) -> list[str]:
+    return [promise.name for promise in check_history(lines).promises if promise.broken]
 
 
 def test_a_calm_cluster_has_kept_all() -> None:
@@ -30,9 +30,9 @@ def test_a_calm_cluster_has_kept_all() -> None:
 def test_the_model_explains_the_write_that_a_real_member_has_lost() -> None:
     lines = recorded("issue-13766")
     assert {"members_agree", "acknowledged_write_is_durable"} <= set(broken(lines))
-    assert "the model has the same with E1" in list(explained(lines))[1]
+    assert "the model has the same with E1" in list(explain_divergence(lines))[1]
     unharmed = [line for line in lines if line["process"] != "faults"]
-    assert "does not explain" in list(explained(unharmed))[1]
+    assert "does not explain" in list(explain_divergence(unharmed))[1]
 
 
 def _without_prev_kv(said: Any) -> None:
@@ -76,7 +76,7 @@ CORRUPTED: dict[str, tuple[str, Callable[[Any], Any], Callable[[Any], Any]]] = {
 def test_one_wrong_line_is_told(name: str) -> None:
     kind, is_fit, corrupt = CORRUPTED[name]
     lines = recorded("calm")
-    corrupt([said for _, said in told(lines, kind) if is_fit(said)][1])
+    corrupt([said for _, said in entries_of(lines, kind) if is_fit(said)][1])
     assert name in broken(lines)
 
 

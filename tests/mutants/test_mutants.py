@@ -11,16 +11,16 @@ import pytest
 from wavetank.cli import main
 from wavetank.mutants import campaign
 from wavetank.mutants.campaign import (
-    Results,
-    diff_of,
-    drawn,
-    files_of_model,
-    source_of,
+    VerdictCache,
+    find_model_files,
+    format_diff,
+    read_model_source,
+    sample_mutations,
 )
-from wavetank.mutants.judges import files_that_test
-from wavetank.mutants.looks import Case, Verdict
-from wavetank.mutants.mutations import mutations_of
-from wavetank.mutants.schemata import Probes, switch_on, with_switches
+from wavetank.mutants.mutations import generate_mutations
+from wavetank.mutants.oracles import find_test_files
+from wavetank.mutants.requests import MutantVerdict, MutationTestRequest
+from wavetank.mutants.schemata import InfectionProbes, activate_mutant, build_switchable_module
 from wavetank.support.errors import BadInput
 
 FITS = dedent(
@@ -39,7 +39,7 @@ FITS = dedent(
 def _mistaken(text: str) -> dict[str, set[str]]:
     """By kind of mistake: the lines as they read with it."""
     found: dict[str, set[str]] = {}
-    for each in mutations_of("model/fits.py", text):
+    for each in generate_mutations("model/fits.py", text):
         line = each.applied_to(text).splitlines()[each.line - 1].strip()
         found.setdefault(each.kind, set()).add(line)
     return found
@@ -67,8 +67,8 @@ def test_a_field_can_be_left_out_and_texts_for_people_stay() -> None:
 
 @pytest.mark.parametrize("file", ["model/scheduler/filters.py", "model/controllers/endpoints.py"])
 def test_every_mistake_is_python_and_has_a_name_of_its_own(file: str) -> None:
-    text = source_of(file)
-    found = mutations_of(file, text)
+    text = read_model_source(file)
+    found = generate_mutations(file, text)
     assert len({each.id for each in found}) == len(found) > 30
     for each in found[::9]:
         assert ast.dump(ast.parse(each.applied_to(text))) != ast.dump(ast.parse(text))
@@ -84,17 +84,17 @@ def _answers(source: str | ast.Module, questions=QUESTIONS) -> list[bool]:
 
 
 def test_a_mistake_that_is_switched_on_is_the_one_that_is_written() -> None:
-    every = mutations_of("model/fits.py", FITS)
+    every = generate_mutations("model/fits.py", FITS)
     for each in every:
-        switch_on(each.id)
-        assert _answers(with_switches(every, FITS)) == _answers(each.applied_to(FITS))
-    switch_on("")
-    assert _answers(with_switches(every, FITS)) == _answers(FITS)
+        activate_mutant(each.id)
+        assert _answers(build_switchable_module(every, FITS)) == _answers(each.applied_to(FITS))
+    activate_mutant("")
+    assert _answers(build_switchable_module(every, FITS)) == _answers(FITS)
 
 
 @pytest.mark.parametrize("question", QUESTIONS)
 def test_probes_change_nothing_and_tell_which_mistakes_would(question) -> None:
-    every, probes = mutations_of("model/fits.py", FITS), Probes()
+    every, probes = generate_mutations("model/fits.py", FITS), InfectionProbes()
     right = _answers(FITS, [question])
     assert _answers(probes.put_into(every, FITS), [question]) == right
     matter = {each.id for each in every if _answers(each.applied_to(FITS), [question]) != right}
@@ -105,40 +105,44 @@ def test_probes_change_nothing_and_tell_which_mistakes_would(question) -> None:
 
 
 def test_a_larger_sample_has_the_smaller_one() -> None:
-    files = files_of_model(["model/scheduler"])
-    few, more = drawn(files, 5, seed=1), drawn(files, 20, seed=1)
+    files = find_model_files(["model/scheduler"])
+    few, more = sample_mutations(files, 5, seed=1), sample_mutations(files, 20, seed=1)
     assert len(few) == 5 and set(few) < set(more)
-    assert set(few) != set(drawn(files, 5, seed=2))
-    assert few[0].kind in diff_of(few[0])
+    assert set(few) != set(sample_mutations(files, 5, seed=2))
+    assert few[0].kind in format_diff(few[0])
 
 
 def test_a_pattern_that_means_no_file_is_refused() -> None:
     with pytest.raises(BadInput, match=r"no file of the model; did you mean 'model/scheduler/sc"):
-        files_of_model(["model/scheduler/score.py"])
+        find_model_files(["model/scheduler/score.py"])
 
 
 def test_the_tests_of_a_file_are_those_that_import_it() -> None:
-    assert Path("tests/mutants/test_mutants.py") not in files_that_test(
+    assert Path("tests/mutants/test_mutants.py") not in find_test_files(
         "model/scheduler/filters.py"
     )
     assert all(
-        "kubelet" in path.read_text() for path in files_that_test("model/kubelet/kubelet.py")
+        "kubelet" in path.read_text() for path in find_test_files("model/kubelet/kubelet.py")
     )
 
 
 def test_a_recording_notices_a_mistake_only_if_the_model_agrees_with_it(tmp_path: Path) -> None:
-    every = drawn(files_of_model(["model/controllers/budget.py"]), None, seed=0)
+    every = sample_mutations(find_model_files(["model/controllers/budget.py"]), None, seed=0)
     wrong = next(each for each in every if each.kind == "max or min")
-    elsewhere = drawn(files_of_model(["model/controllers/hints.py"]), 1, seed=0)[0]
+    elsewhere = sample_mutations(find_model_files(["model/controllers/hints.py"]), 1, seed=0)[0]
     real = Path("tests/conform/controllers/disruption_budget.jsonl")
     false = json.loads(real.read_text().splitlines()[0]) | {"id": "false"}
     false["expected"]["currentHealthy"] = 99
     (tmp_path / "false.jsonl").write_text(f"{json.dumps(false)}\n" * 30)
     files = (tmp_path / "false.jsonl", real)
-    case = Case("recordings", campaign.MODEL.parent, (wrong, elsewhere), recordings=files)
-    verdicts = dict(each for each in campaign.look(case) if not isinstance(each, str))
+    case = MutationTestRequest(
+        "recordings", campaign.MODEL_DIR.parent, (wrong, elsewhere), recordings=files
+    )
+    verdicts = dict(
+        each for each in campaign.run_oracle_in_subprocess(case) if not isinstance(each, str)
+    )
     assert verdicts[wrong.id].noticed not in ("", "disruption_budget false")
-    assert verdicts[elsewhere.id] == Verdict("", ran=False)
+    assert verdicts[elsewhere.id] == MutantVerdict("", ran=False)
 
 
 def test_an_interrupted_table_goes_on_where_it_stood(
@@ -146,14 +150,14 @@ def test_an_interrupted_table_goes_on_where_it_stood(
 ) -> None:
     looks: list[str] = []
 
-    def look(case: Case):
+    def look(case: MutationTestRequest):
         for each in case.mutations:
             looks.append(each.id)
             if len(looks) == 3:
                 raise KeyboardInterrupt
-            yield each.id, Verdict("a pod is lost")
+            yield each.id, MutantVerdict("a pod is lost")
 
-    monkeypatch.setattr(campaign, "look", look)
+    monkeypatch.setattr(campaign, "run_oracle_in_subprocess", look)
     kept = tmp_path / "kept.jsonl"
     command = ["bench", "mutants", "--files", "model/scheduler", "--sample", "4"]
     command += ["--keep", str(kept)]
@@ -162,13 +166,17 @@ def test_an_interrupted_table_goes_on_where_it_stood(
     assert main(command) == 0
     assert "4 of 4 mistakes noticed" in capsys.readouterr().out
     assert len(looks) == 5  # four mistakes, and the one that was interrupted
-    assert len(Results(kept).known) == 4
+    assert len(VerdictCache(kept).known) == 4
 
 
 def test_what_nobody_notices_is_shown_as_a_diff(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(campaign, "look", lambda case: [(case.mutations[0].id, Verdict("", False))])
+    monkeypatch.setattr(
+        campaign,
+        "run_oracle_in_subprocess",
+        lambda case: [(case.mutations[0].id, MutantVerdict("", False))],
+    )
     command = ["bench", "mutants", "--files", "model/scheduler/scores.py", "--sample", "1"]
     assert main([*command, "--keep", str(tmp_path / "kept.jsonl")]) == 3
     said = capsys.readouterr().out
@@ -177,34 +185,34 @@ def test_what_nobody_notices_is_shown_as_a_diff(
 
 def test_a_line_that_was_cut_off_is_looked_at_again(tmp_path: Path) -> None:
     """And what is written after it can be read."""
-    kept, case = tmp_path / "kept.jsonl", Case("tests", tmp_path)
-    mistake = mutations_of("model/fits.py", FITS)[0]
-    Results(kept).keep(case, mistake, Verdict(""))
+    kept, case = tmp_path / "kept.jsonl", MutationTestRequest("tests", tmp_path)
+    mistake = generate_mutations("model/fits.py", FITS)[0]
+    VerdictCache(kept).keep(case, mistake, MutantVerdict(""))
     kept.write_text(kept.read_text()[:30])
-    assert Results(kept).of(case, mistake) is None
-    Results(kept).keep(case, mistake, Verdict(""))
-    assert len(Results(kept).known) == 1
+    assert VerdictCache(kept).of(case, mistake) is None
+    VerdictCache(kept).keep(case, mistake, MutantVerdict(""))
+    assert len(VerdictCache(kept).known) == 1
 
 
 def test_a_verdict_of_other_code_is_looked_at_again(tmp_path: Path) -> None:
-    kept, case = tmp_path / "kept.jsonl", Case("tests", tmp_path)
-    mistake = mutations_of("model/fits.py", FITS)[0]
-    Results(kept).keep(case, mistake, Verdict("a test"))
-    assert Results(kept).of(case, mistake) is not None
+    kept, case = tmp_path / "kept.jsonl", MutationTestRequest("tests", tmp_path)
+    mistake = generate_mutations("model/fits.py", FITS)[0]
+    VerdictCache(kept).keep(case, mistake, MutantVerdict("a test"))
+    assert VerdictCache(kept).of(case, mistake) is not None
     kept.write_text(kept.read_text().replace('"code": "', '"code": "0'))
-    assert Results(kept).of(case, mistake) is None
+    assert VerdictCache(kept).of(case, mistake) is None
 
 
 def test_a_verdict_of_other_recordings_is_looked_at_again(tmp_path: Path) -> None:
     kept, recorded = tmp_path / "kept.jsonl", tmp_path / "recorded" / "cases.jsonl"
     recorded.parent.mkdir()
     recorded.write_text("a case")
-    case = Case("recordings", tmp_path, recordings=(recorded.parent,))
-    mistake = mutations_of("model/fits.py", FITS)[0]
-    Results(kept).keep(case, mistake, Verdict(""))
-    assert Results(kept).of(case, mistake) is not None
+    case = MutationTestRequest("recordings", tmp_path, recordings=(recorded.parent,))
+    mistake = generate_mutations("model/fits.py", FITS)[0]
+    VerdictCache(kept).keep(case, mistake, MutantVerdict(""))
+    assert VerdictCache(kept).of(case, mistake) is not None
     recorded.write_text("a case, and one more")
-    assert Results(kept).of(case, mistake) is None
+    assert VerdictCache(kept).of(case, mistake) is None
 
 
 @pytest.mark.parametrize("content", [b"my notes\n", b"{}", b"\x92\x00"])
@@ -212,7 +220,7 @@ def test_other_files_are_no_kept_verdicts(tmp_path: Path, content: bytes) -> Non
     notes = tmp_path / "notes"
     notes.write_bytes(content)
     with pytest.raises(BadInput, match="notes"):
-        Results(notes)
+        VerdictCache(notes)
 
 
 def test_tests_that_are_not_there_are_no_verdict(capsys: pytest.CaptureFixture[str]) -> None:

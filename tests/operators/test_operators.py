@@ -13,15 +13,15 @@ pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("time_machine", reason="pip install time-machine")
 
 from wavetank.hunts.budget import Budget
-from wavetank.operators.agenda import Agenda
-from wavetank.operators.errands import whole_lives
-from wavetank.operators.hunt import Hunt, run_again
-from wavetank.operators.life import Outcome, live
-from wavetank.operators.loop import ModelledLoop
-from wavetank.operators.plan import Plan, plan_of
-from wavetank.operators.program import Program
-from wavetank.serve.cluster import config_of
-from wavetank.serve.fate import WRITES, Fate, Oddity
+from wavetank.operators.event_loop import SimulatedEventLoop
+from wavetank.operators.hunt import OperatorHunt, replay_with_operator
+from wavetank.operators.plan import OperatorPlan, plan_of
+from wavetank.operators.program import OperatorProgram
+from wavetank.operators.runner import OperatorRun, run_operator
+from wavetank.operators.timer_queue import TimerQueue
+from wavetank.operators.user_operations import lifecycle_operations
+from wavetank.serve.cluster import load_cluster_config
+from wavetank.serve.fault_schedule import WRITES, FaultSchedule, InjectedFault
 from wavetank.support.errors import BadInput
 from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import dump_trace, load_trace
@@ -54,28 +54,28 @@ async def main():
 """An operator without any library; a test adds ``look_after``."""
 
 
-def hunt(operator: Path | str) -> Hunt:
-    return Hunt(Program(str(operator)), config_of([str(EXAMPLES)]))
+def hunt(operator: Path | str) -> OperatorHunt:
+    return OperatorHunt(OperatorProgram(str(operator)), load_cluster_config([str(EXAMPLES)]))
 
 
-def plain(folder: Path, look_after: str) -> Hunt:
+def plain(folder: Path, look_after: str) -> OperatorHunt:
     """The hunt for an operator that does this with the metadata of each Website."""
     path = folder / "operator.py"
     path.write_text(PLAIN + "def look_after(site):\n    " + look_after)
     return hunt(path)
 
 
-def undisturbed(hunted: Hunt, steps: int = 1) -> Outcome:
+def undisturbed(hunted: OperatorHunt, steps: int = 1) -> OperatorRun:
     """A run in which a user takes the first steps, and nothing goes wrong."""
-    return hunted.judged(Plan(0, whole_lives(hunted.full)[:steps]), ())
+    return hunted.judged(OperatorPlan(0, lifecycle_operations(hunted.full)[:steps]), ())
 
 
 MAKES_A_MAP = 'ask("POST", MAPS, {"metadata": {"name": site["name"]}})'
 
 
 def test_hours_pass_at_once() -> None:
-    agenda = Agenda()
-    loop = ModelledLoop(agenda, lambda loop, protocol: pytest.fail("no connection"))
+    agenda = TimerQueue()
+    loop = SimulatedEventLoop(agenda, lambda loop, protocol: pytest.fail("no connection"))
     loop.run_until_complete(asyncio.sleep(36_000))
     assert agenda.now == pytest.approx(36_000)
     loop.bury()
@@ -92,9 +92,13 @@ def test_a_crash_between_two_writes_is_found_and_told_in_one_step() -> None:
 
     saved = load_trace(dump_trace(found.trace), "it")
     assert replay(saved).outcome == "same"
-    again = run_again(Program(str(EXAMPLES / "forgetful.py")), saved, plan_of(saved, "it"))
+    again = replay_with_operator(
+        OperatorProgram(str(EXAMPLES / "forgetful.py")), saved, plan_of(saved, "it")
+    )
     assert (again.differs, again.evidence) == ("", found.trace.evidence)
-    better = run_again(Program(str(EXAMPLES / "websites.py")), saved, plan_of(saved, "it"))
+    better = replay_with_operator(
+        OperatorProgram(str(EXAMPLES / "websites.py")), saved, plan_of(saved, "it")
+    )
     assert better.differs.startswith("at request ")
 
 
@@ -102,8 +106,10 @@ def test_all_runs_of_a_seed_are_one() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
     hunted = hunt(EXAMPLES / "websites.py")
-    errands = whole_lives(hunted.full)[:1]
-    runs = [live(hunted.program, hunted.config, errands, Fate(7)) for _ in range(5)]
+    errands = lifecycle_operations(hunted.full)[:1]
+    runs = [
+        run_operator(hunted.program, hunted.config, errands, FaultSchedule(7)) for _ in range(5)
+    ]
     assert runs[0].oddities
     assert len({run.digest for run in runs}) == 1
     assert len({tuple(run.tank.session.run.actions) for run in runs}) == 1
@@ -114,8 +120,8 @@ def test_the_right_operator_survives_what_the_other_does_not() -> None:
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
     hunted = hunt(EXAMPLES / "websites.py")
     where = "POST /apis/apps/v1/namespaces/default/deployments"
-    killed = Oddity(WRITES, where, 1, "killed", 60)
-    outcome = hunted.judged(Plan(0, whole_lives(hunted.full)[:1]), (killed,))
+    killed = InjectedFault(WRITES, where, 1, "killed", 60)
+    outcome = hunted.judged(OperatorPlan(0, lifecycle_operations(hunted.full)[:1]), (killed,))
     assert outcome.oddities == (killed,)
     assert outcome.tank.broken == ()
 
@@ -167,22 +173,22 @@ def test_a_kopf_with_another_registry_gets_a_warning(monkeypatch: pytest.MonkeyP
         next(c for c in classes if "get_all_handlers" in vars(c)), "get_all_handlers"
     )
     with pytest.warns(RuntimeWarning, match="cannot list handlers"):
-        Program(str(EXAMPLES / "websites.py")).start().close()
+        OperatorProgram(str(EXAMPLES / "websites.py")).start().close()
 
 
 def test_an_operator_needs_something_to_look_after() -> None:
     with pytest.raises(BadInput, match="at least one resource of that kind"):
-        Hunt(Program(str(EXAMPLES / "websites.py")), config_of([]))
+        OperatorHunt(OperatorProgram(str(EXAMPLES / "websites.py")), load_cluster_config([]))
 
 
 QUORUM = """
 from wavetank.extensions import load_extensions
-from wavetank.operators.errands import whole_lives
+from wavetank.operators.user_operations import whole_lives
 from wavetank.operators.hunt import Hunt
 from wavetank.operators.plan import Plan
 from wavetank.operators.program import Program
 from wavetank.serve.cluster import config_of
-from wavetank.serve.fate import WRITES, Oddity
+from wavetank.serve.fault_schedule import WRITES, Oddity
 
 load_extensions(["quorum.py"])
 hunted = Hunt(Program("hasty.py"), config_of(["."]))

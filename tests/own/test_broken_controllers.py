@@ -10,7 +10,7 @@ from tests.paths import ROOT
 from wavetank.checks import days
 from wavetank.hunts import hunt
 from wavetank.model import program
-from wavetank.runs.failure import watched
+from wavetank.runs.step_failures import hang_watchdog
 from wavetank.traces import replay
 
 CONTROLLER = """from wavetank.own import Deployment, Reconciled, add_controller, controller
@@ -47,7 +47,7 @@ def test_it_is_told_once_and_check_ends(
 ) -> None:
     monkeypatch.setattr(program, "ASKS_MOST", 500)
     for module in (days, hunt, replay):
-        monkeypatch.setattr(module, "watched", lambda _=0: watched(0.5))
+        monkeypatch.setattr(module, "watched", lambda _=0: hang_watchdog(0.5))
     (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
     done = wavetank("check", PORT, "--with", "mine.py", "--budget", "60")
     assert done.returncode == 1, done.stdout + done.stderr

@@ -11,8 +11,8 @@ import yaml
 from tests.apart import apart
 from tests.paths import ROOT
 from wavetank.extensions import load_extensions
-from wavetank.hunts.order import Order
-from wavetank.manifests.edits import Edits
+from wavetank.hunts.request import HuntRequest
+from wavetank.manifests.edits import ResourceEdits
 from wavetank.model.api.wire import thaw
 from wavetank.own import CustomKind, decode_object, encode_object, evolve
 
@@ -36,8 +36,8 @@ def definition(root: dict[str, Any]) -> Any:
     return data
 
 
-def edits(root: dict[str, Any], **spec: Any) -> Edits:
-    return Edits(WEBSITE.new("home", spec), [decode_object(definition(root))])
+def edits(root: dict[str, Any], **spec: Any) -> ResourceEdits:
+    return ResourceEdits(WEBSITE.new("home", spec), [decode_object(definition(root))])
 
 
 @pytest.mark.parametrize(
@@ -118,7 +118,9 @@ def test_a_mistake_is_told_with_its_field(said: str, tmp_path: Path) -> None:
 
     def look() -> int:
         load_extensions(["mine.py"])
-        order = evolve(Order.of(world="all.yaml", budget="1000"), shrinks=False, polishes=False)
+        order = evolve(
+            HuntRequest.of(world="all.yaml", budget="1000"), shrinks=False, polishes=False
+        )
         print(*order.carry_out().traces[0].evidence)
         return 0
 

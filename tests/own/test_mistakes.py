@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from wavetank.hunts import hunt
-from wavetank.runs.failure import watched
+from wavetank.runs.step_failures import hang_watchdog
 
 INVARIANT = """import sys
 from wavetank.own import always, eventually, history, sometimes, transition
@@ -71,7 +71,7 @@ def test_an_invariant_that_is_none_is_told_with_its_line(
     body: str,
     said: str,
 ) -> None:
-    monkeypatch.setattr(hunt, "watched", lambda _=0: watched(0.3))
+    monkeypatch.setattr(hunt, "watched", lambda _=0: hang_watchdog(0.3))
     kind, head = what
     (tmp_path / "mine.py").write_text(INVARIANT.format(kind=kind, head=head, body=body))
     done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "300")

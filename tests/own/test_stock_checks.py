@@ -14,10 +14,10 @@ from tests.paths import ROOT
 from wavetank import own  # noqa: F401
 from wavetank.checks import checks  # noqa: F401
 from wavetank.extensions import invariants_for, load_extensions
-from wavetank.hunts.order import Order
-from wavetank.hunts.single_faults import single_faults
+from wavetank.hunts.request import HuntRequest
+from wavetank.hunts.single_faults import generate_single_fault_runs
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.own.sources import FAQ, PRECONDITIONS
+from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE, PRECONDITIONS_SOURCE
 from wavetank.worlds import layer_named, world_names
 
 PAGE = (ROOT / "docs" / "own_controller.md").read_text(encoding="utf-8")
@@ -189,7 +189,7 @@ MISTAKES = {
 for world in world_names():  # imported once, and not in every process that is forked
     invariants_for(layer_named(world))
 
-SOURCES = (FAQ, PRECONDITIONS)
+SOURCES = (CONTROLLER_FAQ_SOURCE, PRECONDITIONS_SOURCE)
 """Of the stock checks; the other invariants are not asked here."""
 
 
@@ -208,10 +208,10 @@ def first_finding(source: str, folder: Path) -> str:
 
     def look() -> int:
         load_extensions(["mine.py"])
-        order = Order.of(world=str(folder))
+        order = HuntRequest.of(world=str(folder))
         asked = [inv for inv in invariants_for(order.layer) if inv.source in SOURCES]
         checker = Checker.of(order.layer, asked)
-        for run in single_faults(order.layer, order.own[0], checker):
+        for run in generate_single_fault_runs(order.layer, order.own[0], checker):
             if run.findings:
                 print(run.findings[0].invariant.name, *run.findings[0].evidence, sep="\n")
                 break

@@ -9,7 +9,7 @@ import pytest
 
 from tests.apart import pytest_apart
 from tests.paths import ROOT
-from wavetank.hunts.order import Order
+from wavetank.hunts.request import HuntRequest
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import dump_trace, save_trace
 
@@ -43,7 +43,7 @@ TestRaft.settings = settings(phases=[Phase.generate], deadline=None, derandomize
 @pytest.fixture(scope="module")
 def found() -> Trace:
     """A counterexample of R3."""
-    return Order.of(defect="R3", budget="5000").carry_out().traces[0]
+    return HuntRequest.of(defect="R3", budget="5000").carry_out().traces[0]
 
 
 @pytest.fixture

@@ -5,8 +5,8 @@ from attrs import evolve
 from tests.shipped_traces import shipped_traces
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import KubeConfig, web_deployment
+from wavetank.report.page_data import build_page_data
 from wavetank.report.relevance import Relevance
-from wavetank.report.story_data import story_data
 from wavetank.traces.trace_file import read_trace
 from wavetank.views.scene import Fact
 
@@ -27,6 +27,6 @@ def test_the_cards_of_many_objects_are_short_on_the_page() -> None:
         evolve(web_deployment(1), metadata=ObjectMeta(f"web-{number}")) for number in range(40)
     )
     trace = evolve(read_trace(path), config=KubeConfig(objects=objects), actions=(), digests=())
-    queues = [row for row in story_data(trace)["facts"] if row[0] == "queue"]
+    queues = [row for row in build_page_data(trace)["facts"] if row[0] == "queue"]
     assert any(row[1].startswith("40, among them default/web-") for row in queues)
     assert all(len(row[1]) < 120 for row in queues)

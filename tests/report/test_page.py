@@ -15,8 +15,8 @@ from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
 from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
-from wavetank.report.page import SCRIPTS, page, write_page
-from wavetank.report.story_data import story_data
+from wavetank.report.page import SCRIPTS, render_page, write_page
+from wavetank.report.page_data import build_page_data
 from wavetank.support.errors import BadInput
 from wavetank.traces.replay import replay
 from wavetank.traces.trace import Trace
@@ -66,11 +66,11 @@ def trace() -> Trace:
 
 @pytest.fixture(scope="module")
 def data(trace: Trace) -> dict[str, Any]:
-    return story_data(trace)
+    return build_page_data(trace)
 
 
 def test_the_page_needs_no_network(trace: Trace) -> None:
-    text = page(trace)
+    text = render_page(trace)
     assert not re.search(r"""(src|href)\s*=\s*["']|@import|url\((?!#)""", text)
     assert "https://" not in text
     assert "default-src 'none'" in text
@@ -84,7 +84,7 @@ def test_each_script_stays_small() -> None:
 
 def test_text_in_a_trace_cannot_end_the_script_or_run(trace: Trace) -> None:
     evil = "</script><script>alert(1)</script><!-- $title ${x}"
-    text = page(evolve(trace, evidence=(evil,), driver=evil))
+    text = render_page(evolve(trace, evidence=(evil,), driver=evil))
     assert "alert(1)</script>" not in text
     embedded = re.search(r'type="application/json">(.*?)</script>', text, re.DOTALL)
     assert embedded is not None
@@ -126,13 +126,13 @@ def test_a_trace_that_cannot_be_replayed_says_so_on_the_page(trace: Trace) -> No
     from wavetank.model.raft.group.rules import Apply
 
     stale = evolve(trace, actions=(Apply(1), *trace.actions), digests=())
-    warning = story_data(stale)["warning"]
+    warning = build_page_data(stale)["warning"]
     assert warning.startswith("Step 1 is not possible in the model of today: ")
 
 
 def test_a_trace_that_breaks_in_the_middle_of_a_schedule_has_not_drifted() -> None:
     trace = read_trace(shipped_traces("kube-B1")[0])
-    assert story_data(trace)["warning"] == ""
+    assert build_page_data(trace)["warning"] == ""
     assert replay(trace).drifted is None
 
 

@@ -11,10 +11,10 @@ from tests.shipped_traces import shipped_traces
 from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.report.relevance import Relevance, drawn_first
-from wavetank.report.settings import settings
-from wavetank.report.story_data import found_by, story_data
-from wavetank.report.words import LINE_MAX, shortened, tell
+from wavetank.report.page_data import build_page_data, describe_driver
+from wavetank.report.relevance import Relevance, order_lanes
+from wavetank.report.settings import describe_config
+from wavetank.report.terminal import MAX_LINE_LENGTH, format_counterexample, truncate_line
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace
 from wavetank.views.scene import Fact, Lane
@@ -45,15 +45,15 @@ def of_full() -> Trace:
 
 
 def test_the_story_of_full_says_what_is_written_and_shows_no_python(of_full: Trace) -> None:
-    lines = tell(of_full)
+    lines = format_counterexample(of_full)
     assert not [line for line in lines if REPR.search(line)]
-    assert max(map(len, lines)) <= LINE_MAX
+    assert max(map(len, lines)) <= MAX_LINE_LENGTH
     said = "\n".join(lines)
     assert re.search(r"api-1 writes ReplicaSet default/web-\w+ \(create\)", said)
 
 
 def test_the_page_of_full_shows_no_python_either(of_full: Trace) -> None:
-    data = story_data(of_full)
+    data = build_page_data(of_full)
     texts = [text for fact in data["facts"] for text in (fact[0], fact[1], fact[3], fact[4])]
     texts += [
         text
@@ -67,17 +67,17 @@ def test_the_page_of_full_shows_no_python_either(of_full: Trace) -> None:
 def test_a_trace_from_manifests_has_its_configuration_in_words() -> None:
     config, _ = config_of(read_manifests([str(ROOT / "examples" / "port")]))
     trace = everyday("kube", config, *["catch_up"] * 4)
-    said = dict(settings(trace.config))
+    said = dict(describe_config(trace.config))
     assert said["nodes"].startswith("Node aurora (cpu 2, memory 4Gi")
     assert "Deployment harbour (3 replicas, harbour/office:v1)" in said["objects"]
     assert not [words for words in said.values() if REPR.search(words) or "{" in words]
-    steps = tell(trace)[: -len(trace.evidence)]
-    assert not [line for line in steps if REPR.search(line) or len(line) > LINE_MAX]
+    steps = format_counterexample(trace)[: -len(trace.evidence)]
+    assert not [line for line in steps if REPR.search(line) or len(line) > MAX_LINE_LENGTH]
 
 
 def test_a_livelock_shows_the_rounds_that_repeat_step_by_step() -> None:
     trace = read_trace(shipped_traces("kube-B5")[0])
-    data = story_data(trace)
+    data = build_page_data(trace)
     cycle = [step for step in data["steps"] if step["phase"] == "cycle"]
     own = [step for step in data["steps"] if step["phase"] == "trace"]
     assert len(own) == len(trace.actions)
@@ -89,7 +89,7 @@ def test_a_livelock_shows_the_rounds_that_repeat_step_by_step() -> None:
 
 
 def test_what_is_not_reached_shows_the_last_rounds_step_by_step() -> None:
-    data = story_data(read_trace(shipped_traces("raft-R13")[0]))
+    data = build_page_data(read_trace(shipped_traces("raft-R13")[0]))
     told = [step for step in data["steps"] if step["phase"] == "calm"]
     assert told[0]["say"].startswith("the faults end: ")
     assert len({step["where"] for step in told[1:]}) == 3
@@ -105,11 +105,11 @@ def test_what_is_not_reached_shows_the_last_rounds_step_by_step() -> None:
     ],
 )
 def test_how_a_trace_was_found(driver: str, words: str) -> None:
-    assert found_by(driver) == words
+    assert describe_driver(driver) == words
 
 
 def test_defaults_are_said_last_and_said_to_be_defaults() -> None:
-    said = list(settings(KubeConfig(images=("web:9",))))
+    said = list(describe_config(KubeConfig(images=("web:9",))))
     assert said[0] == ("images that users may roll out", "web:9")
     assert all(words.endswith("(the default)") for _, words in said[1:])
 
@@ -119,8 +119,8 @@ def test_what_the_evidence_names_is_drawn_first_in_a_wide_world() -> None:
     named = Relevance(["the pods bound to n7 request cpu 1000"])
     about = [lane.identity for lane in lanes if named.of_lane(lane)]
     assert about == ["n7"]
-    assert drawn_first(lanes, about, ["n3", "n2"])[:4] == [7, 2, 3, 0]
-    assert drawn_first(lanes[:3], ["n2"], []) == [0, 1, 2], "a small world keeps its order"
+    assert order_lanes(lanes, about, ["n3", "n2"])[:4] == [7, 2, 3, 0]
+    assert order_lanes(lanes[:3], ["n2"], []) == [0, 1, 2], "a small world keeps its order"
 
 
 def test_a_name_within_a_longer_name_is_not_named() -> None:
@@ -130,12 +130,12 @@ def test_a_name_within_a_longer_name_is_not_named() -> None:
 
 
 def test_a_line_that_is_too_long_is_cut_and_says_so() -> None:
-    assert shortened("x" * 1000) == "x" * (LINE_MAX - 1) + "…"
-    assert shortened("short") == "short"
+    assert truncate_line("x" * 1000) == "x" * (MAX_LINE_LENGTH - 1) + "…"
+    assert truncate_line("short") == "short"
 
 
 def test_equal_small_steps_that_follow_each_other_are_told_once() -> None:
     path = shipped_traces("kube-B1")[0]
-    seen = [step["seen"] for step in story_data(read_trace(path))["steps"]]
+    seen = [step["seen"] for step in build_page_data(read_trace(path))["steps"]]
     assert ["small", "api-1 receives its next event from etcd (4 times)"] in seen[-1]
     assert all(one != after for lines in seen for one, after in pairwise(lines))

@@ -9,7 +9,7 @@ from attrs import evolve, frozen
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
-from wavetank.runs.calm import CalmVerdict, calm_down
+from wavetank.runs.calm import CalmResult, run_calm_phase
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 
@@ -39,13 +39,13 @@ WHEEL: Layer[Wheel] = Layer(
 Check = Callable[[Wheel], Generator[str, None, Hashable]]
 
 
-def calm(check: Check, within: int = 20, lasting: int = 8) -> CalmVerdict[Any]:
+def calm(check: Check, within: int = 20, lasting: int = 8) -> CalmResult[Any]:
     """The verdict on one ``eventually`` invariant of the wheel."""
     invariant = Invariant(
         "toy", "wheel", Kind.EVENTUALLY, "this test", check, "Doc.", within=within, lasting=lasting
     )
     checker = Checker.of(WHEEL, [invariant])
-    return calm_down(checker, checker.start(Wheel())[0], Wheel())
+    return run_calm_phase(checker, checker.start(Wheel())[0], Wheel())
 
 
 def always(wheel: Wheel):

@@ -13,9 +13,14 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.program import begin
 from wavetank.model.world import Action, Component, Layer, Observation, Rule, Schedule, Steps
 from wavetank.model.world import Transition as Moved
-from wavetank.runs.failure import EVERY_STEP_ENDS, NO_STEP_HANGS, InvariantThrows, watched
-from wavetank.runs.run import Run, digests_along
+from wavetank.runs.run import Run, state_digests
 from wavetank.runs.shrink import shrink
+from wavetank.runs.step_failures import (
+    EVERY_STEP_ENDS,
+    NO_STEP_HANGS,
+    InvariantRaised,
+    hang_watchdog,
+)
 
 
 @frozen
@@ -183,13 +188,13 @@ def test_it_shrinks_and_has_digests_like_any_other() -> None:
     run.follow([Divide()])
     shrunk = shrink(run).run
     assert shrunk.actions == [Divide()]
-    assert len(digests_along(LAYER, Settings(), shrunk.actions)) == 2
+    assert len(state_digests(LAYER, Settings(), shrunk.actions)) == 2
 
 
 @pytest.mark.parametrize("action", [Wait(), Search()])
 def test_a_step_that_hangs_is_a_counterexample(action: Action) -> None:
     run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
-    with watched(seconds=0.05):
+    with hang_watchdog(seconds=0.05):
         run.step(action)
     (finding,) = run.findings
     assert finding.invariant is NO_STEP_HANGS
@@ -198,7 +203,7 @@ def test_a_step_that_hangs_is_a_counterexample(action: Action) -> None:
 
 def test_a_step_that_gets_no_time_to_compute_does_not_hang() -> None:
     run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
-    with watched(seconds=0.05):
+    with hang_watchdog(seconds=0.05):
         run.step(Stall())
     assert not run.findings
 
@@ -213,7 +218,7 @@ def test_a_program_that_hangs_within_a_step_hangs_and_does_not_throw() -> None:
     rule = Rule(Wait, lambda counter, _: begin(never_asks, 1))
     layer = evolve(LAYER, rules=(rule,))
     run = Run(layer, Settings(), Checker.of(layer, ()))
-    with watched(seconds=0.05):
+    with hang_watchdog(seconds=0.05):
         run.step(Wait())
     assert [finding.invariant for finding in run.findings] == [NO_STEP_HANGS]
 
@@ -224,7 +229,7 @@ def test_a_schedule_that_yields_what_is_not_possible_is_a_counterexample() -> No
     (finding,) = run.findings
     assert finding.invariant is EVERY_STEP_ENDS
     assert "it is full" in finding.evidence[0]
-    assert len(digests_along(LAYER, Settings(), run.actions)) == 3
+    assert len(state_digests(LAYER, Settings(), run.actions)) == 3
 
 
 def never_ends(counter: Counter) -> Iterator[str]:
@@ -247,7 +252,7 @@ def grows(counter: Counter) -> Iterator[str]:
 def test_an_invariant_that_hangs_or_throws_says_nothing_of_the_step(check: Any, said: str) -> None:
     run = Run(LAYER, Settings(), asked(check))
     run.step(Add())
-    with watched(seconds=0.05), pytest.raises(InvariantThrows, match=said):
+    with hang_watchdog(seconds=0.05), pytest.raises(InvariantRaised, match=said):
         run.step(Add())
 
 
@@ -258,7 +263,7 @@ def hangs_at_once(counter: Counter) -> Iterator[str]:
 
 
 def test_nor_does_it_in_the_first_world() -> None:
-    with watched(seconds=0.05), pytest.raises(InvariantThrows, match="its end"):
+    with hang_watchdog(seconds=0.05), pytest.raises(InvariantRaised, match="its end"):
         Run(LAYER, Settings(), asked(hangs_at_once))
 
 
@@ -267,7 +272,7 @@ def test_nor_does_it_in_the_calm() -> None:
     run = Run(
         LAYER, Settings(), Checker.of(LAYER, (*asked(divides).invariants, *liveness.invariants))
     )
-    with pytest.raises(InvariantThrows, match="ZeroDivision"):
+    with pytest.raises(InvariantRaised, match="ZeroDivision"):
         run.settle()
 
 
@@ -275,7 +280,7 @@ def test_what_is_slow_but_makes_steps_does_not_hang() -> None:
     run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
     gc.collect()  # not in the middle of a step: what other tests have left takes too long
     until = time.monotonic() + 0.2
-    with watched(seconds=0.05):
+    with hang_watchdog(seconds=0.05):
         while time.monotonic() < until:
             run.step(Add())
     assert not run.findings
@@ -289,10 +294,10 @@ def test_the_world_after_it_is_that_of_the_layer(action: Action) -> None:
 
 
 def test_a_run_that_hangs_has_digests_and_is_replayed_like_any_other() -> None:
-    with watched(seconds=0.05):
+    with hang_watchdog(seconds=0.05):
         run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
         run.follow([Add(), Wait()])
         assert [finding.invariant for finding in run.findings] == [NO_STEP_HANGS]
-        digests = digests_along(LAYER, Settings(), run.actions)
+        digests = state_digests(LAYER, Settings(), run.actions)
     assert len(digests) == 3
     assert digests[1] == digests[2], "a step that does not end leaves the world as it is"

@@ -9,8 +9,8 @@ import pytest
 
 from wavetank.model.api.quantity import canonical
 from wavetank.serve.cluster import empty_cluster
-from wavetank.serve.handler import Answer, Incoming, Stream, handle
-from wavetank.serve.json_path import first_at
+from wavetank.serve.handler import IncomingRequest, ServerResponse, WatchStream, handle_request
+from wavetank.serve.json_path import first_match
 from wavetank.serve.session import Session
 
 WEB = "/apis/apps/v1/namespaces/default/deployments/web?fieldManager=me"
@@ -30,8 +30,8 @@ spec:
 
 def applied(session: Session, text: str, target: str = WEB) -> tuple[int, Any]:
     headers = {"content-type": "application/apply-patch+yaml"}
-    answer = handle(session, Incoming("PATCH", target, headers, text.encode()))
-    assert isinstance(answer, Answer)
+    answer = handle_request(session, IncomingRequest("PATCH", target, headers, text.encode()))
+    assert isinstance(answer, ServerResponse)
     return answer.code, json.loads(answer.content)
 
 
@@ -42,7 +42,7 @@ def session() -> Session:
 
 def test_the_same_yaml_applied_later_writes_nothing(session: Session) -> None:
     _, made = applied(session, MANIFEST)
-    assert first_at(made, ".spec.template.spec.containers[0].resources") == {
+    assert first_match(made, ".spec.template.spec.containers[0].resources") == {
         "limits": {"cpu": "500m"}
     }
     session.pass_time(5)
@@ -66,8 +66,12 @@ def test_a_billion_replicas_are_refused_and_not_made(session: Session) -> None:
 
 
 def test_a_watch_is_opened_at_its_old_address(session: Session) -> None:
-    assert isinstance(handle(session, Incoming("GET", "/api/v1/watch/pods")), Stream)
-    assert isinstance(handle(session, Incoming("GET", "/api/v1/watch/nodes/n1")), Stream)
+    assert isinstance(
+        handle_request(session, IncomingRequest("GET", "/api/v1/watch/pods")), WatchStream
+    )
+    assert isinstance(
+        handle_request(session, IncomingRequest("GET", "/api/v1/watch/nodes/n1")), WatchStream
+    )
 
 
 def test_custom_resources_are_selected_by_the_fields_that_are_named(session: Session) -> None:
@@ -85,16 +89,18 @@ def test_custom_resources_are_selected_by_the_fields_that_are_named(session: Ses
     for flag in ("de", "nl"):
         ship = f"apiVersion: sea.example/v1\nkind: Ship\nmetadata: {{name: {flag}}}\nflag: {flag}"
         applied(session, ship, f"/apis/sea.example/v1/ships/{flag}?fieldManager=me")
-    found = handle(session, Incoming("GET", "/apis/sea.example/v1/ships?fieldSelector=flag=nl"))
-    assert isinstance(found, Answer)
+    found = handle_request(
+        session, IncomingRequest("GET", "/apis/sea.example/v1/ships?fieldSelector=flag=nl")
+    )
+    assert isinstance(found, ServerResponse)
     assert [each["flag"] for each in json.loads(found.content)["items"]] == ["nl"]
 
 
 def test_a_printer_column_finds_a_condition_by_its_type() -> None:
     told = {"a.b": [{"type": "Old", "status": "False"}, {"type": "Ready", "status": "True"}]}
-    assert first_at(told, r'.a\.b[?(@.type=="Ready")].status') == "True"
-    assert first_at(told, "['a.b'][-1].type") == "Ready"
-    assert first_at(told, r".a\.b[7].type") is None
+    assert first_match(told, r'.a\.b[?(@.type=="Ready")].status') == "True"
+    assert first_match(told, "['a.b'][-1].type") == "Ready"
+    assert first_match(told, r".a\.b[7].type") is None
 
 
 def test_quantities_are_written_with_a_whole_number() -> None:

@@ -2,12 +2,15 @@
 
 import pytest
 
-from wavetank.conform.kubernetes.api_server import OneApiServer
+from wavetank.conform.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
-from wavetank.serve.discovery import groups, resources, rows_with
+from wavetank.serve.discovery import build_group_list, build_resource_list, served_kinds
 
-ROWS = rows_with(())
-VERSIONS = ["v1", *(v["groupVersion"] for each in groups(ROWS)["groups"] for v in each["versions"])]
+ROWS = served_kinds(())
+VERSIONS = [
+    "v1",
+    *(v["groupVersion"] for each in build_group_list(ROWS)["groups"] for v in each["versions"]),
+]
 METHODS = {
     "create": "POST",
     "get": "GET",
@@ -35,8 +38,8 @@ def asked(version: str, resource: str, verb: str, *, namespaced: bool) -> HttpRe
 
 @pytest.mark.parametrize("version", [v for v in VERSIONS if not v.startswith("auth")])
 def test_each_verb_of_each_resource_is_served(version: str) -> None:
-    server = OneApiServer()
-    document = resources(ROWS, version)
+    server = StandaloneApiServer()
+    document = build_resource_list(ROWS, version)
     assert document is not None
     for each in document["resources"]:
         for verb in each["verbs"]:

@@ -10,11 +10,11 @@ import pytest
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
-from wavetank.serve.again import partings, requests_of
 from wavetank.serve.cluster import empty_cluster, with_faults
-from wavetank.serve.faults import Chosen, Faults, parse_fault
+from wavetank.serve.faults import FaultInjector, FaultOptions, parse_fault
+from wavetank.serve.recorded_session import divergences_by_client, requests_of
 from wavetank.serve.replicated import ReplicatedSession
-from wavetank.serve.session import LAGS, Session
+from wavetank.serve.session import SPARE_SERVER_LAGS, Session
 from wavetank.support.errors import BadInput
 from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import dump_trace, load_trace
@@ -27,10 +27,12 @@ class Client:
 
     def __init__(self, *faults: str, seed: int | None = None, is_replicated: bool = False) -> None:
         kind = ReplicatedSession if is_replicated else Session
-        self.session = kind(with_faults(empty_cluster(), 0 if is_replicated else len(LAGS)))
-        fate = Chosen(seed, tuple(map(parse_fault, faults))).fate(is_replicated=is_replicated)
+        self.session = kind(
+            with_faults(empty_cluster(), 0 if is_replicated else len(SPARE_SERVER_LAGS))
+        )
+        fate = FaultOptions(seed, tuple(map(parse_fault, faults))).fate(is_replicated=is_replicated)
         assert fate is not None
-        self.faults = Faults(self.session, fate)
+        self.faults = FaultInjector(self.session, fate)
         self.session.alter, self.session.struck = self.faults.alter, fate.struck
 
     def ask(self, method: str, path: str, data: Any = None) -> HttpResponse:
@@ -71,7 +73,7 @@ def test_the_second_such_request_fails_and_no_other() -> None:
 def test_a_stale_list_is_that_of_an_api_server_that_is_behind() -> None:
     client = Client("stale@2")
     client.write("a")
-    client.session.pass_time(LAGS[0])
+    client.session.pass_time(SPARE_SERVER_LAGS[0])
     client.write("b")
     assert client.read("?resourceVersion=0") == ["a", "b"]
     assert client.read("?resourceVersion=0") == ["a"]
@@ -119,7 +121,9 @@ def test_what_went_wrong_is_in_the_trace_and_a_client_that_does_otherwise_is_tol
     other = Client("lost:POST")
     other.write("a")
     other.write("b")
-    told = tuple(partings(requests_of(trace.actions), requests_of(other.session.run.actions)))
+    told = tuple(
+        divergences_by_client(requests_of(trace.actions), requests_of(other.session.run.actions))
+    )
     assert told == (
         f"somebody is not deterministic: at request 2 it sends POST {NOTES}, "
         f"there it was GET {NOTES}?resourceVersion=0",

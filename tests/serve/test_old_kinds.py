@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from wavetank.serve.cluster import empty_cluster
-from wavetank.serve.handler import Answer, Incoming, handle
+from wavetank.serve.handler import IncomingRequest, ServerResponse, handle_request
 from wavetank.serve.session import Session
 
 WEB = {"app": "web"}
@@ -20,10 +20,10 @@ def test_the_endpoints_of_a_service_follow_the_pods_of_a_replication_controller(
     def ask(method: str, path: str, spec: Any = None, accept: str = "*/*") -> Any:
         body = json.dumps({"metadata": {"name": "web"}, "spec": spec}).encode() if spec else b""
         headers = {"content-type": "application/json", "accept": accept}
-        answer = handle(
-            session, Incoming(method, f"/api/v1/namespaces/default/{path}", headers, body)
+        answer = handle_request(
+            session, IncomingRequest(method, f"/api/v1/namespaces/default/{path}", headers, body)
         )
-        assert isinstance(answer, Answer)
+        assert isinstance(answer, ServerResponse)
         session.settle()
         return json.loads(answer.content)
 

@@ -10,7 +10,7 @@ from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.digest import digest
-from wavetank.runs.run import digests_along
+from wavetank.runs.run import state_digests
 from wavetank.serve.cluster import empty_cluster
 from wavetank.serve.replicated import ReplicatedSession
 from wavetank.serve.session import Session
@@ -44,7 +44,7 @@ def used() -> Session:
 def test_a_session_is_read_back_from_its_trace_and_ends_in_the_same_state() -> None:
     session = used()
     again = load_trace(dump_trace(session.trace()), "session.json")
-    after = digests_along(session.run.layer, again.config, again.actions)[-1]
+    after = state_digests(session.run.layer, again.config, again.actions)[-1]
     assert after == digest(session.plane)
     assert replay(again).outcome == "holds"
 
@@ -80,7 +80,7 @@ def test_over_a_replicated_etcd_an_answer_comes_when_the_write_is_committed() ->
     there = session.call(Call("somebody", "GET", f"{PODS}/web"))
     assert isinstance(there, HttpResponse) and thaw(there.body)["status"]["phase"] == "Running"
     again = load_trace(dump_trace(session.trace()), "session.json")
-    after = digests_along(session.run.layer, again.config, again.actions)[-1]
+    after = state_digests(session.run.layer, again.config, again.actions)[-1]
     assert after == digest(session.run.world)
     session.rest()
     assert not session.broken

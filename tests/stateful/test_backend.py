@@ -6,10 +6,10 @@ from hypothesis import strategies as st
 from hypothesis.internal.conjecture.provider_conformance import run_conformance_test
 
 from wavetank.defects.bank import put_back
-from wavetank.drivers.backend import TankProvider
-from wavetank.drivers.corpus import shelf_of, way_of, write_corpus
+from wavetank.drivers.backend import CoverageGuidedProvider
+from wavetank.drivers.corpus import corpus_key, encode_actions, write_corpus
 from wavetank.drivers.machine import machine_for, run_machine
-from wavetank.hunts.order import Order
+from wavetank.hunts.request import HuntRequest
 from wavetank.invariants import InvariantViolation
 from wavetank.model.raft.group.rules import Deliver, Sync, TimeOut
 
@@ -24,7 +24,7 @@ PLAIN = settings(
 
 def test_it_conforms() -> None:
     run_conformance_test(
-        TankProvider,
+        CoverageGuidedProvider,
         settings=settings(PLAIN, max_examples=5, stateful_step_count=20),
         check_findability=False,
     )
@@ -45,9 +45,9 @@ def test_events_lead_through_a_lock_that_chance_does_not_open() -> None:
 
 
 def test_a_machine_draws_from_the_corpus_and_an_ordinary_one_does_not(tmp_path) -> None:
-    order = Order.of(defect="R3")
-    way = way_of(order.layer, [TimeOut(1), Sync(1), Deliver(1, 2), Sync(2), Deliver(2, 1)])
-    write_corpus(tmp_path, {shelf_of(order.layer, order.config): {"elected": [way]}})
+    order = HuntRequest.of(defect="R3")
+    way = encode_actions(order.layer, [TimeOut(1), Sync(1), Deliver(1, 2), Sync(2), Deliver(2, 1)])
+    write_corpus(tmp_path, {corpus_key(order.layer, order.config): {"elected": [way]}})
     machine = machine_for(
         order.layer,
         order.config,

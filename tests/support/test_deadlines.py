@@ -6,8 +6,8 @@ import threading
 import pytest
 
 from wavetank.model.raft.group.clocks import Tick
-from wavetank.runs.failure import StepHangs, stepping, watched
-from wavetank.support.deadlines import at_most, timer
+from wavetank.runs.step_failures import StepHangs, hang_watchdog, running_step
+from wavetank.support.deadlines import time_limit, timer
 
 NEVER = 3600
 
@@ -18,28 +18,28 @@ def spin(until=lambda: False):
 
 
 def test_an_inner_deadline_ends_only_its_own_block():
-    with at_most(NEVER) as outer:
-        with at_most(0.01) as inner:
+    with time_limit(NEVER) as outer:
+        with time_limit(0.01) as inner:
             spin()
         assert inner.passed
     assert not outer.passed
 
 
 def test_an_outer_deadline_ends_the_inner_block_too():
-    with at_most(0.01) as outer:
-        with at_most(NEVER):
+    with time_limit(0.01) as outer:
+        with time_limit(NEVER):
             spin()
         pytest.fail("the outer deadline was swallowed")
     assert outer.passed
 
 
 def test_a_hanging_step_is_noticed_within_a_deadline():
-    with pytest.raises(StepHangs), at_most(NEVER), watched(0.01), stepping(Tick(1)):
+    with pytest.raises(StepHangs), time_limit(NEVER), hang_watchdog(0.01), running_step(Tick(1)):
         spin()
 
 
 def test_a_deadline_passes_while_steps_are_watched():
-    with watched(NEVER), at_most(0.01) as limit:
+    with hang_watchdog(NEVER), time_limit(0.01) as limit:
         spin()
     assert limit.passed
 
@@ -55,7 +55,7 @@ def foreign_alarm():
 
 def test_another_librarys_alarm_still_fires(foreign_alarm):
     signal.setitimer(signal.ITIMER_REAL, 0.02)
-    with at_most(NEVER):
+    with time_limit(NEVER):
         spin(until=lambda: foreign_alarm)
     assert signal.getitimer(signal.ITIMER_REAL) == (0, 0)
 
@@ -63,7 +63,7 @@ def test_another_librarys_alarm_still_fires(foreign_alarm):
 def test_another_librarys_alarm_is_handed_back(foreign_alarm):
     handler = signal.getsignal(signal.SIGALRM)
     signal.setitimer(signal.ITIMER_REAL, NEVER)
-    with at_most(0.01) as limit:
+    with time_limit(0.01) as limit:
         spin()
     assert limit.passed and not foreign_alarm
     assert signal.getsignal(signal.SIGALRM) is handler

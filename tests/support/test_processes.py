@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.real_etcd.server import find_binary, running
+from wavetank.real_etcd.server import find_binary, run_etcd
 from wavetank.support.errors import BadInput
 from wavetank.support.processes import Process, free_ports, is_listening, run_program
 
@@ -32,7 +32,7 @@ def etcd() -> Path:
 
 
 def test_a_real_etcd_listens_only_inside_the_block(etcd: Path) -> None:
-    with running(etcd, "--unsafe-no-fsync") as server:
+    with run_etcd(etcd, "--unsafe-no-fsync") as server:
         port = int(server.address.rpartition(":")[2])
         assert is_listening(port)
     assert not is_listening(port)
@@ -40,7 +40,7 @@ def test_a_real_etcd_listens_only_inside_the_block(etcd: Path) -> None:
 
 def test_a_real_etcd_that_exits_is_reported_with_its_log(etcd: Path) -> None:
     with pytest.raises(BadInput, match=r"(?s)etcd exited with code 1; .*election-timeout"):  # noqa: SIM117
-        with running(etcd, "--election-timeout=1"):
+        with run_etcd(etcd, "--election-timeout=1"):
             pass
 
 

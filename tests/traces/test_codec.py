@@ -17,7 +17,7 @@ from wavetank.model.cluster.config import KubeConfig, example_node, web_deployme
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import RaftConfig
 from wavetank.support.errors import BadInput
-from wavetank.traces.codec import build, plain
+from wavetank.traces.codec import from_json_data, to_json_data
 
 WEBSITE = CustomResource(
     "Website", ObjectMeta("home"), FrozenMap({"hits": 3, "live": True, "motto": "", "owner": None})
@@ -36,13 +36,13 @@ KUBE = KubeConfig(
 @pytest.mark.parametrize("terse", [True, False])
 @pytest.mark.parametrize("config", [KUBE, KubeConfig(), RaftConfig(), RaftConfig(members=5)])
 def test_what_is_written_is_read_back_equal(config: object, terse: bool) -> None:
-    data = json.loads(json.dumps(plain(config, terse=terse)))
-    assert build(type(config), data, "f", "$") == config
+    data = json.loads(json.dumps(to_json_data(config, terse=terse)))
+    assert from_json_data(type(config), data, "f", "$") == config
 
 
 def test_what_has_its_default_is_left_out_at_every_depth() -> None:
-    assert plain(RaftConfig(), terse=True) == {}
-    (node,) = plain(KUBE, terse=True)["nodes"]
+    assert to_json_data(RaftConfig(), terse=True) == {}
+    (node,) = to_json_data(KUBE, terse=True)["nodes"]
     assert node["metadata"] == {
         "name": "n1",
         "labels": {
@@ -53,14 +53,14 @@ def test_what_has_its_default_is_left_out_at_every_depth() -> None:
 
 
 def test_api_objects_are_written_as_in_a_manifest() -> None:
-    objects = plain(KUBE, terse=True)["objects"]
+    objects = to_json_data(KUBE, terse=True)["objects"]
     assert [each["kind"] for each in objects] == ["Deployment", "Website", "ConfigMap"]
 
 
 @given(st.dictionaries(st.sampled_from("abc"), st.none() | st.booleans() | st.integers()))
 def test_true_is_no_number_and_one_is_not_true(spec: dict[str, int | bool | None]) -> None:
     value = CustomResource("Website", ObjectMeta("x"), FrozenMap(spec))
-    read = build(CustomResource, json.loads(json.dumps(plain(value))), "f", "$")
+    read = from_json_data(CustomResource, json.loads(json.dumps(to_json_data(value))), "f", "$")
     assert {k: repr(v) for k, v in read.spec.items()} == {k: repr(v) for k, v in spec.items()}
 
 
@@ -89,19 +89,19 @@ def test_true_is_no_number_and_one_is_not_true(spec: dict[str, int | bool | None
 )
 def test_what_is_wrong_is_named_with_its_path(data: object, said: str) -> None:
     with pytest.raises(BadInput) as caught:
-        build(KubeConfig, data, "f", "$")
+        from_json_data(KubeConfig, data, "f", "$")
     assert said in str(caught.value)
 
 
 def test_nothing_but_the_models_own_classes_is_ever_made() -> None:
     with pytest.raises(BadInput, match="unknown kind 'Popen'"):
-        build(
+        from_json_data(
             KubeConfig,
             {"objects": [{"apiVersion": "v1", "kind": "Popen", "args": ["true"]}]},
             "f",
             "$",
         )
-    assert Service.__name__ in plain(KubeConfig())["objects"][1]["kind"]
+    assert Service.__name__ in to_json_data(KubeConfig())["objects"][1]["kind"]
 
 
 SAMPLES = json.loads((TESTS / "model" / "api" / "samples.json").read_text())
@@ -110,5 +110,5 @@ SAMPLES = json.loads((TESTS / "model" / "api" / "samples.json").read_text())
 @pytest.mark.parametrize("sample", SAMPLES, ids=lambda each: each["kind"])
 def test_an_object_of_any_kind_is_read_back_from_a_configuration(sample: dict[str, Any]) -> None:
     config = KubeConfig(objects=(as_stored(decode_object(sample)),))
-    data = json.loads(json.dumps(plain(config, terse=True)))
-    assert build(KubeConfig, data, "f", "$") == config
+    data = json.loads(json.dumps(to_json_data(config, terse=True)))
+    assert from_json_data(KubeConfig, data, "f", "$") == config

@@ -4,9 +4,9 @@ import pytest
 from attrs import evolve
 
 from wavetank.defects.bank import put_back
-from wavetank.hunts.order import Order
+from wavetank.hunts.request import HuntRequest
 from wavetank.model.raft.group.rules import Apply, Deliver, Sync
-from wavetank.runs.run import digests_along
+from wavetank.runs.run import state_digests
 from wavetank.traces.replay import defect_of, rebase, replay, replay_clean
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
@@ -15,7 +15,7 @@ from wavetank.worlds import layer_named
 @pytest.fixture(scope="module")
 def trace() -> Trace:
     """A counterexample of R3."""
-    return Order.of(defect="R3", budget="5000").carry_out().traces[0]
+    return HuntRequest.of(defect="R3", budget="5000").carry_out().traces[0]
 
 
 def test_it_still_breaks_what_it_says(trace: Trace) -> None:
@@ -61,7 +61,7 @@ def test_the_first_step_whose_state_differs_is_named(trace: Trace) -> None:
 
 def test_the_saved_digests_are_those_of_the_model_with_the_defect(trace: Trace) -> None:
     with put_back(defect_of(trace)):
-        along = digests_along(layer_named("raft"), trace.config, trace.actions)
+        along = state_digests(layer_named("raft"), trace.config, trace.actions)
     assert along == trace.digests
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
-from wavetank.traces.codec import build, plain
+from wavetank.traces.codec import from_json_data, to_json_data
 from wavetank.worlds import layer_named, variants_of, world_names
 
 
@@ -13,5 +13,5 @@ def test_every_variant_begins_in_the_same_state_when_it_is_read_back(world: str)
     start = layer_named(world).start
     for name, config in variants_of(world).items():
         cold = evolve(config, warm_up=0) if hasattr(config, "warm_up") else config
-        read = build(type(cold), plain(cold, terse=True), name, "$")
+        read = from_json_data(type(cold), to_json_data(cold, terse=True), name, "$")
         assert digest(start(read)) == digest(start(cold)), name

@@ -4,9 +4,9 @@ from attrs import frozen
 
 from wavetank.model.raft.group.rules import Deliver, Drop, Duplicate, TimeOut
 from wavetank.model.world import Action
-from wavetank.views import PLAIN, scene_of
+from wavetank.views import DEFAULT_SCENE, scene_of
 from wavetank.views.raft import member_lane, raft_arrow, raft_cards
-from wavetank.views.scene import Card, Change, Fact, Fate, Lane, Standing, changes
+from wavetank.views.scene import Card, Fact, FactChange, Fate, Lane, Standing, diff_cards
 from wavetank.worlds import layer_named, world_names
 
 RAFT = layer_named("raft")
@@ -57,11 +57,11 @@ def test_changes_are_lines_that_differ_appear_or_go() -> None:
     lane = Lane("x", "x")
     before = (Card(lane, (Fact("a", "1"), Fact("b", "1"), Fact("gone", "1"))),)
     after = (Card(lane, (Fact("a", "1"), Fact("b", "2"), Fact("new", entries=("1:x",)))),)
-    found = list(changes(before, after))
+    found = list(diff_cards(before, after))
     assert found == [
-        Change(lane, "b", Fact("b", "1"), Fact("b", "2")),
-        Change(lane, "new", None, Fact("new", entries=("1:x",))),
-        Change(lane, "gone", Fact("gone", "1"), None),
+        FactChange(lane, "b", Fact("b", "1"), Fact("b", "2")),
+        FactChange(lane, "new", None, Fact("new", entries=("1:x",))),
+        FactChange(lane, "gone", Fact("gone", "1"), None),
     ]
     assert [change.sentence() for change in found] == [
         "x b: 1 -> 2",
@@ -84,9 +84,9 @@ class Up(Action):
 
 
 def test_a_world_without_a_scene_shows_its_fields() -> None:
-    (card,) = PLAIN.cards(Lift(3))
+    (card,) = DEFAULT_SCENE.cards(Lift(3))
     assert [(fact.label, fact.words) for fact in card.facts] == [
         ("floor", "3"),
         ("doors open", "False"),
     ]
-    assert PLAIN.arrow(Lift(), Up()) is None
+    assert DEFAULT_SCENE.arrow(Lift(), Up()) is None

@@ -9,7 +9,7 @@ import pytest
 
 from tests.whatif.dumps import budget, node, of, pods, thing, with_disk
 from wavetank.cli import main
-from wavetank.manifests.dump import LARGE
+from wavetank.manifests.dump import LARGE_DUMP_CHARS
 
 Says = Callable[..., None]
 FEASIBLE, WHATIF = "feasible {} --drain n1", "whatif drain n1 {} --force --no-save"
@@ -95,7 +95,7 @@ def test_both_say_whether_a_drain_ends(says: Says, case: str) -> None:
     says(WHATIF, *DRAINS[case])
 
 
-@pytest.mark.parametrize("size", [0, LARGE])
+@pytest.mark.parametrize("size", [0, LARGE_DUMP_CHARS])
 def test_debugged_pods_and_what_no_scheduler_reads_are_no_errors(says: Says, size: int) -> None:
     debugged = but(WEB[0], "spec", ephemeralContainers=[{"name": "debug", "image": "sh"}])
     cut_down = but(WEB[1], "spec", containers=[{"name": "a"}])

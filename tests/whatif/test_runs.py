@@ -25,7 +25,7 @@ from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.support.deadlines import TimeIsUp
+from wavetank.support.deadlines import DeadlineExceeded
 from wavetank.whatif.answer import Answer
 from wavetank.whatif.drains import upgrade
 from wavetank.whatif.inquiry import Inquiry
@@ -78,10 +78,10 @@ def test_a_run_that_is_ended_says_how_far_it_is() -> None:
 
     def left() -> float:
         if answer.waves:
-            raise TimeIsUp
+            raise DeadlineExceeded
         return 1
 
-    with pytest.raises(TimeIsUp):
+    with pytest.raises(DeadlineExceeded):
         upgrade(Inquiry(cluster(*TWO, *pods("web", "n1")), answer, left=left), ["n1", "n2"], 1, 0)
     assert (answer.verdict, answer.plan, answer.waves) == ("undecided", "works", [["n1"]])
     assert str(answer.run).startswith("1 eviction in")

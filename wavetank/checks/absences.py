@@ -14,7 +14,7 @@ from wavetank.checks.experiment import Experiment, rounds
 from wavetank.checks.outcomes import NOT_LET_IN, WITHIN_LIMITS
 from wavetank.checks.ports import asked_at
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
-from wavetank.invariants.operations.purposes import (
+from wavetank.invariants.operations.object_intent import (
     a_daemon_runs_somewhere,
     pods_are_let_in,
     what_is_asked_for_runs,

@@ -8,8 +8,8 @@ from attrs import evolve
 
 from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment
-from wavetank.invariants.feasibility.problem import named
-from wavetank.invariants.operations.purposes import more_load_brings_more_pods
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.operations.object_intent import more_load_brings_more_pods
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.workloads import Workload, about, with_at_most, workloads
 from wavetank.manifests import Manifests
@@ -40,7 +40,8 @@ def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
             yield Cause(
                 "an autoscaler never scales",
                 (
-                    f"{named(scaler.kind, meta.namespace, meta.name)} has {spec.min_replicas} for "
+                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
+                    f"has {spec.min_replicas} for "
                     "minReplicas and for maxReplicas: whatever the load, nothing changes",
                 ),
                 "raise maxReplicas",
@@ -88,7 +89,8 @@ def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[C
             yield Cause(
                 "an autoscaler cannot measure",
                 (
-                    f"{named(scaler.kind, meta.namespace, meta.name)} wants to know which share of "
+                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
+                    "wants to know which share of "
                     f"the requested {resource} is used, and container {silent[0]} of "
                     f"{target.title} requests none: it never scales",
                 ),

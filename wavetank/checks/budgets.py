@@ -11,10 +11,13 @@ from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, drain
 from wavetank.checks.outcomes import COUNTS_NOBODY
 from wavetank.checks.references import has_labels, nearest_to
-from wavetank.invariants.counted import counted
-from wavetank.invariants.feasibility.problem import named
-from wavetank.invariants.operations.days import a_drain_ends
-from wavetank.invariants.operations.purposes import a_budget_guards_somebody, a_budget_keeps_a_pod
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.operations.object_intent import (
+    a_budget_guards_somebody,
+    a_budget_keeps_a_pod,
+)
+from wavetank.invariants.operations.rollouts_and_drains import a_drain_ends
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.budgets import WITHOUT_SCALE, Owned, blocks_drains, describe_limit, needs
 from wavetank.inventory.workloads import Workload, about, behind, scaler_of, workloads
 from wavetank.manifests import Manifests
@@ -72,7 +75,8 @@ def _guards_nobody(manifests: Manifests, budget: Any) -> Iterator[Cause]:
     yield Cause(
         "a budget guards nobody",
         (
-            f"{named('PodDisruptionBudget', meta.namespace, meta.name)} selects no pod of these "
+            f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} "
+            "selects no pod of these "
             "manifests: it protects nothing",
             *map(has_labels, near),
         ),
@@ -110,18 +114,19 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
     meta = budget.metadata
     pods = "the only pod" if expected == 1 else f"all {expected:,} pods"
     of = " and ".join(each.title for each in guarded[:3]) + (
-        f" and {counted(len(guarded) - 3, 'other')}" if len(guarded) > 3 else ""
+        f" and {format_count(len(guarded) - 3, 'other')}" if len(guarded) > 3 else ""
     )
     healthy = "is healthy" if expected == 1 else "are healthy"
     where = "its node" if expected == 1 else "any node with one of them"
-    more = f", or more than {counted(least, 'replica')}" if isinstance(least, int) else ""
+    more = f", or more than {format_count(least, 'replica')}" if isinstance(least, int) else ""
     suggestion = f"allow one disruption: maxUnavailable 1{more}"
     if any(each.kind in (*WITHOUT_SCALE, "Pod") for each in guarded) and desired is None:
         suggestion = COUNTS_NOBODY.suggestion
     yield Cause(
         "a budget blocks every drain",
         (
-            f"{named('PodDisruptionBudget', meta.namespace, meta.name)} ({limit}) allows 0 "
+            f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} "
+            f"({limit}) allows 0 "
             f"disruptions although {pods} of {of} {healthy}: a drain of {where} waits for ever",
             *(
                 f"HorizontalPodAutoscaler {w.scaled_by} leaves so few while there is little to do"

@@ -8,7 +8,7 @@ from enum import Enum
 from attrs import field, frozen
 
 from wavetank.checks.experiment import Experiment
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.traces.trace import Trace
 
 
@@ -54,5 +54,5 @@ class Cause:
 
 def the_same_of(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     """The line of a story that names what is alike; none where nothing is."""
-    more = f" and {counted(len(others) - most, 'other')}" if len(others) > most else ""
+    more = f" and {format_count(len(others) - most, 'other')}" if len(others) > most else ""
     return (f"the same of {', '.join(others[:most])}{more}",) if others else ()

@@ -37,7 +37,7 @@ from wavetank.checks.trials import trials
 from wavetank.checks.troubles import trouble_causes
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget as HuntBudget
-from wavetank.hunts.hunt import HuntResult, Progress, hunt
+from wavetank.hunts.hunt import HuntProgress, HuntResult, hunt
 from wavetank.invariants.feasibility import Infeasible, Undecided
 from wavetank.invariants.invariant import Kind
 from wavetank.inventory.configuration import config_of, too_many_pods
@@ -46,11 +46,11 @@ from wavetank.inventory.installation import as_installed
 from wavetank.inventory.kinds import RUN, unlooked, unseen_workloads
 from wavetank.inventory.workloads import about
 from wavetank.manifests import Manifests, read_manifests
-from wavetank.manifests.other_kinds import may_bring_pods
+from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.runs.failure import watched
-from wavetank.support.deadlines import at_most
-from wavetank.worlds import MANIFESTS, layer_named
+from wavetank.runs.step_failures import hang_watchdog
+from wavetank.support.deadlines import time_limit
+from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
 CHECKS: tuple[Callable[[Manifests], Iterator[Cause]], ...] = (
     trouble_causes,
@@ -173,7 +173,7 @@ class Checked:
     def is_undecided(self) -> bool:
         """Nothing is known to be wrong, but not all of it was looked at."""
         left_open = any(cause.undecided for cause in self.causes) or self.result.traces
-        unknown = any(map(may_bring_pods, self.manifests.skipped))
+        unknown = any(map(may_create_pods, self.manifests.skipped))
         left_out = self.unseen or unknown or self.not_hunted
         return not self.problems and bool(left_open or left_out)
 
@@ -184,7 +184,7 @@ def check(
     budget: str = "20s",
     seed: int = 0,
     conditions: Conditions = USUAL,
-    on_progress: Callable[[Progress], None] = lambda progress: None,
+    on_progress: Callable[[HuntProgress], None] = lambda progress: None,
 ) -> Checked:
     """Read the manifests, look at them, try an ordinary day, hunt. Raises ``BadInput``."""
     limit = HuntBudget.parse(budget)
@@ -198,10 +198,10 @@ def check(
 
     causes = list(static_causes(manifests, config, ends))
     not_hunted = why_not_run(manifests)
-    days, result = Days(), HuntResult(MANIFESTS, seed, limit, None, 0, 0, 0.0, ())
-    with at_most(share(SHOWING_SHARE)) as suspecting, watched():
+    days, result = Days(), HuntResult(MANIFESTS_WORLD, seed, limit, None, 0, 0, 0.0, ())
+    with time_limit(share(SHOWING_SHARE)) as suspecting, hang_watchdog():
         causes += judged(_confirmed(suspicions(manifests), config), manifests)
-    with at_most(share(SHOWING_SHARE)), watched():
+    with time_limit(share(SHOWING_SHARE)), hang_watchdog():
         _show(causes, config)
     if not not_hunted:
         some = parts(manifests, config) if is_large(config) else ()
@@ -211,7 +211,7 @@ def check(
             config, share(DAYS_SHARE), on_progress, alone, () if has_time else some
         )
         causes = list(judged(joined(causes, days.outcomes), manifests))
-        with at_most(share(REQUESTS_SHARE)) as asking, watched():
+        with time_limit(share(REQUESTS_SHARE)) as asking, hang_watchdog():
             down = {cause.about for cause in causes if cause.name == ALL_AT_ONCE}
             causes += request_causes(manifests, config, down) if days.is_at_rest else ()
         if suspecting.passed or asking.passed or not days.is_whole:
@@ -258,17 +258,17 @@ def _out_of_time(limit: HuntBudget) -> Cause:
 
 
 def _hunted(
-    config: KubeConfig, budget: HuntBudget, seed: int, on_progress: Callable[[Progress], None]
+    config: KubeConfig, budget: HuntBudget, seed: int, on_progress: Callable[[HuntProgress], None]
 ) -> HuntResult | None:
     """The hunt, None where the time is up before it has begun.
 
     A large cluster is not waited for to come to rest: once would take all the time there is.
     """
-    layer, result = layer_named(MANIFESTS), None
+    layer, result = layer_named(MANIFESTS_WORLD), None
     asked = invariants_for(layer)
     if is_large(config):
         asked = tuple(each for each in asked if each.kind is not Kind.EVENTUALLY)
-    with at_most(None if budget.seconds is None else budget.seconds + GRACE_S) as end:
+    with time_limit(None if budget.seconds is None else budget.seconds + GRACE_S) as end:
         result = hunt(
             layer,
             config,

@@ -6,8 +6,11 @@ from collections.abc import Iterator, Sequence
 
 from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, doing, rollout_of
-from wavetank.invariants.feasibility.problem import HOSTNAME, affinity_of
-from wavetank.invariants.operations.purposes import a_claim_gets_a_volume, what_is_asked_for_runs
+from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, affinity_of
+from wavetank.invariants.operations.object_intent import (
+    a_claim_gets_a_volume,
+    what_is_asked_for_runs,
+)
 from wavetank.inventory.placeholders import ANY_CLASS
 from wavetank.inventory.workloads import Workload, about, with_at_most, workloads
 from wavetank.manifests import Manifests
@@ -93,7 +96,7 @@ def _rollouts(manifests: Manifests) -> Iterator[Cause]:
             continue
         claims = [single[workload.namespace, each] for each in names]
         spec = workload.spec
-        if spec.node_name or HOSTNAME in spec.node_selector or affinity_of(spec):
+        if spec.node_name or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
             continue  # they are kept together
         if workload.replicas > 1:
             yield _shared(workload, claims)

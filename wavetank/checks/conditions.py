@@ -10,7 +10,7 @@ from attrs import evolve, frozen
 
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.support.errors import BadInput, nearest
+from wavetank.support.errors import BadInput, did_you_mean
 
 NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
 
@@ -62,7 +62,7 @@ def parse_faults(text: str) -> FrozenMap[str, int]:
         if name not in NO_FAULTS:
             known = ", ".join(NO_FAULTS)
             raise BadInput(
-                f"--faults: unknown fault {name!r}{nearest(name, NO_FAULTS)}; "
+                f"--faults: unknown fault {name!r}{did_you_mean(name, NO_FAULTS)}; "
                 f"there are: {known}, or none"
             )
         if number and not (number.isascii() and number.isdigit() and len(number) < 4):

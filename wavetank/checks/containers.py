@@ -10,12 +10,12 @@ from collections.abc import Iterator
 
 from wavetank.checks.causes import Cause
 from wavetank.checks.experiment import Experiment, rounds, waiting
-from wavetank.invariants.counted import counted
-from wavetank.invariants.operations.purposes import (
+from wavetank.invariants.operations.object_intent import (
     a_container_that_hangs_is_restarted,
     a_rollout_keeps_its_deadline,
     containers_keep_running,
 )
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.workloads import (
     Workload,
     about,
@@ -24,7 +24,7 @@ from wavetank.inventory.workloads import (
     with_pods,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.behaviours import behaviours_of
+from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
@@ -42,7 +42,7 @@ def container_suspicions(manifests: Manifests) -> Iterator[Cause]:
     for workload in with_pods(manifests):
         pod = pod_of(workload.template_of)
         try:
-            does = {} if pod is None else behaviours_of(pod)
+            does = {} if pod is None else parse_behaviours(pod)
         except ValueError as error:
             raise places[about(workload.template_of)].error(str(error)) from None
         if does and workload.spec.restart_policy == "Always":
@@ -85,7 +85,10 @@ def _without_memory(workload: Workload) -> Iterator[Cause]:
             uses = {"behaviours": FrozenMap({each.image: Behaviour(memory=LEAST_MEMORY)})}
             yield Cause(
                 "containers do not stay up",
-                (f"container {each.name} of {workload.title} may use {counted(limit, 'byte')}",),
+                (
+                    f"container {each.name} of {workload.title} "
+                    f"may use {format_count(limit, 'byte')}",
+                ),
                 "write the memory limit in Mi or Gi: m is a thousandth of a byte",
                 about=about(owner),
                 experiment=Experiment(containers_keep_running, (owner,), rounds(6), "", uses),

@@ -19,11 +19,11 @@ from wavetank.checks.plans import NODES_MAX, Kind, Plan, lone_services, plans
 from wavetank.checks.stories import happened
 from wavetank.checks.trials import Trial
 from wavetank.extensions import invariants_for
-from wavetank.hunts.hunt import Progress
+from wavetank.hunts.hunt import HuntProgress
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.counted import counted
-from wavetank.invariants.operations.days import LACKS_PODS
-from wavetank.invariants.operations.purposes import is_asked_alone
+from wavetank.invariants.operations.object_intent import is_checked_in_isolation
+from wavetank.invariants.operations.rollouts_and_drains import LACKS_PODS_SUFFIX
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.workloads import about, pod_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -33,13 +33,13 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.kubectl import kind_and_key
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.world import Layer
-from wavetank.runs.failure import OF_EVERY_WORLD, watched
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
-from wavetank.support.deadlines import at_most
-from wavetank.traces.record import trace_of
+from wavetank.runs.step_failures import IMPLICIT_INVARIANTS, hang_watchdog
+from wavetank.support.deadlines import time_limit
+from wavetank.traces.record import build_trace
 from wavetank.traces.trace import Trace
-from wavetank.worlds import ORDINARY_DAYS, layer_named
+from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 WARM_UP_MAX = 20
 """Fair rounds after which a cluster that has not come to rest is taken as it is."""
@@ -99,7 +99,7 @@ class Days:
         """``1 rollout and 3 drains``, and of how many where not all were tried."""
         numbers = Counter(plan.kind for plan in self.tried)
         kinds = [each for each in Kind if numbers[each] or each in (Kind.ROLLOUT, Kind.DRAIN)]
-        *most, last = (counted(numbers[kind], *kind.value) for kind in kinds)
+        *most, last = (format_count(numbers[kind], *kind.value) for kind in kinds)
         of = "" if len(self.tried) == self.possible else f" (of {self.possible:,} in all)"
         return f"{', '.join(most)} and {last}{of}"
 
@@ -108,8 +108,8 @@ class Days:
 class _Day:
     """A day in the making: what was found, by what was done, what was broken and of what."""
 
-    on_progress: Callable[[Progress], None]
-    layer: Layer[Any] = field(factory=lambda: layer_named(ORDINARY_DAYS))
+    on_progress: Callable[[HuntProgress], None]
+    layer: Layer[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
     outcomes: dict[tuple[Kind, str, str], Outcome] = field(factory=dict)
     tried: list[Plan] = field(factory=list)
     possible: int = 0
@@ -129,7 +129,7 @@ class _Day:
             run = Run(self.layer, config, checker)
             if not run.settle():
                 break
-            if run.findings[0].invariant in OF_EVERY_WORLD:
+            if run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 return
             self._keep(Plan(Kind.REST), run, part)
             stuck = _by_object(run.findings[0].evidence)
@@ -151,7 +151,7 @@ class _Day:
             run = Run.resume(base)
             if not run.follow(plan.actions):
                 run.settle()
-            if not run.findings or run.findings[0].invariant in OF_EVERY_WORLD:
+            if not run.findings or run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 break
             self._keep(plan, run, small, _rolled_out(base.world, plan))
             if run.calm is not None or isinstance(small, Trial) or plan.kind is Kind.DRAINS:
@@ -165,7 +165,7 @@ class _Day:
             base = Run(self.layer, base.config, Checker.of(self.layer, left))
         self.tried.append(plan)
         doing = f"trying what people do, {len(self.tried):,} of {self.possible:,}"
-        self.on_progress(Progress(len(self.tried), 0, time.monotonic() - self.began, doing))
+        self.on_progress(HuntProgress(len(self.tried), 0, time.monotonic() - self.began, doing))
 
     def _without(self, base: Run[Any], names: set[str]) -> Run[Any]:
         """The same cluster without these Services, whose outage would hide that of others."""
@@ -184,7 +184,7 @@ class _Day:
         if not new or (small is not None and is_of_room):
             return
         run = _shortest(run)
-        trace, others = trace_of(run, None, "ordinary day", None), small.others if small else ()
+        trace, others = build_trace(run, None, "ordinary day", None), small.others if small else ()
         for name in new:
             its = Run.resume(run)
             evidence = _by_object(trace.evidence)[name]
@@ -218,13 +218,15 @@ def _without_budgets_of(
 
 def ordinary_checker(layer: Layer[Any]) -> Checker[Any]:
     """Asks what is expected of any ordinary day."""
-    return Checker.of(layer, [inv for inv in invariants_for(layer) if not is_asked_alone(inv)])
+    return Checker.of(
+        layer, [inv for inv in invariants_for(layer) if not is_checked_in_isolation(inv)]
+    )
 
 
 def ordinary_days(
     config: KubeConfig,
     seconds: float | None,
-    on_progress: Callable[[Progress], None],
+    on_progress: Callable[[HuntProgress], None],
     alone: Iterable[Trial] = (),
     parts: Sequence[Part] = (),
 ) -> Days:
@@ -234,7 +236,7 @@ def ordinary_days(
     the whole, where that is too large.
     """
     day = _Day(on_progress)
-    with at_most(seconds) as end, watched():
+    with time_limit(seconds) as end, hang_watchdog():
         for part in parts:
             day.of_cluster(part.config, part)
         if not parts:
@@ -274,7 +276,7 @@ def _by_object(evidence: Sequence[str]) -> dict[str, tuple[str, ...]]:
     found: dict[str, tuple[str, ...]] = {}
     name = ""
     for line in evidence:
-        if not name or line.endswith(LACKS_PODS):
+        if not name or line.endswith(LACKS_PODS_SUFFIX):
             name = " ".join(line.split()[:2])
         found[name] = (*found.get(name, ()), line)
     return found

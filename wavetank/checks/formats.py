@@ -14,7 +14,7 @@ from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.checks import Checked
 from wavetank.checks.linters import linted_as
 from wavetank.inventory.workloads import about
-from wavetank.manifests.source import Place
+from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.traces.trace import Trace
 from wavetank.version import __version__
 
@@ -33,7 +33,7 @@ class Found:
     name: str
     lines: tuple[str, ...]
     weight: Weight
-    place: Place | None
+    place: SourceLocation | None
 
     @property
     def text(self) -> str:
@@ -51,7 +51,7 @@ def all_found(checked: Checked) -> Iterator[Found]:
         yield _of_trace(trace)
 
 
-def _of_cause(cause: Cause, place: Place | None) -> Found:
+def _of_cause(cause: Cause, place: SourceLocation | None) -> Found:
     lines = (*cause.story, f"try: {cause.suggestion}", *cause.happened)
     return Found(cause.name, lines, cause.weight, place)
 

@@ -15,7 +15,7 @@ from attrs import evolve
 
 from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, rounds
-from wavetank.invariants.operations.purposes import pods_are_let_in, what_is_asked_for_runs
+from wavetank.invariants.operations.object_intent import pods_are_let_in, what_is_asked_for_runs
 from wavetank.inventory.installation import HOOK
 from wavetank.inventory.placeholders import ANY_CLASS, class_references, configuration_of
 from wavetank.inventory.workloads import Workload, about, with_pods
@@ -25,7 +25,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.kubelet.references import Reference, in_volumes
-from wavetank.support.errors import nearest
+from wavetank.support.errors import did_you_mean
 
 NOT_THERE = "a pod needs what is not there"
 NO_KEY = "a pod needs a key that is not there"
@@ -148,7 +148,8 @@ def _without_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[C
                 NO_KEY,
                 (
                     f"the pods of {workload.title} do not start without the key {key!r} of "
-                    f"{obj.kind} {obj.metadata.name}, which has no such key{nearest(key, keys)}",
+                    f"{obj.kind} {obj.metadata.name}, "
+                    f"which has no such key{did_you_mean(key, keys)}",
                 ),
                 "add the key, name one that is there, or mark the reference optional",
                 Weight.WRONG if keys else Weight.WARNING,

@@ -17,7 +17,7 @@ from wavetank.checks.days import Outcome
 from wavetank.checks.needs import NO_KEY
 from wavetank.checks.plans import Kind
 from wavetank.checks.troubles import DO_NOT_RUN
-from wavetank.invariants.operations.reasons import IS_REFUSED
+from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
 from wavetank.inventory.workloads import about, behind
 from wavetank.manifests import Manifests
 from wavetank.model.api.daemon_set import DaemonSet
@@ -187,7 +187,7 @@ def _explains(cause: Cause, outcome: Outcome) -> bool:
     if kind is Kind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
         return True
     said, space = " ".join(outcome.evidence), outcome.about.split()[1].partition("/")[0]
-    if IS_REFUSED in said:
+    if REJECTION_PREFIX in said:
         is_its_quota = "quota" in said and cause.about.startswith(f"ResourceQuota {space}/")
         return cause.name == REFUSED and (is_same or is_its_quota)
     if cause.name == NO_VOLUME:
@@ -236,12 +236,12 @@ def _by_its_reason(outcome: Outcome, words: _Words) -> _Words:
     if words.name == BLOCKED:
         return WAITS_FOR_OTHERS if "it waits for" in said else COUNTS_NOBODY
     is_at_rest = outcome.plan.kind is Kind.REST
-    if IS_REFUSED in said and "quota" in said:
+    if REJECTION_PREFIX in said and "quota" in said:
         more = ", or let maxUnavailable be 1" if outcome.plan.kind is Kind.ROLLOUT else ""
         if "count/replicasets" in said:
             more = ": a Deployment needs revisionHistoryLimit ReplicaSets and two more"
         return _Words(REFUSED if is_at_rest else words.name, f"raise the quota{more}", words.weight)
-    if IS_REFUSED in said:
+    if REJECTION_PREFIX in said:
         return _Words(NOT_LET_IN, WITHIN_LIMITS)
     if "gets no volume" in said:
         return _Words(NO_VOLUME, A_CLASS_OR_A_VOLUME)

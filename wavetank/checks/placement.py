@@ -16,17 +16,17 @@ from wavetank.checks.placing.remarks import (
     not_looked_at,
 )
 from wavetank.invariants.feasibility import (
-    Answer,
+    FeasibilityResult,
     Feasible,
     Infeasible,
-    Outcome,
-    Problem,
+    PlacementProblem,
+    ScenarioResult,
     Undecided,
 )
-from wavetank.invariants.feasibility.changes import cordoned
-from wavetank.invariants.feasibility.deadline import Left, share, within
+from wavetank.invariants.feasibility.deadline import TimeLeft, share_of_deadline, start_deadline
+from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.preemption import possible_victims
-from wavetank.invariants.feasibility.words import some
+from wavetank.invariants.feasibility.transforms import cordon_nodes
 from wavetank.inventory.demand import Wanted
 from wavetank.inventory.kinds import RUN, unseen_workloads
 from wavetank.manifests import Manifests
@@ -46,8 +46,8 @@ class Placement:
     ``confirmed``: how many of the steps the model's scheduler has taken too, after the checker.
     """
 
-    problem: Problem
-    outcome: Outcome
+    problem: PlacementProblem
+    outcome: ScenarioResult
     manifests: Manifests
     unseen: tuple[str, ...]
     unasked: tuple[str, ...] = ()
@@ -55,7 +55,7 @@ class Placement:
     confirmed: int = 0
 
     @property
-    def answer(self) -> Answer:
+    def answer(self) -> FeasibilityResult:
         """The placement, the reasons against one, or why it is undecided."""
         return self.outcome.answer
 
@@ -95,7 +95,7 @@ def read_wanted(paths: Sequence[str]) -> Wanted:
     return Wanted(manifests, nodes)
 
 
-def decide(wanted: Wanted, question: Question, left: Left) -> Placement:
+def decide(wanted: Wanted, question: Question, left: TimeLeft) -> Placement:
     """The answer, with what it rests on. Raises ``BadInput`` for a question about nothing."""
     manifests, problem = wanted.manifests, question.problem(wanted)
     unseen, busy = unseen_workloads(manifests, RUN), with_next_jobs(wanted)
@@ -104,7 +104,10 @@ def decide(wanted: Wanted, question: Question, left: Left) -> Placement:
     if isinstance(outcome.answer, Infeasible):
         reasons = " ".join(outcome.answer.reasons)
         if moved := sorted(each for each in bound_elsewhere(wanted, question) if each in reasons):
-            why = f"the pods of {some(moved)} have no place as they are; see whatif for new ones"
+            why = (
+                f"the pods of {format_names(moved)} have no place as they are; "
+                "see whatif for new ones"
+            )
             outcome = evolve(outcome, answer=Undecided(why))
         elif not (wanted.rejected or outcome.answer.by == "admission") and has_smaller_replacements(
             wanted, question
@@ -114,11 +117,15 @@ def decide(wanted: Wanted, question: Question, left: Left) -> Placement:
     if isinstance(outcome.answer, Feasible) and busy is not wanted:
         then = ask(busy, question, left).answer
         if not isinstance(then, Feasible):
-            why = then.why if isinstance(then, Undecided) else then.summary or some(then.reasons)
+            why = (
+                then.why
+                if isinstance(then, Undecided)
+                else then.summary or format_names(then.reasons)
+            )
             unasked += (f"when CronJobs run; all else has a place, but with a Job of each: {why}",)
     if isinstance(outcome.answer, Feasible) and len(wanted.pods) + problem.pods <= CONFIRMED_MAX:
-        before = cordoned(problem, question.drain)
-        confirmed = confirm(before, outcome.answer.steps, share(left, 0.5))
+        before = cordon_nodes(problem, question.drain)
+        confirmed = confirm(before, outcome.answer.steps, share_of_deadline(left, 0.5))
     return Placement(problem, outcome, manifests, unseen, unasked, assumed, confirmed)
 
 
@@ -126,4 +133,4 @@ def place(
     paths: Sequence[str], question: Question | None = None, *, timeout_s: float = 20.0
 ) -> Placement:
     """Read the manifests, then decide within the time. Raises ``BadInput``."""
-    return decide(read_wanted(paths), question or Question(), within(timeout_s))
+    return decide(read_wanted(paths), question or Question(), start_deadline(timeout_s))

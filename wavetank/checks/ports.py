@@ -12,8 +12,8 @@ from typing import Any
 
 from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, asking, waiting
-from wavetank.invariants.feasibility.problem import named
-from wavetank.invariants.operations.purposes import (
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.operations.object_intent import (
     a_container_that_hangs_is_restarted,
     containers_keep_running,
     what_is_asked_for_runs,
@@ -167,7 +167,8 @@ def _service(
     yield Cause(
         "a service names a port that nobody has",
         (
-            f"{named('Service', meta.namespace, meta.name)} sends its requests to the port "
+            f"{format_object_name('Service', meta.namespace, meta.name)} "
+            "sends its requests to the port "
             f"{target!r} ({port.protocol}), which no container of {serving[0].title} lists; "
             f"they list {listed or 'none'}",
         ),

@@ -12,8 +12,8 @@ from typing import Any
 from wavetank.checks.causes import Cause
 from wavetank.checks.experiment import WHOLE_MOST, Experiment, doing, rounds
 from wavetank.checks.outcomes import NOT_LET_IN, REFUSED, WITHIN_LIMITS
-from wavetank.invariants.feasibility.problem import named
-from wavetank.invariants.operations.purposes import manifests_are_let_in, pods_are_let_in
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.operations.object_intent import manifests_are_let_in, pods_are_let_in
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.creation import is_unapplied
 from wavetank.inventory.installation import as_created
@@ -92,7 +92,7 @@ def _check_pods(
 ) -> Iterator[Cause]:
     """Report workloads that omit a resource which the quota limits, or together exceed it."""
     ledger = QuotaLedger(admission, (quota,))
-    title = named(quota.kind, quota.metadata.namespace, quota.metadata.name)
+    title = format_object_name(quota.kind, quota.metadata.namespace, quota.metadata.name)
     valid = []
     for workload, pod in demand:
         missing = [name for each in ledger.find_rejections([pod]) for name in each.unspecified]

@@ -12,8 +12,8 @@ from typing import Any
 
 from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, asking, browsing
-from wavetank.invariants.feasibility.problem import named
-from wavetank.invariants.operations.purposes import (
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.operations.object_intent import (
     a_stateful_pod_is_found_by_name,
     more_load_brings_more_pods,
     whoever_asks_is_answered,
@@ -43,7 +43,8 @@ def _scalers(manifests: Manifests) -> Iterator[Cause]:
             yield Cause(
                 "an autoscaler scales nothing",
                 (
-                    f"{named(scaler.kind, meta.namespace, meta.name)} targets {target.kind} "
+                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
+                    f"targets {target.kind} "
                     f"{target.name}, which is not among the manifests",
                 ),
                 "let scaleTargetRef name a workload that is there",
@@ -72,7 +73,8 @@ def _services(manifests: Manifests) -> Iterator[Cause]:
         yield Cause(
             "a service selects nobody",
             (
-                f"{named('Service', meta.namespace, meta.name)} selects pods with {labels}, and no "
+                f"{format_object_name('Service', meta.namespace, meta.name)} "
+                f"selects pods with {labels}, and no "
                 f"workload of its namespace has such pods: nobody answers its requests{unless}",
                 *map(has_labels, near),
             ),
@@ -143,7 +145,8 @@ def _ingresses(manifests: Manifests) -> Iterator[Cause]:
             yield Cause(
                 "an ingress leads nowhere",
                 (
-                    f"{named('Ingress', space, ingress.metadata.name)} sends requests to Service "
+                    f"{format_object_name('Ingress', space, ingress.metadata.name)} "
+                    "sends requests to Service "
                     f"{name}, {why}: whoever asks is told 503",
                 ),
                 "let its backend name a Service that is there, and one of its ports",
@@ -180,7 +183,8 @@ def _stateful_names(manifests: Manifests) -> Iterator[Cause]:
             yield Cause(
                 "pods cannot be found by name",
                 (
-                    f"the pods of {named('StatefulSet', meta.namespace, meta.name)} have names "
+                    f"the pods of {format_object_name('StatefulSet', meta.namespace, meta.name)} "
+                    "have names "
                     f"like {meta.name}-0.{name}, and Service {name}, which makes them known, is "
                     "not among the manifests",
                 ),

@@ -29,7 +29,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.runs.run import Run
-from wavetank.traces.record import trace_of
+from wavetank.traces.record import build_trace
 from wavetank.worlds import layer_named
 
 ROLLED_OUT = ("Deployment", "StatefulSet", "DaemonSet")
@@ -153,7 +153,7 @@ def _without_idle_steps(run: Run[Any]) -> Run[Any]:
 
 def _cause(run: Run[Any], alike: Sequence[Workload], service: Service) -> Cause:
     """In the words of the other findings."""
-    trace = trace_of(run, None, "ordinary day", None)
+    trace = build_trace(run, None, "ordinary day", None)
     is_early = "does not listen" in trace.evidence[1]
     why, suggestion = TOO_EARLY if is_early else TOO_SOON
     hooks = (each.rest.get("lifecycle") or () for each in alike[0].spec.containers)

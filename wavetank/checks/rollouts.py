@@ -9,18 +9,18 @@ from attrs import evolve
 
 from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, Step, doing, drain, rollout_of, rounds
-from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
     PodGroup,
     Undecided,
-    feasible,
+    decide_feasibility,
 )
 from wavetank.invariants.feasibility.problem import affinity_of, anti_affinity_of, spreads_of
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit
-from wavetank.invariants.operations.days import a_service_keeps_a_ready_pod
-from wavetank.invariants.operations.purposes import what_is_asked_for_runs
+from wavetank.invariants.operations.object_intent import what_is_asked_for_runs
+from wavetank.invariants.operations.rollouts_and_drains import a_service_keeps_a_ready_pod
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.demand import Wanted
 from wavetank.inventory.workloads import Workload, about, behind, daemons, workloads
 from wavetank.manifests import Manifests
@@ -69,7 +69,7 @@ def _with_one_more(
         for each in problem.groups
     )
     groups += tuple(wanted.template(workload, 1, "next") for workload in more.values())
-    return feasible(evolve(problem, groups=groups), left=lambda: ends - time.monotonic())
+    return decide_feasibility(evolve(problem, groups=groups), left=lambda: ends - time.monotonic())
 
 
 def _is_one_kind(group: PodGroup) -> bool:
@@ -81,7 +81,7 @@ def _is_one_kind(group: PodGroup) -> bool:
 
 def _no_time(some: Sequence[Workload]) -> Cause:
     names = ", ".join(workload.title for workload in some[:3])
-    more = f" and {counted(len(some) - 3, 'other')}" if len(some) > 3 else ""
+    more = f" and {format_count(len(some) - 3, 'other')}" if len(some) > 3 else ""
     return Cause(
         "a rollout is undecided",
         (f"{names}{more}: no time was left to look for room for one more pod",),
@@ -155,7 +155,7 @@ def _all_at_once(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
             "a rollout takes all pods at once",
             (
                 f"{workload.title}: maxUnavailable {unavailable} of "
-                f"{counted(workload.replicas, 'pod')} lets all of them go before a new one is "
+                f"{format_count(workload.replicas, 'pod')} lets all of them go before a new one is "
                 f"ready; Service {serving[0].metadata.name} has nobody to send requests to "
                 "meanwhile",
             ),
@@ -238,7 +238,8 @@ def slow_causes(manifests: Manifests) -> Iterator[Cause]:
                 "a rollout is not followed to its end",
                 (
                     f"Deployment {deployment.metadata.name}: with minReadySeconds "
-                    f"{spec.min_ready_seconds:,} for {counted(spec.replicas, 'replica')} it takes "
+                    f"{spec.min_ready_seconds:,} for "
+                    f"{format_count(spec.replicas, 'replica')} it takes "
                     "more than an hour, and no run waits for so long",
                 ),
                 "check it with a lower minReadySeconds: all else is the same",

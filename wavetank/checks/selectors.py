@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.ports import asked_at, lists
-from wavetank.invariants.feasibility.problem import named
-from wavetank.invariants.operations.purposes import a_selector_finds_its_own_pods
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.operations.object_intent import a_selector_finds_its_own_pods
 from wavetank.inventory.workloads import Workload, about, behind, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import LabelSelector
@@ -59,7 +59,8 @@ def _strangers(manifests: Manifests) -> Iterator[Cause]:
                 yield Cause(
                     "a service sends requests to pods that do not listen",
                     (
-                        f"{named('Service', meta.namespace, meta.name)} selects the pods of "
+                        f"{format_object_name('Service', meta.namespace, meta.name)} "
+                        "selects the pods of "
                         f"{listen[0].title}, and those of {deaf[0].title} too, which have no "
                         f"port {target}: part of its requests fails while they run",
                     ),

@@ -11,14 +11,14 @@ from wavetank.checks.experiment import WHOLE_MOST, Experiment
 from wavetank.checks.small import NODES_MOST, alone, pods_in
 from wavetank.checks.stories import happened
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import declared
+from wavetank.invariants.invariant import declared_invariants
 from wavetank.inventory.workloads import about, with_at_most
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.run import Run
-from wavetank.traces.record import trace_of
+from wavetank.traces.record import build_trace
 from wavetank.worlds import layer_named
 
 PODS_MOST = 4
@@ -37,7 +37,9 @@ def shown(cause: Cause, config: KubeConfig) -> Cause:
     small = _cluster(experiment, config)
     if pods_in(small) > WHOLE_MOST:
         return cause
-    invariant = next(each for each in declared() if each.name == experiment.invariant.__name__)
+    invariant = next(
+        each for each in declared_invariants() if each.name == experiment.invariant.__name__
+    )
     layer = layer_named(invariant.component)
     run = Run(layer, small, Checker.of(layer, (invariant,)))
     for step in experiment.steps:
@@ -49,7 +51,7 @@ def shown(cause: Cause, config: KubeConfig) -> Cause:
         return cause
     if not any(experiment.says in line for line in run.findings[0].evidence):
         return cause
-    trace = trace_of(run, None, "experiment", None)
+    trace = build_trace(run, None, "experiment", None)
     return evolve(cause, shown=trace, happened=happened(run, with_evidence=True))
 
 

@@ -11,9 +11,9 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any
 
-from wavetank.invariants.counted import counted
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
-from wavetank.invariants.operations.reasons import containers_of
+from wavetank.invariants.operations.diagnosis import container_statuses_of
+from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_wishes import SwitchOff
 from wavetank.model.cluster.users import (
@@ -62,7 +62,7 @@ def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
     told += [line for line, _ in lines[-LINES_MAX:]]
     if run.calm is not None:
         first, *rest = evidence[1:4] or evidence
-        minutes = counted(run.calm.rounds * SECONDS_PER_ROUND // 60, "minute")
+        minutes = format_count(run.calm.rounds * SECONDS_PER_ROUND // 60, "minute")
         told += [f"{minutes} later: {first}", *(rest if with_evidence else ())]
     elif evidence[0] not in told:
         told.append(evidence[0])
@@ -123,7 +123,7 @@ def _of_pod(seen: ApiEvent) -> str:
         return f"goes to {now.spec.node_name}"
     if now.status.phase == "Failed" != was.status.phase and now.status.reason:
         return f"fails: {now.status.reason}"
-    for old, new in zip(containers_of(was), containers_of(now), strict=False):
+    for old, new in zip(container_statuses_of(was), container_statuses_of(now), strict=False):
         if new.restart_count > old.restart_count:
             return f"has its container {new.name} started again"
     if now.status.ready != was.status.ready:

@@ -14,13 +14,16 @@ from wavetank.checks.experiment import Experiment, doing, rollout_of, rounds, wa
 from wavetank.checks.outcomes import CHURN
 from wavetank.checks.rollouts import surging_daemons
 from wavetank.checks.trials import sorts
-from wavetank.invariants.operations.purposes import (
+from wavetank.invariants.operations.object_intent import (
     a_deletion_ends,
     pods_are_let_in,
     the_same_load_needs_no_more_pods,
     what_is_asked_for_runs,
 )
-from wavetank.invariants.operations.runs import GENERATIONS_MOST, pods_are_not_replaced_without_end
+from wavetank.invariants.operations.workload_lifecycle import (
+    MAX_CONSECUTIVE_LOSSES,
+    pods_are_not_replaced_without_end,
+)
 from wavetank.inventory.workloads import Workload, about, behind, scaler_of, with_pods, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
@@ -166,7 +169,7 @@ def _churn(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
                 experiment=Experiment(
                     pods_are_not_replaced_without_end,
                     (workload.template_of,),
-                    waiting(max(stood.toleration_seconds, 1)) * (GENERATIONS_MOST + 2),
+                    waiting(max(stood.toleration_seconds, 1)) * (MAX_CONSECUTIVE_LOSSES + 2),
                 ),
             )
 

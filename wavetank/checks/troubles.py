@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.checks.causes import Cause, Weight
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.failing_containers import HELP, FailingContainer, find_failing_containers
 from wavetank.inventory.workloads import about
 from wavetank.manifests import Manifests
@@ -38,7 +38,7 @@ def _containers(manifests: Manifests) -> Iterator[Cause]:
         worst = max(alike, key=lambda each: each.restarts)
         again = f", started {worst.restarts:,} times again" if worst.restarts else ""
         last = f", last ended with {worst.last}" if worst.last else ""
-        pods = counted(len(alike), "pod")
+        pods = format_count(len(alike), "pod")
         of = f"{pods} of {workload}" if workload != about(worst.pod) else workload
         yield Cause(
             DO_NOT_RUN,

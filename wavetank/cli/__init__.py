@@ -24,8 +24,8 @@ from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
 from wavetank.cli.streams import discard_output, tolerate_closed_pipes
-from wavetank.support.errors import BadInput, nearest, shortened
-from wavetank.support.interrupts import ended_as_interrupted
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.support.interrupts import sigterm_as_interrupt
 from wavetank.version import __version__
 
 EPILOG = """\
@@ -44,7 +44,7 @@ exit codes: 0 held, 1 counterexample, 2 bad input, 3 undecided within bounds,
 70 wavetank itself failed, 130 interrupted
 """
 
-FAILED = 70
+EXIT_INTERNAL_ERROR = 70
 """Exit code for an internal error, which is not a verdict (EX_SOFTWARE)."""
 
 
@@ -74,20 +74,20 @@ COMMANDS = {
     "bench": Command("bench", "how quickly defects are found, and who notices mistakes"),
 }
 
-WITH_COMMAND = ("serve",)
+WRAPPER_COMMANDS = ("serve",)
 """Subcommands that run an external command given after ``--``."""
 
 
-def parser(*names: str) -> argparse.ArgumentParser:
+def build_parser(*names: str) -> argparse.ArgumentParser:
     """Return an argument parser with the named subcommands."""
-    top, commands = _outline()
+    top, commands = _build_base_parser()
     for module in dict.fromkeys(COMMANDS[name].module for name in names):
         command_module: Any = import_module(f"wavetank.cli.{module}")
         command_module.add_to(commands)
     return top
 
 
-def _outline() -> tuple[argparse.ArgumentParser, Any]:
+def _build_base_parser() -> tuple[argparse.ArgumentParser, Any]:
     """Return the top-level parser without subcommands, and the object to add them to."""
     top = argparse.ArgumentParser(
         prog="wavetank",
@@ -99,39 +99,39 @@ def _outline() -> tuple[argparse.ArgumentParser, Any]:
     return top, top.add_subparsers(dest="command", metavar="COMMAND", required=True)
 
 
-def _contents() -> argparse.ArgumentParser:
+def _build_help_parser() -> argparse.ArgumentParser:
     """Return a parser that lists all subcommands without importing them."""
-    top, commands = _outline()
+    top, commands = _build_base_parser()
     for name, command in COMMANDS.items():
         commands.add_parser(name, help=command.help)
     return top
 
 
-def _parsed(arguments: Sequence[str]) -> argparse.Namespace:
+def _parse_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     if arguments and arguments[0] == "--":
-        return _parsed(arguments[1:])
+        return _parse_arguments(arguments[1:])
     first = arguments[0] if arguments else ""
-    if first in WITH_COMMAND and "--" in arguments:
+    if first in WRAPPER_COMMANDS and "--" in arguments:
         place = list(arguments).index("--")
-        options = _strictly(parser(first), arguments[:place])
+        options = _parse_strictly(build_parser(first), arguments[:place])
         options.after_dashes = list(arguments[place + 1 :])
         return options
     if first in COMMANDS:
-        return _strictly(parser(first), arguments)
+        return _parse_strictly(build_parser(first), arguments)
     if first and not first.startswith("-"):
         raise BadInput(
-            f"unknown command {shortened(first)!r}{nearest(first, COMMANDS)}; "
+            f"unknown command {truncate_name(first)!r}{did_you_mean(first, COMMANDS)}; "
             f"there are: {', '.join(COMMANDS)}"
         )
-    return _strictly(_contents(), arguments or ["--help"])
+    return _parse_strictly(_build_help_parser(), arguments or ["--help"])
 
 
-def _strictly(top: argparse.ArgumentParser, arguments: Sequence[str]) -> argparse.Namespace:
+def _parse_strictly(top: argparse.ArgumentParser, arguments: Sequence[str]) -> argparse.Namespace:
     """Parse the arguments. Reject an unknown one with a suggestion and a pointer to ``--help``."""
     options, rest = top.parse_known_args(arguments)
     if not rest:
         return options
-    command = _inner(top, options)
+    command = _selected_parser(top, options)
     list_arguments = [
         a for a in command._actions if not a.option_strings and a.nargs == "*" and not a.type
     ]
@@ -143,24 +143,26 @@ def _strictly(top: argparse.ArgumentParser, arguments: Sequence[str]) -> argpars
         return options
     known = [flag for action in command._actions for flag in action.option_strings]
     unknown = next((word for word in rest if word.startswith("-")), rest[0])
-    hint = nearest(unknown.partition("=")[0], known)
+    hint = did_you_mean(unknown.partition("=")[0], known)
     raise BadInput(
-        f"{command.prog}: unknown argument {shortened(unknown)!r}{hint}; "
+        f"{command.prog}: unknown argument {truncate_name(unknown)!r}{hint}; "
         f"`{command.prog} --help` lists what there is"
     )
 
 
-def _inner(top: argparse.ArgumentParser, options: argparse.Namespace) -> argparse.ArgumentParser:
+def _selected_parser(
+    top: argparse.ArgumentParser, options: argparse.Namespace
+) -> argparse.ArgumentParser:
     """Return the parser of the innermost subcommand that was selected."""
     for action in top._actions:
         chosen = getattr(options, action.dest, None)
         if isinstance(action, argparse._SubParsersAction) and chosen in action.choices:
             inner: argparse.ArgumentParser = action.choices[chosen]
-            return _inner(inner, options)
+            return _selected_parser(inner, options)
     return top
 
 
-GARBAGE_AFTER = 200_000
+GC_THRESHOLD = 200_000
 """Number of allocations between garbage collections (Python's default is 700).
 
 wavetank creates almost no reference cycles, and collection takes a tenth of a command's startup
@@ -170,10 +172,12 @@ time at the default.
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command and return its exit code."""
-    gc.set_threshold(GARBAGE_AFTER)
+    gc.set_threshold(GC_THRESHOLD)
     atexit.register(gc.freeze)  # skip the final collection: a quarter of a short command's time
     if sys.stdout is None:  # the process was started with stdout closed
-        return _said("the output cannot be written: standard output is closed", FAILED)
+        return _print_error(
+            "the output cannot be written: standard output is closed", EXIT_INTERNAL_ERROR
+        )
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
@@ -184,45 +188,45 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _run(arguments: Sequence[str]) -> int:
     """Run one command, and turn each kind of failure into one line and an exit code."""
     try:
-        options = _parsed(arguments)
-        _refuse_null(options)
-        with ended_as_interrupted():
-            code = _carried_out(options)
+        options = _parse_arguments(arguments)
+        _reject_null_characters(options)
+        with sigterm_as_interrupt():
+            code = _dispatch(options)
         sys.stdout.flush()
     except BadInput as error:
-        return _said(_within(str(error)), 2)
+        return _print_error(_truncate_message(str(error)), 2)
     except KeyboardInterrupt:
-        return _said("interrupted", 130)
+        return _print_error("interrupted", 130)
     except Exception as error:
-        return _crashed(error)
+        return _report_crash(error)
     return code
 
 
-def _carried_out(options: argparse.Namespace) -> int:
+def _dispatch(options: argparse.Namespace) -> int:
     """Run the command. An ``exit()`` call in a user's extension is reported as invalid input."""
     try:
         code: int = options.run(options)
     except SystemExit as error:
-        place = _place_in_extensions(error)
+        place = _extension_location(error)
         if place is None:
             raise
         raise BadInput(f"{place}: SystemExit: {error}; it would end the program") from None
     return code
 
 
-LONGEST_MESSAGE = 2000
+MAX_MESSAGE_LENGTH = 2000
 """Maximum message length in characters. Messages can quote very long user input."""
 
 
-def _within(message: str) -> str:
+def _truncate_message(message: str) -> str:
     """Return the message, with its middle omitted if it is too long."""
-    if len(message) <= LONGEST_MESSAGE:
+    if len(message) <= MAX_MESSAGE_LENGTH:
         return message
-    half = LONGEST_MESSAGE // 2
+    half = MAX_MESSAGE_LENGTH // 2
     return f"{message[:half]} ... {message[-half:]}"
 
 
-def _refuse_null(options: argparse.Namespace) -> None:
+def _reject_null_characters(options: argparse.Namespace) -> None:
     """Reject arguments that contain a null character, which no valid name has."""
     for name, value in vars(options).items():
         for each in value if isinstance(value, list) else [value]:
@@ -230,47 +234,48 @@ def _refuse_null(options: argparse.Namespace) -> None:
                 raise BadInput(f"{name} {str(each)!r}: has a null character in it")
 
 
-def _said(message: str, code: int) -> int:
+def _print_error(message: str, code: int) -> int:
     """Print one line to standard error and return ``code``."""
     if sys.stderr is not None:
         print(f"wavetank: {message}", file=sys.stderr)
     return code
 
 
-def _crashed(error: Exception) -> int:
+def _report_crash(error: Exception) -> int:
     """Report an unexpected exception in one line, preferring a location in a user's extension."""
     if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EIO, errno.EBADF):
         with suppress(OSError, ValueError):
             discard_output(sys.stdout)
-        return _said(f"the output cannot be written: {error.strerror}", FAILED)
+        return _print_error(f"the output cannot be written: {error.strerror}", EXIT_INTERNAL_ERROR)
     if isinstance(error, OSError) and error.errno == errno.ENAMETOOLONG:
-        return _said(f"{shortened(str(error.filename))}: {error.strerror}", 2)
+        return _print_error(f"{truncate_name(str(error.filename))}: {error.strerror}", 2)
     if os.environ.get("WAVETANK_TRACEBACK"):
         print_exception(error)
     if isinstance(error.__cause__, Exception):
         error = error.__cause__
-    if _is_no_invariant(error):
-        return _said(_within(str(error)), 2)
-    description = f"{type(error).__name__}: {shortened(str(error))}"
-    place = _place_in_extensions(error)
+    if _is_malformed_invariant(error):
+        return _print_error(_truncate_message(str(error)), 2)
+    description = f"{type(error).__name__}: {truncate_name(str(error))}"
+    place = _extension_location(error)
     if place is not None:
-        return _said(f"{place}: {description}", 2)
+        return _print_error(f"{place}: {description}", 2)
     frames = extract_tb(error.__traceback__)
     location = f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else "?"
-    return _said(
-        f"failed at {location}: {description}; this is a fault of wavetank {__version__}, please report it with "
+    return _print_error(
+        f"failed at {location}: {description}; this is a fault of "
+        f"wavetank {__version__}, please report it with "
         "the command and what it prints when WAVETANK_TRACEBACK=1 is set",
-        FAILED,
+        EXIT_INTERNAL_ERROR,
     )
 
 
-def _is_no_invariant(error: BaseException) -> bool:
+def _is_malformed_invariant(error: BaseException) -> bool:
     """Return whether the error reports a malformed user invariant, without importing the module."""
-    sentences = sys.modules.get("wavetank.invariants.sentences")
+    sentences = sys.modules.get("wavetank.invariants.validation")
     return sentences is not None and isinstance(error, sentences.NoInvariant)
 
 
-def _place_in_extensions(error: BaseException) -> str | None:
+def _extension_location(error: BaseException) -> str | None:
     """Return the error's location in a user's extension, or None if none was running."""
     extensions = sys.modules.get("wavetank.extensions")
     place: str | None = None

@@ -11,14 +11,20 @@ from attrs import evolve
 from rich.table import Table
 
 from wavetank.cli import mutants
-from wavetank.cli.shared import add_extensions
-from wavetank.cli.terminal import progress, say, show_table
+from wavetank.cli.options import add_extension_option
+from wavetank.cli.terminal import print_line, print_table, progress
 from wavetank.defects.bank import all_defects, defect_named
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DRIVER_NAMES, WALK
-from wavetank.hunts.kill_table import Shot, Shots, clean, figures, order_for
-from wavetank.hunts.order import Order
-from wavetank.invariants.counted import counted
+from wavetank.hunts.kill_table import (
+    DetectionCache,
+    DetectionResult,
+    build_benchmark_request,
+    summarize_detections,
+    without_defect,
+)
+from wavetank.hunts.request import HuntRequest
+from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import save_trace
@@ -31,7 +37,7 @@ examples:
 
 HELD = "held"
 
-OF_DEFECTS = """\
+DEFECTS_EPILOG = """\
 examples:
   wavetank bench defects                       the whole bank, 20 seeds each
   wavetank bench defects R3 E5 --by all --clean       every driver; the clean model beside it
@@ -55,7 +61,7 @@ def add_to(commands: Any) -> None:
     parser = tables.add_parser(
         "defects",
         help="how quickly the drivers find each defect of the bank",
-        epilog=OF_DEFECTS,
+        epilog=DEFECTS_EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("ids", nargs="*", default=[], metavar="ID", help="defects (default: all)")
@@ -75,7 +81,7 @@ def add_to(commands: Any) -> None:
     parser.add_argument(
         "--keep", metavar="FILE", type=Path, help="hunts are kept there, and not made again"
     )
-    add_extensions(parser)
+    add_extension_option(parser)
     parser.add_argument(
         "--budget", default="60s", help="of CPU time or steps, for each seed (default 60s)"
     )
@@ -95,21 +101,21 @@ def run(options: argparse.Namespace) -> int:
     names = [defect_named(name).id for name in options.ids]
     names = names or [defect.id for defect in all_defects()]
     drivers = DRIVER_NAMES if "all" in options.by else options.by
-    shots = Shots(options.keep)
-    rows = [_measured(name, driver, options, shots) for name in names for driver in drivers]
+    shots = DetectionCache(options.keep)
+    rows = [_measure_defect(name, driver, options, shots) for name in names for driver in drivers]
     missed = set(names) - {row["id"] for row in rows if row["found"] >= 0.9 * row["seeds"]}
     if options.json:
         print(json.dumps(rows, indent=2))
     else:
-        _show(rows, with_clean=options.clean)
-        defects = counted(len(names), "defect")
-        say(f"{defects}, {len(missed)} found from fewer than nine tenths of the seeds")
+        _print_table(rows, with_clean=options.clean)
+        defects = format_count(len(names), "defect")
+        print_line(f"{defects}, {len(missed)} found from fewer than nine tenths of the seeds")
     if any(row["false_alarms"] or row.get("clean", HELD) != HELD for row in rows):
         return 1
     return 3 if missed else 0
 
 
-def _show(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
+def _print_table(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
     table = Table("id", "world", "driver", "found", "median steps", "median s", "max s", "length")
     if with_clean:
         table.add_column("clean")
@@ -121,37 +127,42 @@ def _show(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
             f"{row['length_min']}-{row['length_max']}" if row["found"] else "-",
             *([row["clean"]] if with_clean else []),
         )
-    show_table(table)
+    print_table(table)
     for row in rows:
         for name in row["false_alarms"]:
-            say(f"{row['id']} by {row['driver']}: no finding, for {name} breaks without it too")
+            print_line(
+                f"{row['id']} by {row['driver']}: no finding, for {name} breaks without it too"
+            )
         if unexpected := sorted(set(row["broke"]) - set(defect_named(row["id"]).breaks)):
-            say(
-                f"{row['id']} by {row['driver']} broke what it does not name: {', '.join(unexpected)}"
+            print_line(
+                f"{row['id']} by {row['driver']} broke what it does not name: "
+                f"{', '.join(unexpected)}"
             )
 
 
-def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots) -> dict[str, Any]:
+def _measure_defect(
+    name: str, driver: str, options: argparse.Namespace, shots: DetectionCache
+) -> dict[str, Any]:
     """Return one table row: the defect hunted once per seed.
 
     An exhaustive search does not depend on the seed, so it runs only once.
     """
     order = evolve(
-        order_for(name, driver, options.budget),
+        build_benchmark_request(name, driver, options.budget),
         polishes=options.save is not None,
         shrinks=not options.no_shrink,
     )
     traces: dict[int, tuple[Trace, ...]] = {}
 
-    def hunted(order: Order, key: str) -> Shot:
+    def hunted(order: HuntRequest, key: str) -> DetectionResult:
         with progress(key) as on_progress:
             result = order.carry_out(1, on_progress)
         if result.interrupted:
             raise KeyboardInterrupt
         traces[order.seed] = result.traces
-        return Shot.of(order, result)
+        return DetectionResult.of(order, result)
 
-    def shot(order: Order) -> Shot:
+    def shot(order: HuntRequest) -> DetectionResult:
         key = f"{name}{'' if order.defect else ' clean'}, {driver}, {order.budget}, {order.seed}"
         key += "" if order.shrinks else ", as found"
         key += ", polished" if order.polishes else ""
@@ -162,7 +173,7 @@ def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots)
     seeds = range(options.seed, options.seed + (1 if driver == "explore" else options.seeds))
     row = {"id": name, "world": order.layer.name, "driver": driver}
     by_seed = {seed: shot(evolve(order, seed=seed)) for seed in seeds}
-    row |= figures(list(by_seed.values()))
+    row |= summarize_detections(list(by_seed.values()))
     if options.save is not None and row["found"]:
         _, best = min((each.length, seed) for seed, each in by_seed.items() if each.invariant)
         if best not in traces:  # the result was cached without its trace
@@ -170,5 +181,5 @@ def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots)
         for trace in traces[best]:
             save_trace(trace, options.save)
     if options.clean:
-        row["clean"] = shot(clean(evolve(order, seed=options.seed))).false_alarm or HELD
+        row["clean"] = shot(without_defect(evolve(order, seed=options.seed))).false_alarm or HELD
     return row

@@ -17,18 +17,24 @@ from wavetank.checks.conditions import Conditions, parse_faults
 from wavetank.checks.formats import as_junit, as_sarif
 from wavetank.checks.linters import confirmed_by, verdicts
 from wavetank.checks.small import pods_in
-from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of, skipped_lines
-from wavetank.cli.terminal import progress, say
+from wavetank.cli.options import (
+    add_extension_option,
+    add_save_options,
+    format_skipped,
+    trace_folder_of,
+    warn_if_unsaved,
+)
+from wavetank.cli.terminal import print_line, progress
 from wavetank.extensions import load_extensions
-from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import Kind
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.configuration import not_run_remark
 from wavetank.inventory.kinds import unlooked
 from wavetank.inventory.nodes import nodes_remark
 from wavetank.inventory.workloads import about
-from wavetank.report.words import replay_command, tell
-from wavetank.support.errors import nearest
-from wavetank.traces.keep import Kept, keep
+from wavetank.report.terminal import format_counterexample, replay_command
+from wavetank.support.errors import did_you_mean
+from wavetank.traces.saving import SaveResult, save_traces
 from wavetank.traces.trace import Trace
 
 EPILOG = """\
@@ -59,8 +65,8 @@ def add_to(commands: Any) -> None:
     parser.add_argument(
         "--seed", type=int, default=0, metavar="N", help="the same seed, the same hunt (default 0)"
     )
-    add_extensions(parser)
-    add_saving(parser)
+    add_extension_option(parser)
+    add_save_options(parser)
     parser.add_argument(
         "--faults",
         metavar="LIST",
@@ -99,7 +105,7 @@ def run(options: argparse.Namespace) -> int:
     faults = None if options.faults is None else parse_faults(options.faults)
     conditions = Conditions(faults, options.wishes, options.warm_up)
     load_extensions(options.extensions)
-    folder = folder_of(options)
+    folder = trace_folder_of(options)
     with progress("check") as on_progress:
         checked = check(
             options.paths,
@@ -109,15 +115,15 @@ def run(options: argparse.Namespace) -> int:
             on_progress=on_progress,
         )
     for accepted in options.accept:
-        checked = _without(checked, accepted)
-    kept = keep((*shown_in(checked), *checked.result.traces), folder)
+        checked = _apply_accept(checked, accepted)
+    kept = save_traces((*reproductions_of(checked), *checked.result.traces), folder)
     if options.format == "text":
-        for name, verdict in _linted(checked).items() if options.linters else ():
-            say(f"{name}: {verdict}")
-        _print(checked, kept)
+        for name, verdict in _linter_verdicts(checked).items() if options.linters else ():
+            print_line(f"{name}: {verdict}")
+        _print_report(checked, kept)
     else:
         print(FORMATS[options.format](checked, kept))
-    complain(kept)
+    warn_if_unsaved(kept)
     if checked.problems or (options.strict and checked.warnings):
         return 1
     if checked.result.interrupted:
@@ -125,7 +131,7 @@ def run(options: argparse.Namespace) -> int:
     return 3 if checked.is_undecided else 0
 
 
-def _without(checked: Checked, accepted: str) -> Checked:
+def _apply_accept(checked: Checked, accepted: str) -> Checked:
     """Remove the findings that an ``--accept`` value matches, and print how many it matched."""
     name, _, object_name = accepted.partition("=")
     same_name = [cause for cause in checked.causes if cause.name == name and not cause.undecided]
@@ -133,60 +139,62 @@ def _without(checked: Checked, accepted: str) -> Checked:
     candidates = (
         f"{cause.name}={cause.about}" if object_name else cause.name for cause in checked.causes
     )
-    hint = "" if matched else nearest(accepted, candidates)
-    print(f"--accept {accepted!r}: {counted(len(matched), 'finding')}{hint}", file=sys.stderr)
+    hint = "" if matched else did_you_mean(accepted, candidates)
+    print(f"--accept {accepted!r}: {format_count(len(matched), 'finding')}{hint}", file=sys.stderr)
     return evolve(checked, causes=tuple(cause for cause in checked.causes if cause not in matched))
 
 
-TRIED_ALONE = (
+SEPARATELY_SIMULATED_KINDS = (
     *("Ingress", "ServiceAccount", "PersistentVolumeClaim", "PriorityClass", "RuntimeClass"),
     *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
 )
 """Kinds that have dedicated simulations, although a hunt may only store them."""
 
-TOLD_MAX = 3
-"""Maximum number of warnings printed per name and fix. Problems use :data:`NAMED_MAX`."""
+MAX_PRINTED_WARNINGS = 3
+"""Maximum number of warnings printed per name and fix. Problems use :data:`MAX_LISTED_FINDINGS`."""
 
-NAMED_MAX = 20
+MAX_LISTED_FINDINGS = 20
 """Maximum number of omitted findings whose objects are listed by name."""
 
 
-def shown_in(checked: Checked) -> tuple[Trace, ...]:
+def reproductions_of(checked: Checked) -> tuple[Trace, ...]:
     """Return the distinct traces that reproduce a finding, in order."""
     return tuple(dict.fromkeys(c.shown for c in checked.causes if c.shown is not None))
 
 
-def _linted(checked: Checked) -> dict[str, str]:
+def _linter_verdicts(checked: Checked) -> dict[str, str]:
     is_whole = not checked.not_hunted and not any(cause.undecided for cause in checked.causes)
     return verdicts((c for c in checked.causes if not c.undecided), is_whole=is_whole)
 
 
-def _print(checked: Checked, kept: Kept) -> None:
+def _print_report(checked: Checked, kept: SaveResult) -> None:
     result, config = checked.result, checked.config
-    traces = (*shown_in(checked), *result.traces)
+    traces = (*reproductions_of(checked), *result.traces)
     saved = dict(zip(traces, kept.paths, strict=True))
-    for line in skipped_lines(checked.manifests, TRIED_ALONE):
-        say(line)
+    for line in format_skipped(checked.manifests, SEPARATELY_SIMULATED_KINDS):
+        print_line(line)
     if checked.made_up and not unlooked(checked.manifests):
-        say(nodes_remark(config.nodes))
-    for group in grouped(checked.causes):
-        _say_causes(group, saved)
+        print_line(nodes_remark(config.nodes))
+    for group in group_causes(checked.causes):
+        _print_causes(group, saved)
     for trace in result.traces:
-        say()
-        say(f"{trace.invariant} in {counted(len(trace.actions), 'step')}:", style="bold")
-        for line in tell(trace):
-            say(line)
-        _say_saved(trace, saved[trace])
+        print_line()
+        print_line(
+            f"{trace.invariant} in {format_count(len(trace.actions), 'step')}:", style="bold"
+        )
+        for line in format_counterexample(trace):
+            print_line(line)
+        _print_saved_trace(trace, saved[trace])
     if checked.not_hunted:
-        say(f"\n{checked.not_hunted}")
+        print_line(f"\n{checked.not_hunted}")
     else:
-        _say_what_was_hunted(checked)
+        _print_coverage(checked)
     if checked.unseen:
-        say(not_run_remark(checked.unseen))
-    say(_summary(checked))
+        print_line(not_run_remark(checked.unseen))
+    print_line(_format_summary(checked))
 
 
-def grouped(causes: Sequence[Cause]) -> Iterator[list[Cause]]:
+def group_causes(causes: Sequence[Cause]) -> Iterator[list[Cause]]:
     """Group findings by name and severity, in order of first appearance."""
     groups: dict[tuple[str, Weight], list[Cause]] = {}
     for cause in causes:
@@ -194,77 +202,79 @@ def grouped(causes: Sequence[Cause]) -> Iterator[list[Cause]]:
     yield from groups.values()
 
 
-def _say_causes(causes: Sequence[Cause], saved: Mapping[Trace, Path | None]) -> None:
+def _print_causes(causes: Sequence[Cause], saved: Mapping[Trace, Path | None]) -> None:
     """Print findings of one name: for each fix, the affected objects and one reproduction."""
-    say()
-    say(_headline(causes[0]), style="bold")
-    limit = TOLD_MAX if causes[0].weight is Weight.WARNING else NAMED_MAX
+    print_line()
+    print_line(_format_headline(causes[0]), style="bold")
+    limit = MAX_PRINTED_WARNINGS if causes[0].weight is Weight.WARNING else MAX_LISTED_FINDINGS
     for suggestion in dict.fromkeys(cause.suggestion for cause in causes):
         same_fix = [cause for cause in causes if cause.suggestion == suggestion]
         for line in (line for cause in same_fix[:limit] for line in cause.story):
-            say(f"  {line}")
+            print_line(f"  {line}")
         omitted = [cause.about or cause.story[0] for cause in same_fix[limit:]]
-        for line in the_same_of(omitted, NAMED_MAX):
-            say(f"  {line}")
-        say(f"  try: {suggestion}")
+        for line in the_same_of(omitted, MAX_LISTED_FINDINGS):
+            print_line(f"  {line}")
+        print_line(f"  try: {suggestion}")
         first = next((cause for cause in same_fix if cause.shown is not None), same_fix[0])
         if first.shown is not None:
-            say("  seen in a run in which nothing else happens:")
+            print_line("  seen in a run in which nothing else happens:")
             for line in first.happened:
-                say(f"    {line}")
-            _say_saved(first.shown, saved[first.shown])
+                print_line(f"    {line}")
+            _print_saved_trace(first.shown, saved[first.shown])
 
 
-def _say_saved(trace: Trace, path: Path | None) -> None:
+def _print_saved_trace(trace: Trace, path: Path | None) -> None:
     if path is not None:
-        say(f"  saved: {path}")
-        say(f"  replay it: {replay_command(trace, path)}")
+        print_line(f"  saved: {path}")
+        print_line(f"  replay it: {replay_command(trace, path)}")
 
 
-def _headline(cause: Cause) -> str:
+def _format_headline(cause: Cause) -> str:
     return f"{cause.name} (a warning)" if cause.weight is Weight.WARNING else cause.name
 
 
-def _say_what_was_hunted(checked: Checked) -> None:
+def _print_coverage(checked: Checked) -> None:
     result, config, days = checked.result, checked.config, checked.days
     invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
     faults = ", ".join(f"{name} {n}" for name, n in config.faults.items() if n)
     faults = faults or "none"
     if days.possible:
-        say(f"\ntried {days}, each in a cluster at rest in which nothing else happens")
+        print_line(f"\ntried {days}, each in a cluster at rest in which nothing else happens")
     else:
         why = "there was nothing to ask for" if days.is_at_rest else "the cluster did not come up"
-        say(f"\ntried no rollout or drain: {why}")
+        print_line(f"\ntried no rollout or drain: {why}")
     if days.parts:
         seconds = round(SECONDS_A_POD * pods_in(config)) + 1
-        say(
+        print_line(
             f"a large cluster is tried in parts, one for each sort of workload ({days.parts:,}); "
             f"whether there is room after a drain or the loss of a zone takes --budget {seconds}s"
         )
-    say(
-        f"hunted {counted(len(config.objects), 'object')} on "
-        f"{counted(len(config.nodes), 'node')}; {counted(len(invariants), 'invariant')}; "
+    print_line(
+        f"hunted {format_count(len(config.objects), 'object')} on "
+        f"{format_count(len(config.nodes), 'node')}; {format_count(len(invariants), 'invariant')}; "
         f"faults in a run: {faults}"
     )
     if result.unreached:
-        say(f"no run of the hunt came to where {'; '.join(result.unreached).replace('_', ' ')}")
+        print_line(
+            f"no run of the hunt came to where {'; '.join(result.unreached).replace('_', ' ')}"
+        )
 
 
-def _summary(checked: Checked) -> str:
+def _format_summary(checked: Checked) -> str:
     """Return the summary line: the findings and the number of runs."""
     result = checked.result
     open_questions = sum(cause.undecided for cause in checked.causes) + len(result.traces)
     if checked.problems:
-        found = counted(checked.problems, "problem")
+        found = format_count(checked.problems, "problem")
     elif open_questions:
-        found = f"undecided, {counted(open_questions, 'question')} left open: no problem found"
+        found = f"undecided, {format_count(open_questions, 'question')} left open: no problem found"
     elif checked.is_undecided:
         found = "undecided, not all of it was run: no problem found"
     else:
         found = "no problem found"
     suffix = ", interrupted" if result.interrupted else ""
     if checked.warnings:
-        found += f" and {counted(checked.warnings, 'warning')}"
+        found += f" and {format_count(checked.warnings, 'warning')}"
     if not result.episodes:
         # Do not claim "no problem found" when no hunt ran.
         found = found.removesuffix(": no problem found")
@@ -273,15 +283,17 @@ def _summary(checked: Checked) -> str:
         )
         return f"{found}; {done}, seed {result.seed}{suffix}"
     return (
-        f"{found} in {counted(result.episodes, 'run')}, {counted(result.steps, 'step')}, "
+        f"{found} in {format_count(result.episodes, 'run')}, {format_count(result.steps, 'step')}, "
         f"{result.seconds:.1f} s, seed {result.seed}{suffix}"
     )
 
 
-def _as_json(checked: Checked, kept: Kept) -> str:
+def _format_json(checked: Checked, kept: SaveResult) -> str:
     result, manifests = checked.result, checked.manifests
     saved: dict[Trace | None, str] = {
-        trace: str(path) for trace, path in zip(shown_in(checked), kept.paths, strict=False) if path
+        trace: str(path)
+        for trace, path in zip(reproductions_of(checked), kept.paths, strict=False)
+        if path
     }
     places = {
         about(obj): {"file": place.file, "line": place.line}
@@ -295,7 +307,7 @@ def _as_json(checked: Checked, kept: Kept) -> str:
         "seconds": round(result.seconds, 3),
         "interrupted": result.interrupted,
         "not_run": list(checked.unseen),
-        "not_looked_at": skipped_lines(manifests, TRIED_ALONE),
+        "not_looked_at": format_skipped(manifests, SEPARATELY_SIMULATED_KINDS),
         "not_hunted": checked.not_hunted,
         "made_up_nodes": checked.made_up,
         "tried": [plan.sentence() for plan in checked.days.tried],
@@ -323,14 +335,14 @@ def _as_json(checked: Checked, kept: Kept) -> str:
             }
             for trace in result.traces
         ],
-        "linters": _linted(checked),
+        "linters": _linter_verdicts(checked),
         "saved": [str(path) for path in kept.saved],
     }
     return json.dumps(data, indent=2)
 
 
-FORMATS: dict[str, Callable[[Checked, Kept], str]] = {
-    "json": _as_json,
+FORMATS: dict[str, Callable[[Checked, SaveResult], str]] = {
+    "json": _format_json,
     "sarif": lambda checked, kept: as_sarif(checked),
     "junit": lambda checked, kept: as_junit(checked),
 }

@@ -56,16 +56,16 @@ def run(options: argparse.Namespace) -> int:
 
 def _record(options: argparse.Namespace) -> None:
     """Write the recording. After an interrupt it has the rounds that were complete."""
-    from wavetank.conform.cluster.real import control_plane, recorded
+    from wavetank.conform.cluster.recorder import record_scenarios, run_control_plane
 
-    plots = _written(options) if options.script else _drawn(options)
+    plots = _read_scripted_scenarios(options) if options.script else _generate_scenarios(options)
     rounds, seed = sum(each.rounds for each in plots), options.seed
     with (
         new_recording(options.path) as stories,
         status("the control plane starts") as progress,
-        control_plane(options.record, plots[0].besides) as proxy,
+        run_control_plane(options.record, plots[0].besides) as proxy,
     ):
-        for so_far in recorded(proxy, plots):
+        for so_far in record_scenarios(proxy, plots):
             stories[:] = so_far
             done = sum(len(each["rounds"]) for each in stories)
             progress(f"{done} of {rounds} rounds, seed {seed}")
@@ -77,7 +77,7 @@ def _record(options: argparse.Namespace) -> None:
             print(f"{story['name']}: {note}", file=sys.stderr)
 
 
-def _written(options: argparse.Namespace) -> list[Any]:
+def _read_scripted_scenarios(options: argparse.Namespace) -> list[Any]:
     from wavetank.conform.cluster.scripts import read_script
 
     every = [plot for path in options.script for plot in read_script(path)]
@@ -89,12 +89,14 @@ def _written(options: argparse.Namespace) -> list[Any]:
     return sorted(plots, key=lambda each: (each.alone, -each.rounds))
 
 
-def _drawn(options: argparse.Namespace) -> list[Any]:
-    from wavetank.conform.cluster.themes import drawn, themes
+def _generate_scenarios(options: argparse.Namespace) -> list[Any]:
+    from wavetank.conform.cluster.themes import generate_scenario, load_themes
 
-    known = themes()
+    known = load_themes()
     if min(options.stories, options.rounds) < 1 or not 0 <= options.seed < 2**32:
         raise BadInput("expected --stories and --rounds from 1, and a --seed from 0 to 2^32 - 1")
     check_themes(options.theme or (), known)
     about = islice(cycle(options.theme or known), options.stories)
-    return [drawn(theme, options.seed, at, options.rounds) for at, theme in enumerate(about)]
+    return [
+        generate_scenario(theme, options.seed, at, options.rounds) for at, theme in enumerate(about)
+    ]

@@ -10,14 +10,18 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from wavetank.cli.conform_report import add_suite_parser, run_suite
-from wavetank.cli.terminal import say, status
+from wavetank.cli.terminal import print_line, status
 from wavetank.conform.json_lines import new_recording
 from wavetank.conform.suite import load_suite
 from wavetank.support.errors import BadInput
 
 if TYPE_CHECKING:
-    from wavetank.conform.etcd.campaign import Found, Outcome
-    from wavetank.conform.etcd.side_by_side import Answer, Difference, SideBySide
+    from wavetank.conform.etcd.comparison import (
+        EtcdResponse,
+        ResponseDifference,
+        SequenceComparison,
+    )
+    from wavetank.conform.etcd.differential import CampaignResult, DifferingSequence
 
 EPILOG = """\
 examples:
@@ -64,27 +68,32 @@ def run(options: argparse.Namespace) -> int:
     if options.requests < 1:
         raise BadInput(f"--requests {options.requests}: expected a number of at least 1")
     try:
-        from wavetank.conform.etcd.campaign import WITH_QUOTA, compare, connected, toured
+        from wavetank.conform.etcd.differential import (
+            QUOTA_FLAG,
+            run_random_sequences,
+            run_scripted_sequences,
+            start_etcd_with_client,
+        )
     except ImportError as error:
         raise BadInput(
             f"no client of etcd ({error}): `pip install 'wavetank[etcd]'` brings one"
         ) from None
-    from wavetank.conform.etcd.releases import model_as
+    from wavetank.conform.etcd.releases import emulate_release
     from wavetank.real_etcd.server import find_binary, version_of
 
     binary = find_binary(options.etcd)
     with (
-        model_as(version_of(binary)) as differences,
+        emulate_release(version_of(binary)) as differences,
         status("asking") as tell,
         new_recording(options.record) as lines,
     ):
 
-        def keep(both: SideBySide) -> None:
+        def keep(both: SequenceComparison) -> None:
             if options.record:
                 lines.append(both.recorded())
 
-        with connected(binary, WITH_QUOTA) as (server, client):
-            outcome = compare(
+        with start_etcd_with_client(binary, QUOTA_FLAG) as (server, client):
+            outcome = run_random_sequences(
                 server,
                 client,
                 options.requests,
@@ -93,24 +102,24 @@ def run(options: argparse.Namespace) -> int:
                 keep,
             )
         if outcome.found is None and not options.no_tours:
-            outcome = toured(outcome, binary, tell, keep)
+            outcome = run_scripted_sequences(outcome, binary, tell, keep)
     known = [each.what for each in differences]
     if options.json:
-        say(json.dumps(_as_json(outcome, server.version, options.seed, known), indent=2))
+        print_line(json.dumps(_as_json(outcome, server.version, options.seed, known), indent=2))
     else:
-        _print(outcome, server.version, options.seed, known)
+        _print_result(outcome, server.version, options.seed, known)
     return 1 if outcome.found else 0
 
 
-def _found_as_json(found: Found) -> dict[str, Any]:
+def _found_as_json(found: DifferingSequence) -> dict[str, Any]:
     return {
         "steps": [step.sentence() for step in found.steps],
         "at": found.difference.request.sentence(),
-        **dict(_sides(found.difference)),
+        **dict(_describe_sides(found.difference)),
     }
 
 
-def _as_json(outcome: Outcome, version: str, seed: int, known: list[str]) -> dict[str, Any]:
+def _as_json(outcome: CampaignResult, version: str, seed: int, known: list[str]) -> dict[str, Any]:
     return {
         "etcd": version,
         "seed": seed,
@@ -125,48 +134,50 @@ def _as_json(outcome: Outcome, version: str, seed: int, known: list[str]) -> dic
     }
 
 
-def _print(outcome: Outcome, version: str, seed: int, known: list[str]) -> None:
+def _print_result(outcome: CampaignResult, version: str, seed: int, known: list[str]) -> None:
     for what in known:
-        say(f"known of this release: {what}")
+        print_line(f"known of this release: {what}")
     for tour in outcome.tours:
-        say(f"alike: {tour}")
+        print_line(f"alike: {tour}")
     if outcome.found is not None:
-        say("the model differs; the shortest sequence, on an empty store at revision 1:")
+        print_line("the model differs; the shortest sequence, on an empty store at revision 1:")
         for number, step in enumerate(outcome.found.steps, 1):
-            say(f"  {number}. {step.sentence()}")
-        say(f"at: {outcome.found.difference.request.sentence()}")
-        for side, words in _sides(outcome.found.difference):
-            say(f"  {side}: {words}")
+            print_line(f"  {number}. {step.sentence()}")
+        print_line(f"at: {outcome.found.difference.request.sentence()}")
+        for side, words in _describe_sides(outcome.found.difference):
+            print_line(f"  {side}: {words}")
     for each in outcome.once:
-        say(f"differed, but not when it was asked again: {each.difference.request.sentence()}")
-        for side, words in _sides(each.difference):
-            say(f"  {side}: {words}")
+        print_line(
+            f"differed, but not when it was asked again: {each.difference.request.sentence()}"
+        )
+        for side, words in _describe_sides(each.difference):
+            print_line(f"  {side}: {words}")
     asked, seconds = outcome.asked.total(), outcome.seconds
     end = "1 difference" if outcome.found else "no difference"
     if outcome.once:
         end += f" that repeats, {len(outcome.once)} that did not"
-    say(f"{len(outcome.asked)} kinds of request, {len(outcome.refusals)} kinds of error")
+    print_line(f"{len(outcome.asked)} kinds of request, {len(outcome.refusals)} kinds of error")
     took = f"{seconds:.0f} s ({asked / seconds:,.0f} a second)"
-    say(f"{asked:,} requests to etcd {version}: {end}, {took}, seed {seed}")
+    print_line(f"{asked:,} requests to etcd {version}: {end}, {took}, seed {seed}")
 
 
-def _sides(found: Difference) -> list[tuple[str, str]]:
+def _describe_sides(found: ResponseDifference) -> list[tuple[str, str]]:
     """Return each side's name with a description of its response."""
     if found.real is None or found.model is None:
         return [("etcd", found.words)]
-    return [("etcd", _in_words(found.real)), ("model", _in_words(found.model))]
+    return [("etcd", _format_response(found.real)), ("model", _format_response(found.model))]
 
 
-def _in_words(answer: Answer) -> str:
-    return f"{answer.code} {_told(answer.reply)}"
+def _format_response(answer: EtcdResponse) -> str:
+    return f"{answer.code} {_format_value(answer.reply)}"
 
 
-def _told(value: Any) -> str:
+def _format_value(value: Any) -> str:
     """Format a value with only the fields that differ from their defaults."""
     if isinstance(value, tuple):
-        return f"({', '.join(_told(each) for each in value)})"
+        return f"({', '.join(_format_value(each) for each in value)})"
     if not attrs.has(type(value)):
         return repr(value)
     fields = [(each, getattr(value, each.name)) for each in attrs.fields(type(value))]
-    inside = [f"{each.name}={_told(held)}" for each, held in fields if held != each.default]
+    inside = [f"{each.name}={_format_value(held)}" for each, held in fields if held != each.default]
     return f"{type(value).__name__}({', '.join(inside)})"

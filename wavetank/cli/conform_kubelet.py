@@ -37,22 +37,22 @@ def add_to(suites: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Record first if requested, then replay each scenario and report the differences."""
-    from wavetank.conform.kubelet.stories import written
+    from wavetank.conform.kubelet.scenarios import bundled_scenarios
     from wavetank.conform.kubelet.suite import KubeletSuite
 
     suite = KubeletSuite(options.story)
     if options.record is not None:
-        _record(suite.select(written()), options.record, options.path)
+        _record(suite.select(bundled_scenarios()), options.record, options.path)
     return run_suite(suite, [options.path], options)
 
 
 def _record(stories: list[Any], programs: Path, path: Path) -> None:
     """Write the recording. After an interrupt it has the scenarios that were complete."""
     try:
-        from wavetank.conform.kubelet.real import recorded
+        from wavetank.conform.kubelet.recorder import record_scenarios
     except ModuleNotFoundError:
         raise BadInput("--record needs gRPC and an etcd: `pip install 'wavetank[etcd]'`") from None
     with new_recording(path) as lines, status("the first stories play") as progress:
-        for story in recorded(programs, stories):
+        for story in record_scenarios(programs, stories):
             lines.append(story)
             progress(f"{len(lines)} of {len(stories)} stories")

@@ -8,13 +8,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from wavetank.cli.terminal import say, show_table, status
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.cli.terminal import print_line, status
+from wavetank.cli.terminal import print_table as show_table
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 if TYPE_CHECKING:
     from wavetank.conform.suite import Suite
 
-FIRST = 5
+DEFAULT_DIFFERENCES = 5
 """Default number of differences in the text output."""
 
 JSON_LINES = "JSON Lines, plain or gzipped"
@@ -26,7 +27,7 @@ def add_suite_parser(
     help: str,
     epilog: str,
     run: Callable[[argparse.Namespace], int],
-    differences: int | None = FIRST,
+    differences: int | None = DEFAULT_DIFFERENCES,
 ) -> argparse.ArgumentParser:
     """Add a suite's subcommand. ``differences`` is the default number shown; None shows all."""
     parser: argparse.ArgumentParser = suites.add_parser(
@@ -46,10 +47,10 @@ def add_suite_parser(
 
 def check_themes(names: Iterable[str], known: Iterable[str]) -> None:
     """Raise :class:`BadInput` for a ``--theme`` that is not known."""
-    for name in map(shortened, names):
+    for name in map(truncate_name, names):
         if name not in known:
             raise BadInput(
-                f"unknown theme {name!r}{nearest(name, known)}; known: {', '.join(known)}"
+                f"unknown theme {name!r}{did_you_mean(name, known)}; known: {', '.join(known)}"
             )
 
 
@@ -66,10 +67,10 @@ def run_suite(suite: Suite[Any, Any], paths: Iterable[Path], options: argparse.N
         new = [each for each in report.differing if not each.is_known]
         shown = new if limit is None else new[: max(limit, 0)]
         for result in (*known, *shown):
-            say(result.difference())
+            print_line(result.difference())
         if hidden := len(new) - len(shown):
-            say(f"{hidden:,} more not shown; use --differences N or --json")
-        say(suite.summary(report))
+            print_line(f"{hidden:,} more not shown; use --differences N or --json")
+        print_line(suite.summary(report))
     if report.errors:
         raise BadInput("; ".join(map(str, report.errors)))
     if any(not each.is_undecided for each in report.differing):

@@ -21,7 +21,7 @@ examples:
 exit codes: 0 equal, 1 differences, 2 bad input
 """
 
-AT_ONCE, APART = 60, 0.7
+MAX_CONCURRENT, START_INTERVAL = 60, 0.7
 """Maximum number of programs that run concurrently, and the seconds between their starts."""
 
 
@@ -41,19 +41,19 @@ def add_to(suites: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Record first if requested, then replay each scene up to its first difference."""
-    from wavetank.conform.scenes.script import written
+    from wavetank.conform.scenes.script import bundled_scenes
     from wavetank.conform.scenes.suite import ScenesSuite
 
     suite = ScenesSuite(options.only)
     if options.record is not None:
-        _record(suite.select(written()), options.record, options.path)
+        _record(suite.select(bundled_scenes()), options.record, options.path)
     return run_suite(suite, [options.path], options)
 
 
 def _record(scenes: list[Any], programs: Path, path: Path) -> None:
     """Write the recording. After an interrupt it has the scenes that were complete."""
     from wavetank.conform.kubernetes.record.real_server import require_programs
-    from wavetank.conform.scenes.real import recorded
+    from wavetank.conform.scenes.recorder import record_scene
     from wavetank.conform.scenes.roles import ROLES
     from wavetank.support.processes import kill_all
 
@@ -61,14 +61,14 @@ def _record(scenes: list[Any], programs: Path, path: Path) -> None:
     futures: list[Future[Any]] = []
     with (
         status("scenes") as progress,
-        ThreadPoolExecutor(AT_ONCE) as pool,
+        ThreadPoolExecutor(MAX_CONCURRENT) as pool,
         new_recording(path) as lines,
     ):
         try:
             for scene in scenes:
                 progress(f"{len(futures)} of {len(scenes)} scenes have begun")
-                futures.append(pool.submit(recorded, programs.absolute(), scene))
-                time.sleep(APART)
+                futures.append(pool.submit(record_scene, programs.absolute(), scene))
+                time.sleep(START_INTERVAL)
             for scene, future in zip(scenes, futures, strict=True):
                 progress(f"waiting for {scene['name']}")
                 future.result()

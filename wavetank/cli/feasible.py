@@ -15,11 +15,11 @@ from rich.table import Table
 
 from wavetank.checks.placement import Placement, decide, read_wanted
 from wavetank.checks.placing.questions import ALL, Question
-from wavetank.cli.terminal import say, show_table, status
-from wavetank.invariants.counted import counted
-from wavetank.invariants.feasibility import Feasible, Infeasible, Step, Undecided
-from wavetank.invariants.feasibility.deadline import OutOfTime, within
-from wavetank.invariants.feasibility.words import some
+from wavetank.cli.terminal import print_line, print_table, status
+from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided
+from wavetank.invariants.feasibility.deadline import OutOfTime, start_deadline
+from wavetank.invariants.feasibility.messages import format_names
+from wavetank.invariants.plurals import format_count
 from wavetank.support.deadlines import timer
 from wavetank.support.errors import BadInput
 
@@ -36,15 +36,15 @@ exit codes: 0 feasible, 1 infeasible, 2 bad input, 3 undecided within the time l
 that a scheduler asks was not looked at
 """
 
-TIMEOUT_S = 20.0
+DEFAULT_TIMEOUT_SECONDS = 20.0
 
-AROUND_S = 0.3
+OVERHEAD_SECONDS = 0.3
 """Seconds of the time limit that are reserved for startup and printing."""
 
-TIMEOUT_MAX = 86_400.0
+MAX_TIMEOUT_SECONDS = 86_400.0
 """Maximum time limit in seconds. The solver counts milliseconds in 32 bits."""
 
-LINES_MAX = 24
+MAX_LINES = 24
 """Maximum number of nodes, steps or reasons printed. The JSON output has them all."""
 
 
@@ -84,7 +84,10 @@ def add_to(commands: Any) -> None:
         "--timeout",
         type=float,
         metavar="SECONDS",
-        help=f"for the whole answer, reading included (default: {TIMEOUT_S:g} once all is read)",
+        help=(
+            "for the whole answer, reading included (default: "
+            f"{DEFAULT_TIMEOUT_SECONDS:g} once all is read)"
+        ),
     )
     parser.add_argument("--json", action="store_true", help="print the answer as JSON")
     parser.set_defaults(run=run)
@@ -92,29 +95,33 @@ def add_to(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Decide feasibility and print the result."""
-    seconds, question = options.timeout, _question(options)
-    if seconds is not None and not (math.isfinite(seconds) and 0 < seconds <= TIMEOUT_MAX):
-        raise BadInput(f"--timeout {seconds:g}: expected seconds above 0, at most {TIMEOUT_MAX:g}")
-    left = within(max(0.97 * seconds - AROUND_S, 0.6 * seconds)) if seconds else None
+    seconds, question = options.timeout, _build_query(options)
+    if seconds is not None and not (math.isfinite(seconds) and 0 < seconds <= MAX_TIMEOUT_SECONDS):
+        raise BadInput(
+            f"--timeout {seconds:g}: expected seconds above 0, at most {MAX_TIMEOUT_SECONDS:g}"
+        )
+    left = (
+        start_deadline(max(0.97 * seconds - OVERHEAD_SECONDS, 0.6 * seconds)) if seconds else None
+    )
     try:
         with status("reading") as show:
-            with _reading(None if left is None else max(left(), 1e-4)):
+            with _read_time_limit(None if left is None else max(left(), 1e-4)):
                 wanted = read_wanted(options.paths)
-            show(f"deciding, on {counted(len(wanted.nodes), 'node')}")
-            placement = decide(wanted, question, left or within(TIMEOUT_S))
+            show(f"deciding, on {format_count(len(wanted.nodes), 'node')}")
+            placement = decide(wanted, question, left or start_deadline(DEFAULT_TIMEOUT_SECONDS))
     except OutOfTime:
         why = f"the manifests were not read within {seconds:g} s"
         print(json.dumps({"feasible": None, "why": why}) if options.json else f"undecided: {why}")
         return 3
     if options.json:
-        data = _as_data(placement)
+        data = _to_json(placement)
         print(json.dumps(data, indent=2 if len(data.get("steps", ())) < 1000 else None))
     else:
-        _print(placement, question)
+        _print_placement(placement, question)
     return {"feasible": 0, "infeasible": 1, "undecided": 3}[placement.verdict]
 
 
-def _question(options: argparse.Namespace) -> Question:
+def _build_query(options: argparse.Namespace) -> Question:
     lose = options.lose
     if options.not_ready and lose is None:
         raise BadInput("--not-ready says how nodes are lost; add --lose 1 or --lose zone")
@@ -130,7 +137,7 @@ def _question(options: argparse.Namespace) -> Question:
 
 
 @contextmanager
-def _reading(seconds: float | None) -> Iterator[None]:
+def _read_time_limit(seconds: float | None) -> Iterator[None]:
     """Raise ``OutOfTime`` within the block after ``seconds``, on systems that have alarms.
 
     Garbage collection is paused: reading creates no garbage, and collecting would double its time.
@@ -148,36 +155,36 @@ def _reading(seconds: float | None) -> Iterator[None]:
         yield
 
 
-def _print(placement: Placement, question: Question) -> None:
+def _print_placement(placement: Placement, question: Question) -> None:
     answer, outcome, problem = placement.answer, placement.outcome, placement.problem
     for line in placement.manifests.passed_over:
-        say(f"passed over: {line}")
+        print_line(f"passed over: {line}")
     if isinstance(answer, Undecided):
-        say(answer.why)
+        print_line(answer.why)
     elif isinstance(answer, Infeasible):
         _print_reasons(answer, outcome.when)
         if placement.might_preempt and question == Question():
-            say("pods of lower priority run here: --preempt lets them be pushed out")
+            print_line("pods of lower priority run here: --preempt lets them be pushed out")
     elif any(step.count < 0 for step in answer.steps):
-        _print_list([_step(step) for step in answer.steps], "steps")
+        _print_list([_format_step(step) for step in answer.steps], "steps")
     elif answer.steps:
         _print_nodes(answer.steps)
     for line in placement.assumed:
-        say(f"assumed: {line}")
+        print_line(f"assumed: {line}")
     if placement.unseen:
-        say(f"pods of these kinds were not placed: {', '.join(placement.unseen)}")
+        print_line(f"pods of these kinds were not placed: {', '.join(placement.unseen)}")
     for rule in placement.unasked:
-        say(f"not looked at: {rule}")
+        print_line(f"not looked at: {rule}")
     running = sum(len(room.running) for room in problem.nodes)
-    cases = counted(outcome.cases, "case" if question.lose else "state")
-    size = counted(len(problem.nodes), "node")
+    cases = format_count(outcome.cases, "case" if question.lose else "state")
+    size = format_count(len(problem.nodes), "node")
     if placement.pods:
-        groups = counted(len(problem.groups), "group")
-        size = f"{counted(placement.pods, 'pod')} in {groups} to place on {size}"
+        groups = format_count(len(problem.groups), "group")
+        size = f"{format_count(placement.pods, 'pod')} in {groups} to place on {size}"
         size += f" beside {running:,} running" if running else ""
     else:
-        size = f"{counted(running, 'pod')} on {size} and none waiting"
-    say(
+        size = f"{format_count(running, 'pod')} on {size} and none waiting"
+    print_line(
         f"{placement.verdict}: {size}"
         + (f", {outcome.when}" if outcome.when else "")
         + (f" ({cases} with a placement)" if outcome.cases else "")
@@ -186,46 +193,51 @@ def _print(placement: Placement, question: Question) -> None:
 
 def _print_reasons(answer: Infeasible, when: str) -> None:
     for reasons in (answer.reasons, *answer.further):
-        say(f"No placement exists{' ' if when else ''}{when}, because together:")
+        print_line(f"No placement exists{' ' if when else ''}{when}, because together:")
         _print_list(reasons, "reasons")
         if answer.summary and reasons is answer.reasons:
-            say(f"  In short: {answer.summary}.")
+            print_line(f"  In short: {answer.summary}.")
     if not answer.minimal:
-        say("These reasons suffice; they are not proved minimal.")
+        print_line("These reasons suffice; they are not proved minimal.")
     if answer.stay_out > 1:
-        say(f"At least {answer.stay_out:,} pods stay out.")
+        print_line(f"At least {answer.stay_out:,} pods stay out.")
 
 
 def _print_list(lines: Sequence[str], what: str) -> None:
-    if len(lines) > LINES_MAX:
+    if len(lines) > MAX_LINES:
         lines = [*lines[:8], f"... {len(lines) - 12:,} more {what} (--json has all)", *lines[-4:]]
     for line in lines:
-        say(f"  - {line}")
+        print_line(f"  - {line}")
 
 
-def _step(step: Step) -> str:
+def _format_step(step: PlacementStep) -> str:
     if step.count > 0:
-        return f"{step.node} gets {counted(step.count, 'pod')} of {step.group.name}"
+        return f"{step.node} gets {format_count(step.count, 'pod')} of {step.group.name}"
     return f"{step.node} loses " + (
         f"pod {step.pod}" if step.pod else f"1 pod of {step.group.name}"
     )
 
 
-def _print_nodes(steps: Sequence[Step]) -> None:
+def _print_nodes(steps: Sequence[PlacementStep]) -> None:
     pods_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for step in steps:
         pods_by_node[step.node][step.group.name] += step.count
     table = Table("node", "pods")
-    for node in sorted(pods_by_node)[:LINES_MAX]:
+    for node in sorted(pods_by_node)[:MAX_LINES]:
         table.add_row(
-            node, some([f"{n} of {name}" for name, n in pods_by_node[node].items()], "more groups")
+            node,
+            format_names(
+                [f"{n} of {name}" for name, n in pods_by_node[node].items()], "more groups"
+            ),
         )
-    show_table(table)
-    if len(pods_by_node) > LINES_MAX:
-        say(f"and {counted(len(pods_by_node) - LINES_MAX, 'more node')} (--json has all)")
+    print_table(table)
+    if len(pods_by_node) > MAX_LINES:
+        print_line(
+            f"and {format_count(len(pods_by_node) - MAX_LINES, 'more node')} (--json has all)"
+        )
 
 
-def _as_data(placement: Placement) -> dict[str, Any]:
+def _to_json(placement: Placement) -> dict[str, Any]:
     answer, outcome = placement.answer, placement.outcome
     data: dict[str, Any] = {
         "feasible": {"feasible": True, "infeasible": False, "undecided": None}[placement.verdict],

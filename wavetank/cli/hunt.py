@@ -10,28 +10,35 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.cli.operator import hunt_operator
-from wavetank.cli.shared import TRACES, add_extensions, add_saving, complain, folder_of, warn
-from wavetank.cli.terminal import progress, say
+from wavetank.cli.options import (
+    DEFAULT_TRACE_DIR,
+    add_extension_option,
+    add_save_options,
+    trace_folder_of,
+    warn,
+    warn_if_unsaved,
+)
+from wavetank.cli.terminal import print_line, progress
 from wavetank.cli.tour import TOUR_TRACES, run_tour
 from wavetank.drivers.corpus import read_corpus, write_corpus
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
-from wavetank.hunts.hunt import HuntResult, Progress
-from wavetank.hunts.order import Order
-from wavetank.invariants.counted import counted
+from wavetank.hunts.hunt import HuntProgress, HuntResult
+from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.invariant import Kind
-from wavetank.report.words import (
+from wavetank.invariants.plurals import format_count
+from wavetank.report.terminal import (
+    format_counterexample,
+    format_hunt_summary,
+    format_incomplete_shrinks,
+    format_unchanged_fields,
+    format_unreached_targets,
+    format_unused_actions,
     replay_command,
-    shortening_lines,
-    summary_line,
-    tell,
-    unchanged_line,
-    undone_line,
-    unreached_line,
 )
 from wavetank.support.errors import BadInput
-from wavetank.traces.keep import Kept, Meanwhile, keep, why_not_writable
-from wavetank.worlds import SMALLEST
+from wavetank.traces.saving import ProvisionalTraces, SaveResult, save_traces, why_not_writable
+from wavetank.worlds import DEFAULT_WORLD
 
 EPILOG = """\
 examples:
@@ -57,10 +64,10 @@ shrinking too, which gets a few seconds at least; a budget in steps does not.
 a defect was missed, 130 interrupted.
 """
 
-OF_MODELS = ("dask", "samples", "corpus", "driver")
+MODEL_HUNT_OPTIONS = ("dask", "samples", "corpus", "driver")
 """Options that are supported neither with ``--tour`` nor with ``--operator``."""
 
-JOBS_MOST = 256
+MAX_JOBS = 256
 """Maximum number of worker processes for one hunt."""
 
 
@@ -77,7 +84,7 @@ def add_to(commands: Any) -> None:
         "--layer",
         metavar="W",
         help=f"raft, etcd, kube, full, one of your own, or a path of manifests (default: the "
-        f"defect's or the invariant's, else {SMALLEST})",
+        f"defect's or the invariant's, else {DEFAULT_WORLD})",
     )
     parser.add_argument(
         "--budget",
@@ -136,8 +143,8 @@ def add_to(commands: Any) -> None:
         help="random walks (default), exhaustive searches within growing bounds, or Hypothesis: "
         "its rule machine, that with our backend, one draw of bytes",
     )
-    add_extensions(parser)
-    add_saving(parser)
+    add_extension_option(parser)
+    add_save_options(parser)
     parser.add_argument("--json", action="store_true", help="print the result as JSON")
     parser.add_argument(
         "--tour", action="store_true", help="every layer, clean and with defects (make hunt)"
@@ -148,8 +155,8 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Run the hunt, print the result and save the counterexamples."""
     load_extensions(options.extensions)
-    if options.jobs is not None and not 1 <= options.jobs <= JOBS_MOST:
-        raise BadInput(f"--jobs {options.jobs}: expected a number from 1 to {JOBS_MOST}")
+    if options.jobs is not None and not 1 <= options.jobs <= MAX_JOBS:
+        raise BadInput(f"--jobs {options.jobs}: expected a number from 1 to {MAX_JOBS}")
     if options.jobs is not None and options.operator:
         raise BadInput("--jobs: with --operator there is one process; leave out one of them")
     if options.dask == "":
@@ -163,7 +170,7 @@ def run(options: argparse.Namespace) -> int:
     if options.samples is not None and options.samples < 1:
         raise BadInput(f"--samples {options.samples}: expected at least 1")
     if options.operator:
-        for name in OF_MODELS:
+        for name in MODEL_HUNT_OPTIONS:
             if getattr(options, name):
                 raise BadInput(f"--{name} is not for hunts with --operator; leave out one of them")
         return hunt_operator(options)
@@ -173,9 +180,9 @@ def run(options: argparse.Namespace) -> int:
     findings = 1 if options.findings is None else options.findings
     if findings < 1:
         raise BadInput(f"--findings {findings}: expected at least 1")
-    folder = folder_of(options, TOUR_TRACES if options.tour else TRACES)
+    folder = trace_folder_of(options, TOUR_TRACES if options.tour else DEFAULT_TRACE_DIR)
     if options.tour:
-        _refuse_beside_the_tour(options)
+        _reject_non_tour_options(options)
         return run_tour(options.seed, folder)
     arguments = {
         "world": options.world,
@@ -188,7 +195,7 @@ def run(options: argparse.Namespace) -> int:
         "samples": options.samples or 1,
         "driver": options.driver or WALK,
     }
-    order = Order.of(**arguments)
+    order = HuntRequest.of(**arguments)
     for remark in (*order.made_up, *order.left_out):
         warn(remark)
     if options.corpus is not None:
@@ -196,10 +203,10 @@ def run(options: argparse.Namespace) -> int:
         if why is not None:
             raise BadInput(f"--corpus {why}")
         order = evolve(order, corpus=read_corpus(options.corpus, order.layer.name))
-    early_saves = Meanwhile(folder)
+    early_saves = ProvisionalTraces(folder)
     with progress(order.name) as show:
 
-        def on_progress(now: Progress) -> None:
+        def on_progress(now: HuntProgress) -> None:
             show(now)
             if now.found is not None:
                 early_saves.save(now.found)
@@ -209,18 +216,18 @@ def run(options: argparse.Namespace) -> int:
         if options.jobs is None and not options.dask:
             result = order.carry_out(findings, on_progress)
         else:
-            from wavetank.hunts.on_dask import OnDask
-            from wavetank.hunts.rounds import Whole, hunt_by
-            from wavetank.hunts.workers import Processes
+            from wavetank.hunts.dask_pool import DaskPool
+            from wavetank.hunts.parallel import ParallelHunt, run_parallel_hunt
+            from wavetank.hunts.process_pool import ProcessPool
 
-            job = Whole(order, arguments, tuple(options.extensions), findings)
-            workers = OnDask(options.dask) if options.dask else Processes(options.jobs)
-            result = hunt_by(workers, job, on_progress)
+            job = ParallelHunt(order, arguments, tuple(options.extensions), findings)
+            workers = DaskPool(options.dask) if options.dask else ProcessPool(options.jobs)
+            result = run_parallel_hunt(workers, job, on_progress)
     early_saves.give_way_to(result.traces)
-    return report(result, folder, as_json=options.json)
+    return report_hunt(result, folder, as_json=options.json)
 
 
-def _refuse_beside_the_tour(options: argparse.Namespace) -> None:
+def _reject_non_tour_options(options: argparse.Namespace) -> None:
     """Reject options that ``--tour`` would ignore."""
     given = {
         "--world": options.world,
@@ -231,7 +238,7 @@ def _refuse_beside_the_tour(options: argparse.Namespace) -> None:
         "--json": options.json,
         "--without": options.without,
         "--jobs": options.jobs,
-        **{f"--{name}": getattr(options, name) for name in OF_MODELS},
+        **{f"--{name}": getattr(options, name) for name in MODEL_HUNT_OPTIONS},
     }
     unsupported = [name for name, value in given.items() if value]
     if unsupported:
@@ -241,28 +248,32 @@ def _refuse_beside_the_tour(options: argparse.Namespace) -> None:
         )
 
 
-def report(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
+def report_hunt(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
     """Print a hunt's result, save its traces and return the exit code."""
-    kept = keep(result.traces, folder)
+    kept = save_traces(result.traces, folder)
     if as_json:
-        print(json.dumps(_as_data(result, kept), indent=2))
+        print(json.dumps(_to_json(result, kept), indent=2))
     else:
         for cause, path in zip(result.causes, kept.paths, strict=True):
             trace, variant = cause.trace, cause.variant
-            say(f"{trace.invariant} in {counted(len(trace.actions), 'step')}:", style="bold")
+            print_line(
+                f"{trace.invariant} in {format_count(len(trace.actions), 'step')}:", style="bold"
+            )
             if cause.times > 1:
-                say(f"  found {cause.times} times, with: {', '.join(cause.pattern) or 'nothing'}")
+                print_line(
+                    f"  found {cause.times} times, with: {', '.join(cause.pattern) or 'nothing'}"
+                )
             if variant:
-                say(f"  in the variant {variant} of the {trace.layer} world")
-            for line in tell(trace):
-                say(line)
+                print_line(f"  in the variant {variant} of the {trace.layer} world")
+            for line in format_counterexample(trace):
+                print_line(line)
             if path is not None:
-                say(f"  saved: {path}")
-                say(f"  replay it: {replay_command(trace, path)}")
-        for line in (*_held(result), *shortening_lines(result)):
-            say(line)
-        say(summary_line(result, kept.saved))
-    complain(kept)
+                print_line(f"  saved: {path}")
+                print_line(f"  replay it: {replay_command(trace, path)}")
+        for line in (*_format_no_findings(result), *format_incomplete_shrinks(result)):
+            print_line(line)
+        print_line(format_hunt_summary(result, kept.saved))
+    warn_if_unsaved(kept)
     if any(trace.verdict != "not_reached" for trace in result.traces):
         return 1
     if result.interrupted:
@@ -270,12 +281,12 @@ def report(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
     return 3 if result.traces or result.is_missed or result.left_out or not result.episodes else 0
 
 
-def _held(result: HuntResult) -> list[str]:
+def _format_no_findings(result: HuntResult) -> list[str]:
     """Return the lines to print when nothing was found. Only a complete hunt reports "held"."""
     if result.traces:
         return []
     invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
-    number = counted(len(invariants), "invariant")
+    number = format_count(len(invariants), "invariant")
     if result.interrupted:
         first = f"interrupted: {number} had not broken until then."
     elif not result.episodes:
@@ -286,11 +297,11 @@ def _held(result: HuntResult) -> list[str]:
         first = f"{number} held in every run."
         if result.left_out:
             first = f"undecided, not all of it was run: {number} held in every run of the rest."
-    undone = undone_line(result) if result.kinds else []
-    return [first, *unreached_line(result), *unchanged_line(result), *undone]
+    undone = format_unused_actions(result) if result.kinds else []
+    return [first, *format_unreached_targets(result), *format_unchanged_fields(result), *undone]
 
 
-def _as_data(result: HuntResult, kept: Kept) -> dict[str, Any]:
+def _to_json(result: HuntResult, kept: SaveResult) -> dict[str, Any]:
     return {
         "world": result.layer,
         "defect": result.defect,

@@ -12,13 +12,23 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.cli.terminal import say
-from wavetank.histories.jepsen import History, drawn, history_of, sentence, text_of
-from wavetank.invariants.counted import counted
-from wavetank.invariants.histories.conflict import conflict
-from wavetank.invariants.histories.recorded import Operation, Verdict, check
+from wavetank.cli.terminal import print_line
+from wavetank.histories.jepsen import (
+    History,
+    describe_operation,
+    draw_timeline,
+    parse_history,
+    read_text,
+)
+from wavetank.invariants.histories.conflict import find_minimal_conflict
+from wavetank.invariants.histories.offline import (
+    LinearizabilityResult,
+    Operation,
+    check_linearizability,
+)
+from wavetank.invariants.plurals import format_count
 from wavetank.report import history_page
-from wavetank.report.target import target_of, write_to
+from wavetank.report.output_file import resolve_output, write_atomically
 from wavetank.support.errors import BadInput
 
 EPILOG = """\
@@ -39,7 +49,7 @@ exit codes: 0 linearizable, 1 not, 2 bad input, 3 undecided within the bound
 """
 
 SUFFIXES = (".log", ".txt", ".edn", ".jsonl")
-A_TRACE = re.compile(r'"format"\s*:\s*"wavetank trace"')
+TRACE_PATTERN = re.compile(r'"format"\s*:\s*"wavetank trace"')
 
 
 def add_to(commands: Any) -> None:
@@ -68,14 +78,14 @@ def add_to(commands: Any) -> None:
 
 
 @frozen
-class Judged:
+class CheckedHistory:
     """A history and its verdict. ``against`` lists operations whose results contradict each
     other.
     """
 
     file: Path
     history: History
-    verdict: Verdict
+    verdict: LinearizabilityResult
     against: tuple[Operation, ...]
     seconds: float
 
@@ -84,28 +94,28 @@ def run(options: argparse.Namespace) -> int:
     """Check each history and print the verdicts."""
     if options.steps is not None and options.steps < 1:
         raise BadInput(f"--steps {options.steps}: expected a number of at least 1")
-    files = [file for given in options.files for file in _in(given)]
-    histories = [(file, _read(file, watch_caches=options.watch_cache)) for file in files]
-    place = options.report and target_of(options.report, histories[0][0])
+    files = [file for given in options.files for file in _find_history_files(given)]
+    histories = [(file, _read_history(file, watch_caches=options.watch_cache)) for file in files]
+    place = options.report and resolve_output(options.report, histories[0][0])
     judged = []
     for file, history in histories:
-        judged.append(_judge(file, history, options.steps))
+        judged.append(_check_history(file, history, options.steps))
         if not options.json:
-            for line in _told(judged[-1], witness=options.witness):
-                say(line)
+            for line in _format_result(judged[-1], witness=options.witness):
+                print_line(line)
     if options.json:
-        print(json.dumps([_as_data(each) for each in judged], indent=2))
+        print(json.dumps([_to_json(each) for each in judged], indent=2))
     elif len(judged) > 1:
-        say(_summary(judged))
+        print_line(_format_summary(judged))
     if place:
-        write_to(place, history_page.page(map(_section, judged)))
+        write_atomically(place, history_page.render_history_page(map(_render_section, judged)))
         if not options.json:
-            say(f"drawn: {place}")
+            print_line(f"drawn: {place}")
     verdicts = [each.verdict.linearizable for each in judged]
     return 1 if False in verdicts else 3 if None in verdicts else 0
 
 
-def _in(path: Path) -> Iterator[Path]:
+def _find_history_files(path: Path) -> Iterator[Path]:
     if not path.is_dir():
         yield path
         return
@@ -115,71 +125,71 @@ def _in(path: Path) -> Iterator[Path]:
     yield from found
 
 
-def _read(file: Path, *, watch_caches: bool) -> History:
-    text = text_of(file)
-    if A_TRACE.search(text):
+def _read_history(file: Path, *, watch_caches: bool) -> History:
+    text = read_text(file)
+    if TRACE_PATTERN.search(text):
         from wavetank.api_histories import history_of_trace
         from wavetank.traces.trace_file import read_trace
 
         return history_of_trace(read_trace(file), str(file), watch_caches=watch_caches)
     if watch_caches:
         raise BadInput(f"{file}: --watch-cache: expected a trace of the kube or the full world")
-    return history_of(text, str(file))
+    return parse_history(text, str(file))
 
 
-def _judge(file: Path, history: History, steps: int | None) -> Judged:
+def _check_history(file: Path, history: History, steps: int | None) -> CheckedHistory:
     began = time.perf_counter()
-    verdict = check(history.operations, history.specification, steps=steps)
+    verdict = check_linearizability(history.operations, history.specification, steps=steps)
     seconds = time.perf_counter() - began
     against: tuple[Operation, ...] = ()
     if verdict.linearizable is False:
-        against = conflict(history.operations, history.specification, steps=steps)
-    return Judged(file, history, verdict, against, seconds)
+        against = find_minimal_conflict(history.operations, history.specification, steps=steps)
+    return CheckedHistory(file, history, verdict, against, seconds)
 
 
-WORDS = {True: "linearizable", False: "not linearizable", None: "undecided"}
+VERDICT_LABELS = {True: "linearizable", False: "not linearizable", None: "undecided"}
 
 
-def _told(judged: Judged, *, witness: bool) -> Iterator[str]:
+def _format_result(judged: CheckedHistory, *, witness: bool) -> Iterator[str]:
     verdict = judged.verdict
-    count = counted(len(judged.history.operations), "operation")
-    yield f"{judged.file}: {WORDS[verdict.linearizable]} ({count}, {judged.seconds:.3f} s)"
+    count = format_count(len(judged.history.operations), "operation")
+    yield f"{judged.file}: {VERDICT_LABELS[verdict.linearizable]} ({count}, {judged.seconds:.3f} s)"
     if judged.against:
         yield "  these answers cannot all be right, whatever else happened:"
-        yield from (f"    {line}" for line in drawn(judged.against))
+        yield from (f"    {line}" for line in draw_timeline(judged.against))
     if witness and verdict.linearizable:
         yield "  they can have taken effect in this order:"
-        yield from (f"    {sentence(operation)}" for operation in verdict.witness)
+        yield from (f"    {describe_operation(operation)}" for operation in verdict.witness)
 
 
-def _section(judged: Judged) -> tuple[str, str]:
+def _render_section(judged: CheckedHistory) -> tuple[str, str]:
     verdict = judged.verdict
-    heading = f"{judged.file}: {WORDS[verdict.linearizable]}"
+    heading = f"{judged.file}: {VERDICT_LABELS[verdict.linearizable]}"
     if judged.against:
-        return heading, history_page.window(judged.history.operations, judged.against)
-    return heading, history_page.witness(verdict.witness) if verdict.witness else ""
+        return heading, history_page.render_conflict(judged.history.operations, judged.against)
+    return heading, history_page.render_linearization(verdict.witness) if verdict.witness else ""
 
 
-def _summary(judged: Sequence[Judged]) -> str:
+def _format_summary(judged: Sequence[CheckedHistory]) -> str:
     counts = ", ".join(
         f"{sum(each.verdict.linearizable is outcome for each in judged)} {word}"
-        for outcome, word in WORDS.items()
+        for outcome, word in VERDICT_LABELS.items()
     )
     return f"{len(judged)} histories: {counts}; {sum(each.seconds for each in judged):.2f} s"
 
 
-def _as_data(judged: Judged) -> dict[str, Any]:
+def _to_json(judged: CheckedHistory) -> dict[str, Any]:
     return {
         "file": str(judged.file),
         "linearizable": judged.verdict.linearizable,
         "operations": len(judged.history.operations),
         "seconds": round(judged.seconds, 4),
-        "witness": [_operation(each) for each in judged.verdict.witness],
-        "contradiction": [_operation(each) for each in judged.against],
+        "witness": [_operation_to_json(each) for each in judged.verdict.witness],
+        "contradiction": [_operation_to_json(each) for each in judged.against],
     }
 
 
-def _operation(operation: Operation) -> dict[str, Any]:
+def _operation_to_json(operation: Operation) -> dict[str, Any]:
     return {
         "process": operation.client,
         "key": operation.key,

@@ -10,23 +10,23 @@ from typing import Any
 
 import attrs
 
-from wavetank.cli.shared import add_extensions
-from wavetank.cli.terminal import say
+from wavetank.cli.options import add_extension_option
+from wavetank.cli.terminal import print_line
 from wavetank.defects.bank import all_defects
 from wavetank.defects.defect import Anomaly
 from wavetank.extensions import invariants_for, load_extensions
 from wavetank.invariants.invariant import Invariant
 from wavetank.support.discovery import subcomponent_of
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.worlds import layer_named, world_names
 
 
 def add_to(commands: Any) -> None:
     """Register the subcommands and their options."""
     for name, text, run in (
-        ("worlds", "the worlds, their actions and configuration", worlds),
-        ("invariants", "the invariants with their sources", invariants),
-        ("defects", "the real bugs that can be put back", defects),
+        ("worlds", "the worlds, their actions and configuration", list_worlds),
+        ("invariants", "the invariants with their sources", list_invariants),
+        ("defects", "the real bugs that can be put back", list_defects),
     ):
         parser = commands.add_parser(name, description=text)
         parser.add_argument("--json", action="store_true", help="print as JSON")
@@ -37,11 +37,11 @@ def add_to(commands: Any) -> None:
                 metavar="NAME",
                 help="List only the invariants of this component, such as raft or scheduler",
             )
-        add_extensions(parser)
+        add_extension_option(parser)
         parser.set_defaults(run=run)
 
 
-def worlds(options: argparse.Namespace) -> int:
+def list_worlds(options: argparse.Namespace) -> int:
     """List the models, including the user's extensions."""
     load_extensions(options.extensions)
     rows = []
@@ -55,15 +55,15 @@ def worlds(options: argparse.Namespace) -> int:
                 "configuration": [f.name for f in attrs.fields(layer.config)],
             }
         )
-    return _print(rows, "worlds", as_json=options.json)
+    return _print_rows(rows, "worlds", as_json=options.json)
 
 
-def invariants(options: argparse.Namespace) -> int:
+def list_invariants(options: argparse.Namespace) -> int:
     """List the invariants."""
     load_extensions(options.extensions)
     names = world_names() if options.world is None else (options.world,)
     found = {inv.name: inv for name in names for inv in invariants_for(layer_named(name), None)}
-    selected = _of_component(list(found.values()), options.component)
+    selected = _filter_by_component(list(found.values()), options.component)
     rows = [
         {
             "name": inv.name,
@@ -78,17 +78,17 @@ def invariants(options: argparse.Namespace) -> int:
             key=lambda inv: (inv.component, subcomponent_of(inv), inv.kind.value, inv.name),
         )
     ]
-    return _print(rows, "invariants", as_json=options.json)
+    return _print_rows(rows, "invariants", as_json=options.json)
 
 
-def _of_component(candidates: list[Invariant], name: str | None) -> list[Invariant]:
+def _filter_by_component(candidates: list[Invariant], name: str | None) -> list[Invariant]:
     """Return the invariants of a component or subcomponent; all of them for None."""
     if name is None:
         return candidates
     known = sorted({each for inv in candidates for each in _component_names(inv)})
     if name not in known:
         raise BadInput(
-            f"--component: unknown component {shortened(name)!r}{nearest(name, known)}; "
+            f"--component: unknown component {truncate_name(name)!r}{did_you_mean(name, known)}; "
             f"choose from: {', '.join(each for each in known if '/' not in each)}"
         )
     return [inv for inv in candidates if name in _component_names(inv)]
@@ -100,7 +100,7 @@ def _component_names(invariant: Invariant) -> tuple[str, ...]:
     return (component, folder, f"{component}/{folder}") if folder else (component,)
 
 
-def defects(options: argparse.Namespace) -> int:
+def list_defects(options: argparse.Namespace) -> int:
     """List the bug catalogue."""
     load_extensions(options.extensions)
     rows = [
@@ -115,10 +115,10 @@ def defects(options: argparse.Namespace) -> int:
         }
         for defect in all_defects()
     ]
-    return _print(rows, "defects", as_json=options.json)
+    return _print_rows(rows, "defects", as_json=options.json)
 
 
-def _print(rows: list[dict[str, Any]], what: str, *, as_json: bool) -> int:
+def _print_rows(rows: list[dict[str, Any]], what: str, *, as_json: bool) -> int:
     """Print each row as a heading with its other fields below, wrapped to the terminal width."""
     if as_json:
         print(json.dumps(rows, indent=2))
@@ -126,14 +126,14 @@ def _print(rows: list[dict[str, Any]], what: str, *, as_json: bool) -> int:
     width = min(get_terminal_size((100, 24)).columns, 110)
     for row in rows:
         (_, head), *others = row.items()
-        say(head, style="bold")
+        print_line(head, style="bold")
         for name, value in others:
             text = value if isinstance(value, str) else ", ".join(value)
             if text:
-                say(_indented(f"{name}: {text}", width))
-    say(f"{len(rows)} {what}")
+                print_line(_wrap_indented(f"{name}: {text}", width))
+    print_line(f"{len(rows)} {what}")
     return 0
 
 
-def _indented(text: str, width: int) -> str:
+def _wrap_indented(text: str, width: int) -> str:
     return fill(text, width, initial_indent="    ", subsequent_indent="      ")

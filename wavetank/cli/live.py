@@ -9,12 +9,12 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.terminal import say, status
-from wavetank.invariants.counted import counted
-from wavetank.live.judged import Lived, judge, judge_file
-from wavetank.live.notes import Line
-from wavetank.support.errors import BadInput, nearest
-from wavetank.traces.keep import why_not_writable
+from wavetank.cli.terminal import print_line, status
+from wavetank.invariants.plurals import format_count
+from wavetank.live.checker import LiveResult, check_history, check_history_file
+from wavetank.live.history import HistoryLine
+from wavetank.support.errors import BadInput, did_you_mean
+from wavetank.traces.saving import why_not_writable
 
 EPILOG = """\
 examples:
@@ -76,7 +76,7 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Run the cluster or read a saved history, check the history and print the result."""
     if options.history is not None:
-        return _report(judge_file(options.history), None, options)
+        return _report(check_history_file(options.history), None, options)
     if not 0 < options.seconds <= 86_400:
         raise BadInput(f"--seconds {options.seconds:g}: expected a number above 0, a day at most")
     if not 1 <= options.clients <= 100:
@@ -85,37 +85,37 @@ def run(options: argparse.Namespace) -> int:
     if why is not None:
         raise BadInput(f"--save {why}")
     try:
-        from wavetank.live.run import Plan, live
+        from wavetank.live.run import LivePlan, run_live
     except ImportError as error:
         raise BadInput(
             f"no client of etcd ({error}): `pip install 'wavetank[etcd]'` brings one"
         ) from None
     from wavetank.real_etcd.server import find_binary
 
-    plan = Plan(
+    plan = LivePlan(
         options.seconds,
         options.seed,
-        _kinds(options.faults),
+        _parse_fault_kinds(options.faults),
         options.clients,
         local_reads=options.local_reads,
         slow_applies=options.slow_applies,
     )
     with status("starting three members") as set_status:
-        lines = live(plan, find_binary(options.etcd), set_status)
-        saved = None if options.no_save else _saved(lines, plan.seed, options.save)
+        lines = run_live(plan, find_binary(options.etcd), set_status)
+        saved = None if options.no_save else _save_history(lines, plan.seed, options.save)
         set_status("looking for an order that explains every answer")
-        result = judge(lines)
+        result = check_history(lines)
     return _report(result, saved, options)
 
 
-def _report(result: Lived, saved: Path | None, options: argparse.Namespace) -> int:
+def _report(result: LiveResult, saved: Path | None, options: argparse.Namespace) -> int:
     if options.json:
-        print(json.dumps(_as_data(result, saved), indent=2))
+        print(json.dumps(_to_json(result, saved), indent=2))
     else:
-        for line in _told(result):
-            say(line)
+        for line in _format_result(result):
+            print_line(line)
         if saved is not None:
-            say(f"saved: {saved}")
+            print_line(f"saved: {saved}")
     if any(promise.broken for promise in result.promises):
         return 1
     if result.interrupted:
@@ -123,7 +123,7 @@ def _report(result: Lived, saved: Path | None, options: argparse.Namespace) -> i
     return 3 if result.undecided else 0
 
 
-def _kinds(text: str) -> tuple[str, ...]:
+def _parse_fault_kinds(text: str) -> tuple[str, ...]:
     from wavetank.live.faults import KINDS
 
     if text in ("all", "none"):
@@ -133,12 +133,12 @@ def _kinds(text: str) -> tuple[str, ...]:
         if kind not in KINDS:
             known = ", ".join(KINDS)
             raise BadInput(
-                f"--faults {kind}: no such fault{nearest(kind, KINDS)}; there are: {known}"
+                f"--faults {kind}: no such fault{did_you_mean(kind, KINDS)}; there are: {known}"
             )
     return kinds
 
 
-def _saved(lines: list[Line], seed: int, folder: Path) -> Path:
+def _save_history(lines: list[HistoryLine], seed: int, folder: Path) -> Path:
     """Write the history atomically to a new file and return its path."""
     folder.mkdir(parents=True, exist_ok=True)
     handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
@@ -159,15 +159,15 @@ def _saved(lines: list[Line], seed: int, folder: Path) -> Path:
     raise BadInput(f"--save {folder}: too many histories of this seed")
 
 
-def _told(result: Lived) -> list[str]:
+def _format_result(result: LiveResult) -> list[str]:
     requests, faults = result.requests, result.faults
     fault_counts = ", ".join(f"{kind} {times}" for kind, times in sorted(faults.items())) or "none"
     lines = [
-        f"etcd {result.version}, 3 members, {counted(result.clients, 'client')}: "
-        f"{counted(requests.total(), 'request')}, {requests['info']:,} of unknown outcome; "
+        f"etcd {result.version}, 3 members, {format_count(result.clients, 'client')}: "
+        f"{format_count(requests.total(), 'request')}, {requests['info']:,} of unknown outcome; "
         f"revision {result.revision:,}",
-        f"faults: {fault_counts}; a watch broke off {counted(result.resumed, 'time')}; "
-        f"{counted(result.expired, 'lease')} expired",
+        f"faults: {fault_counts}; a watch broke off {format_count(result.resumed, 'time')}; "
+        f"{format_count(result.expired, 'lease')} expired",
     ]
     for promise in result.promises:
         lines.append(f"  {'BROKEN' if promise.broken else 'kept  '}  {promise.name}")
@@ -179,7 +179,7 @@ def _told(result: Lived) -> list[str]:
     return lines
 
 
-def _as_data(result: Lived, saved: Path | None) -> dict[str, Any]:
+def _to_json(result: LiveResult, saved: Path | None) -> dict[str, Any]:
     return {
         "etcd": result.version,
         "seed": result.seed,

@@ -11,8 +11,8 @@ from typing import Any
 from attrs import asdict
 from rich.table import Table
 
-from wavetank.cli.terminal import say, show_table, status
-from wavetank.invariants.counted import counted
+from wavetank.cli.terminal import print_line, print_table, status
+from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
 
 EPILOG = """\
@@ -29,13 +29,13 @@ file, and an interrupted table goes on where it stood.
 exit codes: 0 nine tenths or more were noticed, 2 bad input, 3 fewer, 130 interrupted
 """
 
-KEPT = Path("mutants.jsonl")
+DEFAULT_RESULTS_FILE = Path("mutants.jsonl")
 """Default file in which results are cached."""
 
-SHOWN = 10
+MAX_LISTED_FAILURES = 10
 """Maximum number of listed trials that fail on the unmutated model."""
 
-ENOUGH = 0.9
+REQUIRED_KILL_RATE = 0.9
 """Fraction of mutants that must be detected for exit code 0."""
 
 
@@ -93,7 +93,7 @@ def add_to(tables: Any) -> None:
     parser.add_argument(
         "--keep",
         type=Path,
-        default=KEPT,
+        default=DEFAULT_RESULTS_FILE,
         metavar="FILE",
         help="where verdicts are kept (default: %(default)s)",
     )
@@ -108,10 +108,16 @@ def add_to(tables: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Test each mutant with the selected detectors; print the survivors and the table."""
-    from wavetank.mutants.campaign import MODEL, Results, campaign, drawn, files_of_model
-    from wavetank.mutants.judges import LEFT_OUT
-    from wavetank.mutants.looks import Case
+    from wavetank.mutants.campaign import (
+        MODEL_DIR,
+        VerdictCache,
+        find_model_files,
+        run_campaign,
+        sample_mutations,
+    )
+    from wavetank.mutants.oracles import SKIPPED_TRIAL_PREFIX
     from wavetank.mutants.recorded import recordings_in
+    from wavetank.mutants.requests import MutationTestRequest
 
     judges = options.by or [*(["recordings"] if options.recordings else []), "invariants"]
     if options.sample is not None and options.sample < 1:
@@ -125,10 +131,10 @@ def run(options: argparse.Namespace) -> int:
             if not Path(str(path).partition("::")[0]).exists():
                 raise BadInput(f"--by tests: there is no {path} here; expected --tests PATH")
     recordings = tuple(file for path in options.recordings for file in recordings_in(path))
-    mutations = drawn(files_of_model(options.files), options.sample, options.seed)
-    case = Case(
+    mutations = sample_mutations(find_model_files(options.files), options.sample, options.seed)
+    case = MutationTestRequest(
         judge="",
-        root=MODEL.parent,
+        root=MODEL_DIR.parent,
         mutations=mutations,
         seconds=options.seconds,
         seed=options.seed,
@@ -140,11 +146,11 @@ def run(options: argparse.Namespace) -> int:
     interrupted = False
     try:
         with status("the model as it is") as set_status:
-            results = Results(options.keep)
-            for each in campaign(case, judges, results, options.until_noticed):
+            results = VerdictCache(options.keep)
+            for each in run_campaign(case, judges, results, options.until_noticed):
                 if isinstance(each, str):
                     set_status(each)
-                    failing += [each] if each.startswith(LEFT_OUT) else []
+                    failing += [each] if each.startswith(SKIPPED_TRIAL_PREFIX) else []
                     continue
                 judged[each.mutation.id] = each
                 detected = sum(result.is_noticed for result in judged.values())
@@ -157,32 +163,32 @@ def run(options: argparse.Namespace) -> int:
     loadable = [each for each in tested if each.loads]
     detected = sum(each.is_noticed for each in loadable)
     if options.json:
-        print(json.dumps([_as_data(each) for each in tested], indent=2))
+        print(json.dumps([_to_json(each) for each in tested], indent=2))
     else:
-        for line in failing[:SHOWN]:
-            say(line)
-        if len(failing) > SHOWN:
-            say(f"and {len(failing) - SHOWN} more of these")
-        _show(loadable, judges)
-        left_out = counted(len(tested) - len(loadable), "other")
-        say(
-            f"{detected} of {counted(len(loadable), 'mistake')} noticed, seed {options.seed}; "
+        for line in failing[:MAX_LISTED_FAILURES]:
+            print_line(line)
+        if len(failing) > MAX_LISTED_FAILURES:
+            print_line(f"and {len(failing) - MAX_LISTED_FAILURES} more of these")
+        _print_results(loadable, judges)
+        left_out = format_count(len(tested) - len(loadable), "other")
+        print_line(
+            f"{detected} of {format_count(len(loadable), 'mistake')} noticed, seed {options.seed}; "
             f"with {left_out} the model cannot be loaded"
         )
     if interrupted:
         return 130
-    return 0 if detected >= ENOUGH * len(loadable) else 3
+    return 0 if detected >= REQUIRED_KILL_RATE * len(loadable) else 3
 
 
-def _show(tested: Sequence[Any], judges: Sequence[str]) -> None:
+def _print_results(tested: Sequence[Any], judges: Sequence[str]) -> None:
     """Print each surviving mutant as a diff, then the table by file."""
-    from wavetank.mutants.campaign import diff_of
+    from wavetank.mutants.campaign import format_diff
 
     for each in tested:
         if not each.is_noticed:
             never = "" if each.ran else " (it never mattered)"
-            say(f"nobody notices {each.mutation.id}, line {each.mutation.line}{never}")
-            say(diff_of(each.mutation))
+            print_line(f"nobody notices {each.mutation.id}, line {each.mutation.line}{never}")
+            print_line(format_diff(each.mutation))
     table = Table("file", "mistakes", *judges, "never mattered", "unnoticed")
     table.columns[0].no_wrap = True
     for column in table.columns[1:]:
@@ -191,17 +197,17 @@ def _show(tested: Sequence[Any], judges: Sequence[str]) -> None:
     for each in tested:
         by_file.setdefault(each.mutation.file, []).append(each)
     for file, group in by_file.items():
-        table.add_row(file.removeprefix("model/"), *_figures(group, judges))
+        table.add_row(file.removeprefix("model/"), *_count_mutants(group, judges))
     areas = dict.fromkeys(file.split("/")[1] for file in by_file if file.count("/") > 1)
     for area in areas if len(areas) > 1 else ():
         group = [each for each in tested if each.mutation.file.startswith(f"model/{area}/")]
-        table.add_row(f"{area}/", *_figures(group, judges), style="bold")
+        table.add_row(f"{area}/", *_count_mutants(group, judges), style="bold")
     if len(by_file) > 1:
-        table.add_row("all", *_figures(tested, judges), style="bold")
-    show_table(table)
+        table.add_row("all", *_count_mutants(tested, judges), style="bold")
+    print_table(table)
 
 
-def _figures(tested: Iterable[Any], judges: Sequence[str]) -> list[str]:
+def _count_mutants(tested: Iterable[Any], judges: Sequence[str]) -> list[str]:
     """Return the mutant counts: total, detected per detector, never exercised, and surviving."""
     group = list(tested)
     counts = [
@@ -213,9 +219,9 @@ def _figures(tested: Iterable[Any], judges: Sequence[str]) -> list[str]:
     return [str(count) for count in counts]
 
 
-def _as_data(result: Any) -> dict[str, Any]:
+def _to_json(result: Any) -> dict[str, Any]:
     """Return a mutant and its results as JSON data."""
-    from wavetank.mutants.campaign import diff_of
+    from wavetank.mutants.campaign import format_diff
 
     mutation = result.mutation
     return {
@@ -223,6 +229,6 @@ def _as_data(result: Any) -> dict[str, Any]:
         "file": mutation.file,
         "line": mutation.line,
         "kind": mutation.kind,
-        "diff": diff_of(mutation),
+        "diff": format_diff(mutation),
         "verdicts": {judge: asdict(verdict) for judge, verdict in result.verdicts.items()},
     }

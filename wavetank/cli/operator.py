@@ -8,23 +8,23 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.shared import folder_of, warn
-from wavetank.cli.terminal import say
+from wavetank.cli.options import trace_folder_of, warn
+from wavetank.cli.terminal import print_line
 from wavetank.extensions import invariant_named
 from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.hunts.budget import Budget
-from wavetank.invariants.counted import counted
-from wavetank.report.words import replay_command
+from wavetank.invariants.plurals import format_count
+from wavetank.report.terminal import replay_command
 from wavetank.support.errors import BadInput
-from wavetank.traces.keep import Kept, keep
+from wavetank.traces.saving import SaveResult, save_traces
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
 
-STORY_MOST = 24
+MAX_TIMELINE_LINES = 24
 """Maximum number of timeline lines printed. A longer timeline is cut in the middle."""
 
 
-def _part() -> Any:
+def _import_runner() -> Any:
     """Import and return the module that runs operators.
 
     Raises ``BadInput`` if a package of the ``operator`` extra is missing.
@@ -52,24 +52,26 @@ def hunt_operator(options: argparse.Namespace) -> int:
     unsupported = [name for name, value in given.items() if value]
     if unsupported:
         raise BadInput(f"--operator hunts in the served world, without {', '.join(unsupported)}")
-    runner = _part()
-    from wavetank.operators.program import Program
-    from wavetank.serve.cluster import config_of
-    from wavetank.serve.fate import WAYS
+    runner = _import_runner()
+    from wavetank.operators.program import OperatorProgram
+    from wavetank.serve.cluster import load_cluster_config
+    from wavetank.serve.fault_schedule import FAULT_TYPES
 
-    known = sorted({way.what for ways in WAYS.values() for way in ways})
+    known = sorted({way.what for ways in FAULT_TYPES.values() for way in ways})
     for name in options.without:
         if name not in known:
             raise BadInput(f"--without {name}: there are: {', '.join(known)}")
     budget = Budget.parse(options.budget or DEFAULT_BUDGET)
-    folder = folder_of(options)
-    config, without = config_of(options.manifests), tuple(options.without)
-    result = runner.Hunt(Program(options.operator), config, without).go(budget, options.seed)
-    kept = keep((result.found.trace,) if result.found else (), folder)
+    folder = trace_folder_of(options)
+    config, without = load_cluster_config(options.manifests), tuple(options.without)
+    result = runner.Hunt(OperatorProgram(options.operator), config, without).go(
+        budget, options.seed
+    )
+    kept = save_traces((result.found.trace,) if result.found else (), folder)
     if options.json:
-        print(json.dumps(_as_data(result, kept), indent=2))
+        print(json.dumps(_to_json(result, kept), indent=2))
     else:
-        _print(options.operator, result, kept)
+        _print_result(options.operator, result, kept)
     if kept.complaint:
         warn(kept.complaint)
     if result.found:
@@ -79,45 +81,48 @@ def hunt_operator(options: argparse.Namespace) -> int:
     return 3 if result.differs else 0
 
 
-def _print(operator: str, result: Any, kept: Kept) -> None:
+def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
     if result.found is not None:
-        _tell(result.found.outcome.tank.story)
-        _tell_broken(result.found.trace.invariant, result.found.trace.evidence)
+        _print_timeline(result.found.outcome.tank.story)
+        _print_violation(result.found.trace.invariant, result.found.trace.evidence)
         if kept.paths[0] is not None:
             command = replay_command(result.found.trace, kept.paths[0])
-            say(f"  saved: {kept.paths[0]}")
-            say(f"  replay it: {command}")
-            say(f"  after a change of the operator: {command} --operator {operator}")
+            print_line(f"  saved: {kept.paths[0]}")
+            print_line(f"  replay it: {command}")
+            print_line(f"  after a change of the operator: {command} --operator {operator}")
     if result.differs:
-        say(f"run again, the operator behaves otherwise: {result.differs}", style="bold")
+        print_line(f"run again, the operator behaves otherwise: {result.differs}", style="bold")
     if result.found is not None:
         found = "1 counterexample"
     else:
         found = "interrupted, nothing found" if result.interrupted else "no violation found"
-    say(
-        f"{operator}: {found} in {counted(result.runs, 'run')}, {counted(result.steps, 'step')}, "
+    print_line(
+        f"{operator}: {found} in {format_count(result.runs, 'run')}, "
+        f"{format_count(result.steps, 'step')}, "
         f"{result.seconds:.1f} s"
     )
 
 
-def _tell(timeline: Sequence[tuple[float, str]]) -> None:
+def _print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
     """Print the timeline of events, in simulated seconds."""
     lines = [f"{when:8.1f} s  {text}" for when, text in timeline]
-    if len(lines) > STORY_MOST:
-        left_out = len(lines) - STORY_MOST
-        lines[STORY_MOST - 4 : -4] = [f"{'...':>8}    and so on, {counted(left_out, 'line')} more"]
+    if len(lines) > MAX_TIMELINE_LINES:
+        left_out = len(lines) - MAX_TIMELINE_LINES
+        lines[MAX_TIMELINE_LINES - 4 : -4] = [
+            f"{'...':>8}    and so on, {format_count(left_out, 'line')} more"
+        ]
     for line in lines:
-        say(line)
+        print_line(line)
 
 
-def _tell_broken(name: str, evidence: Sequence[str]) -> None:
+def _print_violation(name: str, evidence: Sequence[str]) -> None:
     invariant = invariant_named(layer_named("served"), name)
-    say(f"{name} is broken: {invariant.doc}", style="bold red")
+    print_line(f"{name} is broken: {invariant.doc}", style="bold red")
     for sentence in evidence:
-        say(f"    {sentence}")
+        print_line(f"    {sentence}")
 
 
-def _as_data(result: Any, kept: Kept) -> dict[str, Any]:
+def _to_json(result: Any, kept: SaveResult) -> dict[str, Any]:
     found = result.found
     return {
         "runs": result.runs,
@@ -138,18 +143,20 @@ def _as_data(result: Any, kept: Kept) -> dict[str, Any]:
 
 def replay_operator(trace: Trace, path: Path, operator: str) -> int:
     """Run the operator through the events of a trace, and compare its requests with the trace."""
-    runner = _part()
+    runner = _import_runner()
     from wavetank.operators.plan import plan_of
-    from wavetank.operators.program import Program
+    from wavetank.operators.program import OperatorProgram
 
-    rerun = runner.run_again(Program(operator), trace, plan_of(trace, str(path)))
-    _tell(rerun.outcome.tank.story)
+    rerun = runner.run_again(OperatorProgram(operator), trace, plan_of(trace, str(path)))
+    _print_timeline(rerun.outcome.tank.story)
     if rerun.differs:
-        say(f"the operator behaves otherwise than in the trace: {rerun.differs}", style="bold")
+        print_line(
+            f"the operator behaves otherwise than in the trace: {rerun.differs}", style="bold"
+        )
     else:
-        say(f"the same {counted(rerun.requests, 'request')} as in the trace")
+        print_line(f"the same {format_count(rerun.requests, 'request')} as in the trace")
     if rerun.broken:
-        _tell_broken(rerun.broken, rerun.evidence)
+        _print_violation(rerun.broken, rerun.evidence)
         return 1
-    say(f"{path}: {trace.invariant} holds now")
+    print_line(f"{path}: {trace.invariant} holds now")
     return 0

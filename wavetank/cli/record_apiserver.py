@@ -10,7 +10,7 @@ from pathlib import Path
 
 from wavetank.cli.conform_report import check_themes
 from wavetank.cli.terminal import status
-from wavetank.conform.json_lines import json_lines, new_recording
+from wavetank.conform.json_lines import new_recording, read_json_lines
 from wavetank.model.apiserver.release import Release
 from wavetank.support.errors import BadInput
 
@@ -46,13 +46,13 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
 def record(options: argparse.Namespace) -> None:
     """Write the recording. After an interrupt it has the sequences that were complete."""
     from wavetank.conform.kubernetes.record.cases import (
-        by_plugins,
-        need_a_proxy,
+        group_by_plugins,
+        needs_etcd_proxy,
         read_cases,
-        recorded_cases,
+        record_cases,
     )
-    from wavetank.conform.kubernetes.record.real_server import release_of, running
-    from wavetank.conform.kubernetes.record.themes import THEMES, recorded
+    from wavetank.conform.kubernetes.record.real_server import release_of, run_api_server
+    from wavetank.conform.kubernetes.record.themes import THEMES, record_sequences
 
     path: Path = options.paths[0]
     if len(options.paths) > 1 or path.exists() or not path.parent.is_dir():
@@ -71,13 +71,13 @@ def record(options: argparse.Namespace) -> None:
 
     def lines() -> Generator[str, None, None]:
         if not options.cases:
-            with running(options.record, options.etcd) as server:
-                yield from recorded(server, themes, options.seed, options.sequences)
-        for plugins, group in by_plugins(cases).items():
-            with running(
-                options.record, options.etcd, plugins=plugins, proxied=need_a_proxy(group)
+            with run_api_server(options.record, options.etcd) as server:
+                yield from record_sequences(server, themes, options.seed, options.sequences)
+        for plugins, group in group_by_plugins(cases).items():
+            with run_api_server(
+                options.record, options.etcd, plugins=plugins, proxied=needs_etcd_proxy(group)
             ) as server:
-                yield from recorded_cases(server, group)
+                yield from record_cases(server, group)
 
     with status("kube-apiserver starts") as progress, closing(lines()) as recorded_lines:
         for done, line in enumerate(recorded_lines, 1):
@@ -88,13 +88,15 @@ def record(options: argparse.Namespace) -> None:
 
 def write_baseline(paths: list[Path], new: Path, release_named: Callable[[str], Release]) -> None:
     """Write a copy of these recordings with baseline marks."""
-    from wavetank.conform.kubernetes.baseline import mark
-    from wavetank.conform.kubernetes.recording import sequence_of
+    from wavetank.conform.kubernetes.baseline import mark_responses
+    from wavetank.conform.kubernetes.recording import parse_sequence
 
     marked = []
     with new_recording(new) as lines:
         for path in paths:
-            for number, data in json_lines(path, "one recorded sequence"):
-                mark(data, release_named(sequence_of(data, f"{path}:{number}").release))
+            for number, data in read_json_lines(path, "one recorded sequence"):
+                mark_responses(
+                    data, release_named(parse_sequence(data, f"{path}:{number}").release)
+                )
                 marked.append(data)
         lines += marked

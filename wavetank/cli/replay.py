@@ -9,18 +9,26 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.operator import replay_operator
-from wavetank.cli.shared import add_extensions
-from wavetank.cli.terminal import ask, say
+from wavetank.cli.options import add_extension_option
+from wavetank.cli.terminal import print_line, wait_for_enter
 from wavetank.defects.bank import put_back
 from wavetank.extensions import load_extensions
-from wavetank.invariants.counted import counted
-from wavetank.report.words import VERDICTS, calm_words, loop_lines, shortened
-from wavetank.support.bundled_files import is_shipped
-from wavetank.traces.replay import Moment, Replay, defect_of, rebase, replay, replay_clean, story
+from wavetank.invariants.plurals import format_count
+from wavetank.report.terminal import VERDICT_TEXT, describe_calm_phase, format_loop, truncate_line
+from wavetank.support.bundled_files import is_bundled
+from wavetank.traces.replay import (
+    ReplayResult,
+    ReplayStep,
+    defect_of,
+    rebase,
+    replay,
+    replay_clean,
+    replay_steps,
+)
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace, refresh_trace, save_trace
 from wavetank.views import scene_of
-from wavetank.views.scene import changes
+from wavetank.views.scene import diff_cards
 
 EPILOG = """\
 examples:
@@ -47,7 +55,7 @@ def add_to(commands: Any) -> None:
     parser.add_argument(
         "--operator", metavar="O", help="run this operator again through what happened to it"
     )
-    add_extensions(parser)
+    add_extension_option(parser)
     parser.set_defaults(run=run)
 
 
@@ -73,20 +81,22 @@ def run(options: argparse.Namespace) -> int:
             )
         )
         return _exit_code(outcome)
-    _print_story(trace, pause=options.step)
+    _print_steps(trace, pause=options.step)
     clean = replay_clean(trace)
     if clean is not None:
-        say(f"without {trace.defect}: {clean.why}")
+        print_line(f"without {trace.defect}: {clean.why}")
     if outcome.drifted is not None:
-        say(
+        print_line(
             f"the model has changed: from step {outcome.drifted} on the states differ "
             "from those that the trace was saved with (--rebase saves it again)"
         )
-    say(f"{options.file}: {_SUMMARY[outcome.outcome]} (step {outcome.step}): {outcome.why}")
+    print_line(
+        f"{options.file}: {_OUTCOME_LABELS[outcome.outcome]} (step {outcome.step}): {outcome.why}"
+    )
     return _exit_code(outcome)
 
 
-_SUMMARY = {
+_OUTCOME_LABELS = {
     "same": "still broken",
     "other": "another invariant breaks",
     "holds": "holds now",
@@ -94,47 +104,49 @@ _SUMMARY = {
 }
 
 
-def _exit_code(outcome: Replay) -> int:
+def _exit_code(outcome: ReplayResult) -> int:
     return {"same": 1, "other": 1, "holds": 0, "not_enabled": 3}[outcome.outcome]
 
 
-def _print_story(trace: Trace, *, pause: bool) -> None:
+def _print_steps(trace: Trace, *, pause: bool) -> None:
     defect = defect_of(trace)
     scene = scene_of(trace.layer)
     with put_back(defect):
         if defect is not None:
-            say(f"{defect.id} {defect.name} is put back: {defect.title}")
-        for moment in story(trace):
-            if not isinstance(moment, Moment):
-                say(f"then the faults end: {calm_words(moment)}, {moment.verdict}")
-                for line in loop_lines(moment) if trace.loop else ():
-                    say(line)
+            print_line(f"{defect.id} {defect.name} is put back: {defect.title}")
+        for moment in replay_steps(trace):
+            if not isinstance(moment, ReplayStep):
+                print_line(f"then the faults end: {describe_calm_phase(moment)}, {moment.verdict}")
+                for line in format_loop(moment) if trace.loop else ():
+                    print_line(line)
                 continue
             description = scene.told(moment.before, moment.action)
-            say(shortened(f"{moment.number:>3}. {description}"), style="bold")
+            print_line(truncate_line(f"{moment.number:>3}. {description}"), style="bold")
             after = scene.cards(moment.transition.world)
-            for change in changes(scene.cards(moment.before), after):
-                say(shortened(f"       {change.sentence()}"))
+            for change in diff_cards(scene.cards(moment.before), after):
+                print_line(truncate_line(f"       {change.sentence()}"))
             for observation in filter(None, map(scene.said, moment.transition.observed)):
-                say(shortened(f"     > {observation}"))
+                print_line(truncate_line(f"     > {observation}"))
             if pause and sys.stdin.isatty():
-                pause = ask("Enter for the next step ")
+                pause = wait_for_enter("Enter for the next step ")
     style = "bold" if trace.verdict == "held" else "bold red"
-    say(f"{trace.invariant} {VERDICTS[trace.verdict]}", style=style)
+    print_line(f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}", style=style)
     for sentence in trace.evidence:
-        say(f"    {sentence}")
+        print_line(f"    {sentence}")
 
 
 def _rebase(trace: Trace, path: Path) -> int:
     found = rebase(trace)
     if found is None:
-        say(f"{path}: no equivalent trace found: {trace.invariant} holds on the way now")
+        print_line(f"{path}: no equivalent trace found: {trace.invariant} holds on the way now")
         return 0
-    if (found.actions, found.config) == (trace.actions, trace.config) and not is_shipped(path):
+    if (found.actions, found.config) == (trace.actions, trace.config) and not is_bundled(path):
         refresh_trace(found, path)
-        say(f"{path}: the same {counted(len(found.actions), 'step')}, with the states of today")
+        print_line(
+            f"{path}: the same {format_count(len(found.actions), 'step')}, with the states of today"
+        )
         return 1
     saved = save_trace(found, path.parent)
-    steps = counted(len(found.actions), "step")
-    say(f"{path}: rebased to {saved}: {steps}, {found.invariant} breaks")
+    steps = format_count(len(found.actions), "step")
+    print_line(f"{path}: rebased to {saved}: {steps}, {found.invariant} breaks")
     return 1

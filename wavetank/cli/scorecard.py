@@ -9,16 +9,16 @@ from pathlib import Path
 from rich.table import Table
 from rich.text import Text
 
-from wavetank.cli.terminal import say, show_table
+from wavetank.cli.terminal import print_line, print_table
 from wavetank.conform.kubernetes.exchanges import read_exchanges
-from wavetank.conform.kubernetes.storage_states import State, scorecard
-from wavetank.invariants.counted import counted
+from wavetank.conform.kubernetes.storage_states import StorageState, count_states
+from wavetank.invariants.plurals import format_count
 
 
 def show_scorecard(paths: Sequence[Path], *, as_json: bool) -> int:
     """Print how many of the files' requests were in each state. Without files, list the states."""
     exchanges = [each for path in paths for each in read_exchanges(path)]
-    card = scorecard(exchanges)
+    card = count_states(exchanges)
     covered = sum(map(bool, card.values()))
     if as_json:
         data = {
@@ -32,13 +32,15 @@ def show_scorecard(paths: Sequence[Path], *, as_json: bool) -> int:
         }
         print(json.dumps(data, indent=2))
         return 0
-    _show(card)
-    of_what = f"{counted(len(exchanges), 'request')} to the storage" if paths else "no requests"
-    say(f"{covered} of {counted(len(card), 'state')} covered by {of_what}")
+    _print_table(card)
+    of_what = (
+        f"{format_count(len(exchanges), 'request')} to the storage" if paths else "no requests"
+    )
+    print_line(f"{covered} of {format_count(len(card), 'state')} covered by {of_what}")
     return 0
 
 
-def _show(card: dict[State, int]) -> None:
+def _print_table(card: dict[StorageState, int]) -> None:
     """Print one row per state. A verb or aspect is shown only in its first row."""
     table = Table("verb", "aspect", "state")
     table.add_column("requests", justify="right", no_wrap=True)
@@ -52,4 +54,4 @@ def _show(card: dict[State, int]) -> None:
             f"{count:,}" if count else Text("none", "yellow"),
         )
         shown = (state.verb, aspect)
-    show_table(table)
+    print_table(table)

@@ -10,10 +10,10 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.shared import add_extensions, add_saving, folder_of, warn
-from wavetank.cli.terminal import say
+from wavetank.cli.options import add_extension_option, add_save_options, trace_folder_of, warn
+from wavetank.cli.terminal import print_line
 from wavetank.extensions import load_extensions
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
 
 EPILOG = """\
@@ -77,17 +77,17 @@ def add_to(commands: Any) -> None:
     parser.add_argument(
         "--record", type=Path, metavar="FILE", help="keep the whole session as a trace"
     )
-    add_extensions(parser)
-    add_saving(parser)
+    add_extension_option(parser)
+    add_save_options(parser)
     parser.set_defaults(run=run, after_dashes=[])
 
 
 def run(options: argparse.Namespace) -> int:
     """Serve until the client command exits or the process is interrupted."""
     try:
-        from wavetank.serve.again import partings, read_session
         from wavetank.serve.cluster import serving
-        from wavetank.serve.faults import Chosen, checked_names, parse_fault
+        from wavetank.serve.faults import FaultOptions, parse_fault, validate_fault_names
+        from wavetank.serve.recorded_session import divergences_by_client, read_session
     except ModuleNotFoundError as error:
         if error.name != "h11":
             raise
@@ -97,7 +97,7 @@ def run(options: argparse.Namespace) -> int:
     if not 0 <= options.port < 65536:
         raise BadInput(f"--port {options.port}: expected a port, 0 to 65535")
     load_extensions(options.extensions)
-    folder = folder_of(options)
+    folder = trace_folder_of(options)
 
     def tell(broken: Any) -> None:
         warn(broken.words)
@@ -115,34 +115,38 @@ def run(options: argparse.Namespace) -> int:
         config=None if session is None else session.config,
         world=session.world if session is not None else options.world,
         time=options.time,
-        faults=Chosen(options.faults, faults, checked_names(options.without)),
+        faults=FaultOptions(options.faults, faults, validate_fault_names(options.without)),
         port=options.port,
         save=folder,
         on_broken=tell,
     ) as cluster:
         code = 0
         if options.after_dashes:
-            code = _carried_out(options.after_dashes, {**os.environ, **cluster.environment})
+            code = _run_client_command(options.after_dashes, {**os.environ, **cluster.environment})
         else:
-            say(f"serving {cluster.url}; in another shell:")
-            say(f"  export KUBECONFIG={cluster.kubeconfig}")
-            say("  kubectl get nodes")
+            print_line(f"serving {cluster.url}; in another shell:")
+            print_line(f"  export KUBECONFIG={cluster.kubeconfig}")
+            print_line("  kubectl get nodes")
             sys.stdout.flush()
-            _wait()
+            _wait_for_signal()
         if options.record is not None:
             cluster.record(options.record)
         cluster.rest()
         broken = cluster.broken
         steps = cluster.steps
-        differences = () if session is None else tuple(partings(session.requests, cluster.requests))
+        differences = (
+            ()
+            if session is None
+            else tuple(divergences_by_client(session.requests, cluster.requests))
+        )
     for each in differences:
         warn(each)
-    held = f"{counted(len(broken), 'invariant')} broken" if broken else "all invariants held"
-    warn(f"{held} in {counted(steps, 'step')}")
+    held = f"{format_count(len(broken), 'invariant')} broken" if broken else "all invariants held"
+    warn(f"{held} in {format_count(steps, 'step')}")
     return code or (1 if broken else 3 if differences else 0)
 
 
-def _carried_out(command: list[str], environment: dict[str, str]) -> int:
+def _run_client_command(command: list[str], environment: dict[str, str]) -> int:
     """Run the command and return its exit code, or 128 plus the signal number as a shell does."""
     try:
         code = subprocess.run(command, env=environment, check=False).returncode
@@ -151,7 +155,7 @@ def _carried_out(command: list[str], environment: dict[str, str]) -> int:
     return code if code >= 0 else 128 - code
 
 
-def _wait() -> None:
+def _wait_for_signal() -> None:
     """Block until SIGINT or SIGTERM."""
     for each in (signal.SIGINT, signal.SIGTERM):
         signal.signal(each, signal.default_int_handler)

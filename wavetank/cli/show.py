@@ -6,14 +6,14 @@ import argparse
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.shared import add_extensions
-from wavetank.cli.terminal import say
+from wavetank.cli.options import add_extension_option
+from wavetank.cli.terminal import print_line
 from wavetank.extensions import load_extensions
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
+from wavetank.report.output_file import resolve_output
 from wavetank.report.page import write_page
-from wavetank.report.target import target_of
-from wavetank.report.words import VERDICTS
-from wavetank.support.bundled_files import is_shipped, shipped
+from wavetank.report.terminal import VERDICT_TEXT
+from wavetank.support.bundled_files import is_bundled, resolve_bundled
 from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 
@@ -39,7 +39,7 @@ def add_to(commands: Any) -> None:
     parser.add_argument(
         "-o", "--output", type=Path, metavar="OUT", help="a file, or a folder (default: FILE.html)"
     )
-    add_extensions(parser)
+    add_extension_option(parser)
     parser.set_defaults(run=run)
 
 
@@ -48,19 +48,19 @@ def run(options: argparse.Namespace) -> int:
     load_extensions(options.extensions)
     if options.output is not None and len(options.files) > 1 and not options.output.is_dir():
         raise BadInput(f"-o {options.output}: expected a folder for {len(options.files)} pages")
-    jobs = [(file, options.output or _beside(file)) for file in options.files]
-    places = [target_of(output, shipped(file)) for file, output in jobs]
+    jobs = [(file, options.output or _default_page_path(file)) for file in options.files]
+    places = [resolve_output(output, resolve_bundled(file)) for file, output in jobs]
     for (file, output), place in zip(jobs, places, strict=True):
         trace = read_trace(file)
         write_page(trace, place)
         shown = output / place.name if output.is_dir() else output
         if shown.resolve() != Path("/dev/stdout").resolve():
-            steps = counted(len(trace.actions), "step")
-            say(f"{shown}: {steps}, {trace.invariant} {VERDICTS[trace.verdict]}")
+            steps = format_count(len(trace.actions), "step")
+            print_line(f"{shown}: {steps}, {trace.invariant} {VERDICT_TEXT[trace.verdict]}")
     return 0
 
 
-def _beside(file: Path) -> Path:
+def _default_page_path(file: Path) -> Path:
     """Return the default page path: next to the trace, or in the working directory if bundled."""
     page = file.with_suffix(".html")
-    return Path(page.name) if is_shipped(file) else page
+    return Path(page.name) if is_bundled(file) else page

@@ -9,19 +9,19 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.cli.shared import add_extensions, complain
-from wavetank.cli.terminal import say
+from wavetank.cli.options import add_extension_option, warn_if_unsaved
+from wavetank.cli.terminal import print_line
 from wavetank.defects.bank import put_back
 from wavetank.extensions import invariant_named, load_extensions
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.counted import counted
-from wavetank.report.words import tell
+from wavetank.invariants.plurals import format_count
+from wavetank.report.terminal import format_counterexample
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.support.errors import BadInput
-from wavetank.traces.keep import keep
-from wavetank.traces.record import trace_of
+from wavetank.traces.record import build_trace
 from wavetank.traces.replay import defect_of, replay
+from wavetank.traces.saving import save_traces
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named
@@ -43,7 +43,7 @@ def add_to(commands: Any) -> None:
     )
     parser.add_argument("file", type=Path, metavar="FILE")
     parser.add_argument("--json", action="store_true", help="print the result as JSON")
-    add_extensions(parser)
+    add_extension_option(parser)
     parser.set_defaults(run=run)
 
 
@@ -54,28 +54,28 @@ def run(options: argparse.Namespace) -> int:
     outcome = replay(trace)
     if outcome.outcome != "same":
         raise BadInput(f"{options.file}: nothing to shrink: at step {outcome.step}: {outcome.why}")
-    short, interrupted = _shrunk(trace)
+    short, interrupted = _shrink_trace(trace)
     shorter = len(short.actions) < len(trace.actions)
     is_changed = (short.actions, short.config) != (trace.actions, trace.config)
-    kept = keep((short,), options.file.parent if is_changed else None)
+    kept = save_traces((short,), options.file.parent if is_changed else None)
     path = kept.paths[0] or options.file
     if options.json:
         steps = {"steps_before": len(trace.actions), "steps": len(short.actions)}
         print(json.dumps({"file": str(options.file), "saved": str(path), **steps}))
     else:
-        for line in tell(short):
-            say(line)
-        length = counted(len(short.actions), "step")
+        for line in format_counterexample(short):
+            print_line(line)
+        length = format_count(len(short.actions), "step")
         suffix = ", interrupted: not as short as it can be" if interrupted else ""
         if shorter:
-            say(f"{path}: {len(trace.actions)} -> {length}{suffix}")
+            print_line(f"{path}: {len(trace.actions)} -> {length}{suffix}")
         else:
-            say(f"{path}: {length}{suffix or ', as short as it can be made'}")
-    complain(kept)
+            print_line(f"{path}: {length}{suffix or ', as short as it can be made'}")
+    warn_if_unsaved(kept)
     return 1
 
 
-def _shrunk(trace: Trace) -> tuple[Trace, bool]:
+def _shrink_trace(trace: Trace) -> tuple[Trace, bool]:
     """Return the shrunk trace, and whether shrinking was interrupted."""
     if trace.loop:  # the loop starts in exactly the state that the search reached
         return trace, False
@@ -87,5 +87,5 @@ def _shrunk(trace: Trace) -> tuple[Trace, bool]:
         if not run.follow(trace.actions):
             run.settle()
         shrunk = shrink(run, canonical=True)
-        short = trace_of(shrunk.run, defect, trace.driver, trace.seed)
+        short = build_trace(shrunk.run, defect, trace.driver, trace.seed)
         return evolve(short, manifests=trace.manifests), shrunk.interrupted

@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from rich.console import Console
     from rich.table import Table
 
-    from wavetank.hunts.hunt import Progress
+    from wavetank.hunts.hunt import HuntProgress
 
-CONTROLS = {code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))}
+CONTROL_ESCAPES = {code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))}
 """Escapes for characters that move the cursor or set colours. Tab and line feed pass through."""
 
 
@@ -31,22 +31,22 @@ def _console(stderr: bool = False) -> Console:
     return Console(stderr=stderr, highlight=False, soft_wrap=True, markup=False, emoji=False)
 
 
-def say(text: str = "", style: str | None = None) -> None:
+def print_line(text: str = "", style: str | None = None) -> None:
     """Print plain text to standard output."""
-    _console().print(text.translate(CONTROLS), style=style)
+    _console().print(text.translate(CONTROL_ESCAPES), style=style)
 
 
-def show_table(table: Table) -> None:
+def print_table(table: Table) -> None:
     """Print a table to standard output. Its cells are plain text."""
     _console().print(table)
 
 
-def ask(prompt: str) -> bool:
+def wait_for_enter(prompt: str) -> bool:
     """Wait for Enter. Return False at end of input (Ctrl-D)."""
     try:
         _console().input(prompt)
     except EOFError:
-        say()
+        print_line()
         return False
     return True
 
@@ -57,8 +57,8 @@ def status(first: str) -> Iterator[Callable[[str], None]]:
     if not sys.stderr.isatty():
         yield lambda _: None
         return
-    with _console(stderr=True).status(first.translate(CONTROLS)) as shown:
-        yield lambda text: shown.update(text.translate(CONTROLS))
+    with _console(stderr=True).status(first.translate(CONTROL_ESCAPES)) as shown:
+        yield lambda text: shown.update(text.translate(CONTROL_ESCAPES))
 
 
 @contextmanager
@@ -72,26 +72,26 @@ def logged_status(first: str, every: float = 5.0) -> Iterator[Callable[[str], No
         nonlocal due
         if (seconds := time.monotonic() - began) >= due:
             due = seconds + max(every, seconds / 4)
-            aside(f"{seconds:.0f} s: {text}")
+            print_stderr(f"{seconds:.0f} s: {text}")
 
     with status(first) as show:
         yield show if sys.stderr.isatty() else log
 
 
-def aside(text: str) -> None:
+def print_stderr(text: str) -> None:
     """Print a line to standard error, above any status line."""
-    _console(stderr=True).print(text.translate(CONTROLS))
+    _console(stderr=True).print(text.translate(CONTROL_ESCAPES))
 
 
 @contextmanager
-def progress(hunted: str) -> Iterator[Callable[[Progress], None]]:
+def progress(hunted: str) -> Iterator[Callable[[HuntProgress], None]]:
     """Show a hunt's progress in a status line. Does nothing without a TTY.
 
     ``hunted`` is the hunt's name, as in ``Order.name``.
     """
     with status(f"{hunted}: hunting") as set_status:
 
-        def update(now: Progress) -> None:
+        def update(now: HuntProgress) -> None:
             text = f"{hunted}: {now.doing}: {now.episodes:,} runs, {now.steps:,} steps, "
             set_status(f"{text}{now.seconds:.0f} s")
 

@@ -12,20 +12,25 @@ from typing import Any
 
 import attrs
 
-from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of
-from wavetank.cli.terminal import aside, logged_status, say
+from wavetank.cli.options import (
+    add_extension_option,
+    add_save_options,
+    trace_folder_of,
+    warn_if_unsaved,
+)
+from wavetank.cli.terminal import logged_status, print_line, print_stderr
 from wavetank.extensions import load_extensions
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.files import SUFFIXES
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.memory import DEFAULT
-from wavetank.report.words import replay_command
-from wavetank.support.bundled_files import shipped
+from wavetank.report.terminal import replay_command
+from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.deadlines import deadline
 from wavetank.support.errors import BadInput
-from wavetank.traces.keep import keep
+from wavetank.traces.saving import save_traces
 from wavetank.whatif.answer import Answer, Step, some
 from wavetank.whatif.inquiry import Inquiry
 from wavetank.whatif.load import cluster_of
@@ -53,7 +58,7 @@ exit codes: 0 it works, 1 it fails, 2 bad input, 3 undecided
 
 INTERRUPTED = "it was interrupted"
 
-SHOWN = 10
+MAX_PRINTED = 10
 """Number of problems, steps and waves printed without ``--steps``."""
 
 
@@ -88,8 +93,8 @@ def add_to(commands: Any) -> None:
     add("--plan-only", action="store_true", help="look ahead, and run no drain in the model")
     add("--steps", action="store_true", help="print every step and every problem")
     add("--json", action="store_true", help="print the answer as JSON")
-    add_extensions(parser)
-    add_saving(parser)
+    add_extension_option(parser)
+    add_save_options(parser)
     parser.set_defaults(run=run)
     parse = parser.parse_known_args
 
@@ -105,7 +110,7 @@ def add_to(commands: Any) -> None:
 def _is_path(word: str) -> bool:
     if word in VERBS or word.isdecimal() or max(map(len, word.split("/"))) > 200:
         return False
-    return word == "-" or word.endswith(SUFFIXES) or shipped(Path(word)).exists()
+    return word == "-" or word.endswith(SUFFIXES) or resolve_bundled(Path(word)).exists()
 
 
 def run(options: argparse.Namespace) -> int:
@@ -119,24 +124,28 @@ def run(options: argparse.Namespace) -> int:
     if not paths:
         raise BadInput(f"{question}: no file or directory among these; expected a dump, or -")
     load_extensions(options.extensions)
-    folder, began = folder_of(options), time.monotonic()
-    answer, assumed, size = _answered(question, paths, options)
-    kept = keep([answer.trace] if answer.trace else [], folder)
-    complain(kept)
+    folder, began = trace_folder_of(options), time.monotonic()
+    answer, assumed, size = _evaluate(question, paths, options)
+    kept = save_traces([answer.trace] if answer.trace else [], folder)
+    warn_if_unsaved(kept)
     if options.json:
-        print(json.dumps(_as_data(answer, assumed, kept.saved), indent=2))
+        print(json.dumps(_to_json(answer, assumed, kept.saved), indent=2))
     else:
-        say("\n".join(_lines(answer, assumed, kept.saved, None if options.steps else SHOWN)))
+        print_line(
+            "\n".join(
+                _format_report(answer, assumed, kept.saved, None if options.steps else MAX_PRINTED)
+            )
+        )
         figures = "; ".join(
             filter(None, (answer.figures, size, f"{time.monotonic() - began:.1f} s"))
         )
-        say(f"{answer.verdict}: {question}: {figures}")
+        print_line(f"{answer.verdict}: {question}: {figures}")
     if answer.undecided == INTERRUPTED:
         return 130
     return {"works": 0, "fails": 1, "undecided": 3}[answer.verdict]
 
 
-def _answered(
+def _evaluate(
     question: Question, paths: Sequence[str], options: argparse.Namespace
 ) -> tuple[Answer, list[str], str]:
     """Return the result (partial after a timeout), its assumptions and the cluster's size."""
@@ -149,14 +158,14 @@ def _answered(
         try:
             base = cluster_of(read_dump(paths), config)
             assumed, nodes = base.facts.assumptions, len(base.snapshot.nodes)
-            size = f"{counted(nodes, 'node')}, {counted(len(base.facts.pods), 'pod')}"
+            size = f"{format_count(nodes, 'node')}, {format_count(len(base.facts.pods), 'pod')}"
             set_status(str(question))
             work = work_of(question, base)
             inquiry = Inquiry(
                 base, answer, options.force, lambda: end - time.monotonic(), set_status
             )
             inquiry.runs, inquiry.records = not options.plan_only, not options.no_save
-            inquiry.announce = lambda words: aside(f"provisional: {words}")
+            inquiry.announce = lambda words: print_stderr(f"provisional: {words}")
             work(inquiry)
         except CannotRun as error:
             answer.undecided = f"the run cannot go on (--plan-only needs none): {error}"
@@ -167,11 +176,13 @@ def _answered(
             if not (is_late or size):
                 raise
             if answer.verdict == "undecided":
-                answer.undecided = _too_long(answer, options.timeout) if is_late else INTERRUPTED
+                answer.undecided = (
+                    _format_timeout_hint(answer, options.timeout) if is_late else INTERRUPTED
+                )
     return answer, [f"{s}: {some(about)}" if about else s for s, about in assumed.items()], size
 
 
-def _too_long(answer: Answer, timeout: float) -> str:
+def _format_timeout_hint(answer: Answer, timeout: float) -> str:
     if not answer.seconds_lacking:
         return answer.undecided
     takes = f"takes --timeout {timeout + answer.seconds_lacking:.0f}"
@@ -180,22 +191,24 @@ def _too_long(answer: Answer, timeout: float) -> str:
     return f"at this pace the plan alone {takes}; one pool (-l) is quicker"
 
 
-def _lines(
+def _format_report(
     answer: Answer, assumed: Sequence[str], saved: Sequence[Path], limit: int | None
 ) -> Iterator[str]:
     yield from (f"assumed: {each}" for each in assumed)
     if answer.waves and limit and not answer.problems:
         yield "\nin this order:" if answer.verdict == "works" else "\nthese waves went well:"
-        yield from _numbered([some(each, limit) for each in answer.waves], limit)
+        yield from _number_lines([some(each, limit) for each in answer.waves], limit)
     elif answer.schedule and not (limit and answer.problems):
         yield "\nwhat happens:"
-        yield from _numbered(_sentences(answer.schedule), limit and 2 * limit)
+        yield from _number_lines(_format_steps(answer.schedule), limit and 2 * limit)
     for problem in answer.problems[:limit]:
         yield f"\n{problem.title}\n  {problem.why}"
-        yield from _numbered(_sentences(problem.schedule), limit)
+        yield from _number_lines(_format_steps(problem.schedule), limit)
         yield f"  try: {problem.advice}"
     if limit and len(answer.problems) > limit:
-        yield f"\nand {counted(len(answer.problems) - limit, 'more problem')} (--steps, --json)"
+        yield (
+            f"\nand {format_count(len(answer.problems) - limit, 'more problem')} (--steps, --json)"
+        )
     yield ""
     if answer.run is not None:
         yield f"run in the model{' so far' * (answer.verdict == 'undecided')}: {answer.run}"
@@ -212,7 +225,7 @@ def _lines(
         yield answer.undecided
 
 
-def _sentences(steps: Sequence[Step]) -> list[str]:
+def _format_steps(steps: Sequence[Step]) -> list[str]:
     """Format the steps, merging nodes that are cordoned or lost together into one sentence."""
     sentences: list[str] = []
     for verb, group in groupby(steps, lambda step: step.verb):
@@ -224,14 +237,14 @@ def _sentences(steps: Sequence[Step]) -> list[str]:
     return sentences
 
 
-def _numbered(sentences: Sequence[str], limit: int | None) -> list[str]:
+def _number_lines(sentences: Sequence[str], limit: int | None) -> list[str]:
     lines = [f"  {number}. {each}" for number, each in enumerate(sentences, 1)]
     if limit and len(lines) > limit + 1:
         lines[limit // 2 : -limit // 2] = [f"  ... {len(lines) - limit:,} more (--steps)"]
     return lines
 
 
-def _as_data(answer: Answer, assumed: Sequence[str], saved: Sequence[Path]) -> dict[str, Any]:
+def _to_json(answer: Answer, assumed: Sequence[str], saved: Sequence[Path]) -> dict[str, Any]:
     def steps(schedule: Sequence[Step]) -> list[dict[str, str]]:
         return [{**each._asdict(), "text": str(each)} for each in schedule]
 

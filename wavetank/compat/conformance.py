@@ -14,11 +14,11 @@ from attrs import frozen
 
 from wavetank.cli import conform_controllers, conform_scheduler
 from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, print_table, run_suite
-from wavetank.conform.controllers.recording import Case, Outcome, Recording
-from wavetank.conform.controllers.recordings import RECORDINGS
-from wavetank.conform.controllers.suite import ControllersSuite, Row, by_recording
-from wavetank.conform.scheduler.decisions import DECISIONS
-from wavetank.conform.scheduler.suite import rows
+from wavetank.conform.controllers.decision import DecisionCase, DecisionKind, DecisionResult
+from wavetank.conform.controllers.decision_files import DECISION_KINDS
+from wavetank.conform.controllers.suite import ControllersSuite, Row, rows_by_kind
+from wavetank.conform.scheduler.decisions import SCHEDULER_DECISION
+from wavetank.conform.scheduler.suite import rows_by_plugin
 from wavetank.conform.suite import Report, load_suite
 
 
@@ -29,9 +29,9 @@ class Suite:
     name: str
     help: str
     epilog: str
-    recordings: tuple[Recording, ...]
+    recordings: tuple[DecisionKind, ...]
     by: str
-    rows: Callable[[Sequence[Outcome]], Mapping[str, Row]]
+    rows: Callable[[Sequence[DecisionResult]], Mapping[str, Row]]
 
     def _suite(self) -> ControllersSuite:
         suite = ControllersSuite()
@@ -47,16 +47,18 @@ class Suite:
         """Run the subcommand and return its exit code."""
         return run_suite(self._suite(), [options.path], options)
 
-    def show(self, outcomes: Sequence[Outcome]) -> None:
+    def show(self, outcomes: Sequence[DecisionResult]) -> None:
         """Print the table."""
         print_table(self._suite().table(_as_report(outcomes, 0)))
 
-    def as_data(self, outcomes: Sequence[Outcome], seconds: float) -> Any:
+    def as_data(self, outcomes: Sequence[DecisionResult], seconds: float) -> Any:
         """Return the ``--json`` output."""
         return self._suite().as_json(_as_report(outcomes, seconds))
 
 
-def _as_report(outcomes: Sequence[Outcome], seconds: float) -> Report[Case, Outcome]:
+def _as_report(
+    outcomes: Sequence[DecisionResult], seconds: float
+) -> Report[DecisionCase, DecisionResult]:
     return Report(tuple((each.case, [each]) for each in outcomes), seconds)
 
 
@@ -64,16 +66,21 @@ CONTROLLERS_SUITE = Suite(
     "controllers",
     conform_controllers.HELP,
     conform_controllers.EPILOG,
-    RECORDINGS,
+    DECISION_KINDS,
     "recording",
-    by_recording,
+    rows_by_kind,
 )
 SCHEDULER_SUITE = Suite(
-    "scheduler", conform_scheduler.HELP, conform_scheduler.EPILOG, (DECISIONS,), "plugin", rows
+    "scheduler",
+    conform_scheduler.HELP,
+    conform_scheduler.EPILOG,
+    (SCHEDULER_DECISION,),
+    "plugin",
+    rows_by_plugin,
 )
 
 Questions = Callable[[Path], Iterable[Callable[[], str]]]
-KINDS = (*RECORDINGS, DECISIONS)
+KINDS = (*DECISION_KINDS, SCHEDULER_DECISION)
 BY_SUFFIX = {
     ".txt": lambda path: load_suite("raft").trials(path)[0](),
     ".ndjson": lambda path: load_suite("trace").trials(path)[0](),

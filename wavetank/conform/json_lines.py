@@ -16,7 +16,7 @@ SUFFIXES = (".jsonl", ".jsonl.gz")
 """File name endings of recordings."""
 
 
-def json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
+def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
     """Yield the line number and the parsed data of each non-empty line.
 
     ``a_line`` describes what a line should contain, for the error message. Raises :class:`BadInput`

@@ -17,9 +17,9 @@ from typing import Any, ClassVar, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.conform.json_lines import SUFFIXES, json_lines
+from wavetank.conform.json_lines import SUFFIXES, read_json_lines
 from wavetank.conform.result import Result
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
 
 C = TypeVar("C")
@@ -115,7 +115,7 @@ class Suite(ABC, Generic[C, R]):
         ]
         runs, errors = [], []
         for number, case in enumerate(cases):
-            progress(f"{number:,} of {counted(len(cases), *self.case_noun)}")
+            progress(f"{number:,} of {format_count(len(cases), *self.case_noun)}")
             try:
                 runs.append((case, self.run(case)))
             except BadInput as error:
@@ -139,9 +139,11 @@ class Suite(ABC, Generic[C, R]):
     def summary(self, report: Report[C, R]) -> str:
         """Return the end of the text output. Its last line has the totals."""
         total, differ = len(report.results), len(report.differing)
-        text = (f"{total - differ:,} of " if differ else "") + counted(total, *self.result_noun)
+        text = (f"{total - differ:,} of " if differ else "") + format_count(
+            total, *self.result_noun
+        )
         if self.case_noun != self.result_noun:
-            text += f" in {counted(len(report.runs), *self.case_noun)}"
+            text += f" in {format_count(len(report.runs), *self.case_noun)}"
         known = sum(result.is_known for result in report.differing)
         note = f" ({known:,} for a known reason)" if known else ""
         return f"{text} agree, {differ:,} differ{note}, {report.seconds:.1f} s"
@@ -171,7 +173,7 @@ def suite_for(path: Path) -> Suite[Any, Any]:
     suites = [load_suite(name) for name in REGISTRY]
     first_line = None
     if not any(path.name.endswith(each.suffixes) for each in suites if not each.fields):
-        _, data = next(json_lines(path, "one recorded case"))
+        _, data = next(read_json_lines(path, "one recorded case"))
         first_line = data if isinstance(data, dict) else {}
     for suite in suites:
         if suite.recognises(path, first_line):

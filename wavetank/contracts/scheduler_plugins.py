@@ -18,7 +18,7 @@ from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.scores import MAX_NODE_SCORE
 from wavetank.support.errors import BadInput
 
-CALLED_WITH = {
+PARAMETERS_BY_POINT = {
     "pre_enqueue": ("pod",),
     "pre_filter": ("pod", "snapshot"),
     "score": ("pod", "nodes", "snapshot"),
@@ -29,17 +29,17 @@ CALLED_WITH = {
     **dict.fromkeys(("pre_bind", "bind", "post_bind", "unreserve"), ("view", "pod", "node")),
 }
 
-REFUSING = ("pre_enqueue", "filter", "reserve", "permit", "pre_bind", "bind")
+REJECTING_POINTS = ("pre_enqueue", "filter", "reserve", "permit", "pre_bind", "bind")
 
 
-def checked(plugin: Any, place: str) -> Plugin:
+def validate_plugin(plugin: Any, place: str) -> Plugin:
     """Return the plugin with its return values validated. Raise ``BadInput`` if it is malformed."""
     if not isinstance(plugin, Plugin):
         raise BadInput(f'{place}: add_plugin: expected Plugin("Name", filter=...), say')
     if not plugin.name or plugin.name in CURRENT.plugins:
         raise BadInput(f"{place}: a plugin needs a name of its own, not {plugin.name!r}")
     guarded: dict[str, Any] = {}
-    for point, parameters in CALLED_WITH.items():
+    for point, parameters in PARAMETERS_BY_POINT.items():
         function, what = getattr(plugin, point), f"{place}: plugin {plugin.name}: {point}"
         if function is None:
             continue
@@ -47,15 +47,17 @@ def checked(plugin: Any, place: str) -> Plugin:
             inspect.signature(function).bind(*parameters)
         except TypeError:
             raise BadInput(f"{what} must be a function of ({', '.join(parameters)})") from None
-        guarded[point] = _guarded(plugin, point, what)
+        guarded[point] = _wrap_with_validation(plugin, point, what)
     return evolve(plugin, **guarded)
 
 
-def _guarded(plugin: Plugin, point: str, what: str) -> Callable[..., Any]:
+def _wrap_with_validation(plugin: Plugin, point: str, what: str) -> Callable[..., Any]:
     function = getattr(plugin, point)
 
     def sound(result: Any, arguments: tuple[Any, ...]) -> Any:
-        expected = None if result is None else _expected(plugin, point, result, arguments)
+        expected = (
+            None if result is None else _describe_expected_result(plugin, point, result, arguments)
+        )
         if expected:
             raise NoProgram(f"{what} returns {result!r:.60}; expected {expected}")
         return result
@@ -71,9 +73,11 @@ def _guarded(plugin: Plugin, point: str, what: str) -> Callable[..., Any]:
     )
 
 
-def _expected(plugin: Plugin, point: str, result: Any, arguments: tuple[Any, ...]) -> str | None:
+def _describe_expected_result(
+    plugin: Plugin, point: str, result: Any, arguments: tuple[Any, ...]
+) -> str | None:
     """Return a description of the expected result, or None if ``result`` is valid."""
-    if point in REFUSING:
+    if point in REJECTING_POINTS:
         rejects = isinstance(result, Refusal) and isinstance(result.reasons, tuple)
         waits = point == "permit" and isinstance(result, Wait)
         return None if rejects or waits else 'None, or Refusal(("why",))'

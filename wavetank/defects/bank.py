@@ -21,53 +21,56 @@ from typing import Any
 import wavetank.defects as room
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.world import Layer
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
-_NOT_DEFECTS = ("bank", "defect")
+_NON_DEFECT_MODULES = ("bank", "defect")
 
-_own: dict[str, tuple[Defect, str]] = {}
+_user_defects: dict[str, tuple[Defect, str]] = {}
 """User-defined defects by id, each with the source location that added it."""
 
 
 def all_defects() -> tuple[Defect, ...]:
     """Return the built-in defects, followed by the user-defined ones."""
-    return (*_shipped(), *(defect for defect, _ in _own.values()))
+    return (*_builtin_defects(), *(defect for defect, _ in _user_defects.values()))
 
 
-def is_own(defect: Defect) -> bool:
+def is_user_defect(defect: Defect) -> bool:
     """Return whether a defect is user-defined."""
-    return defect.id in _own
+    return defect.id in _user_defects
 
 
-def put_defect(defect: Defect, place: str) -> None:
+def register_defect(defect: Defect, place: str) -> None:
     """Register a user-defined defect.
 
     Raises ``ValueError`` if its id or name is invalid or taken, or if it cannot be injected.
     """
     if not re.fullmatch(r"[\w.-]+", defect.id):
         raise ValueError(f"id {defect.id!r}: expected letters and digits, like 'X1'")
-    others = (*_shipped(), *(d for d, at in _own.values() if (d.id, at) != (defect.id, place)))
+    others = (
+        *_builtin_defects(),
+        *(d for d, at in _user_defects.values() if (d.id, at) != (defect.id, place)),
+    )
     for other in others:
         if {defect.id.lower(), defect.name.lower()} & {other.id.lower(), other.name.lower()}:
             raise ValueError(f"there is a defect {other.id} ({other.name}) already: choose a name")
     for each in defect.replaces:
         try:
-            wanted = inspect.signature(_original(each))
+            wanted = inspect.signature(_original_function(each))
         except (ImportError, LookupError) as error:
             raise ValueError(str(error)) from None
         if len(inspect.signature(each.by).parameters) != len(wanted.parameters):
             raise ValueError(
                 f"{each.function}: expected a function of {', '.join(wanted.parameters)}"
             )
-    _own[defect.id] = defect, place
+    _user_defects[defect.id] = defect, place
 
 
 @cache
-def _shipped() -> tuple[Defect, ...]:
+def _builtin_defects() -> tuple[Defect, ...]:
     """Return all built-in defects, sorted by letter and number (R1, R2, ... R10)."""
     found = []
     for module in pkgutil.walk_packages(room.__path__, f"{room.__name__}."):
-        if not module.ispkg and module.name.rpartition(".")[2] not in _NOT_DEFECTS:
+        if not module.ispkg and module.name.rpartition(".")[2] not in _NON_DEFECT_MODULES:
             found.append(import_module(module.name).DEFECT)
     return tuple(sorted(found, key=lambda d: (d.id[0], int(d.id[1:]))))
 
@@ -84,20 +87,22 @@ def defect_named(name: str) -> Defect:
     if found is None:
         words = [word for each in all_defects() for word in (each.id, each.name)]
         raise BadInput(
-            f"unknown defect {shortened(name)!r}{nearest(name, words)}; "
+            f"unknown defect {truncate_name(name)!r}{did_you_mean(name, words)}; "
             "`wavetank defects` lists them"
         )
     return found
 
 
-def shows_in(defect: Defect, layer: Layer[Any]) -> bool:
+def is_applicable_to(defect: Defect, layer: Layer[Any]) -> bool:
     """Return whether a model includes the component that the defect is in."""
     return defect.layer in {layer.name, *(component.name for component in layer.components)}
 
 
 def _model_modules() -> list[ModuleType]:
     """Return the model's modules, and those of packages in which user defects replace functions."""
-    user_packages = {r.module.partition(".")[0] for d, _ in _own.values() for r in d.replaces}
+    user_packages = {
+        r.module.partition(".")[0] for d, _ in _user_defects.values() for r in d.replaces
+    }
     prefixes = ("wavetank.model.", *(f"{package}." for package in user_packages - {"wavetank"}))
     return _modules_in(prefixes)
 
@@ -109,14 +114,14 @@ def _modules_in(prefixes: tuple[str, ...]) -> list[ModuleType]:
 def _clear_caches() -> None:
     for module in _modules_in(("wavetank.model.", "wavetank.invariants.", "wavetank.drivers.")):
         namespace = vars(module)
-        for name in _caches_in(module, len(namespace)):
+        for name in _cache_names_in(module, len(namespace)):
             clear = getattr(namespace.get(name), "cache_clear", None)
             if clear is not None:
                 clear()
 
 
 @cache
-def _caches_in(module: ModuleType, _size: int) -> tuple[str, ...]:
+def _cache_names_in(module: ModuleType, _size: int) -> tuple[str, ...]:
     """Return the names of a module's cached functions. ``_size`` invalidates this as it grows."""
     items = vars(module).items()
     return tuple(
@@ -124,7 +129,7 @@ def _caches_in(module: ModuleType, _size: int) -> tuple[str, ...]:
     )
 
 
-def _original(replacement: Replacement) -> Any:
+def _original_function(replacement: Replacement) -> Any:
     module = import_module(replacement.module)
     try:
         return getattr(module, replacement.function)
@@ -135,7 +140,7 @@ def _original(replacement: Replacement) -> Any:
         ) from None
 
 
-def _restore_latecomers(pairs: Iterable[tuple[Any, Any]], early: set[ModuleType]) -> None:
+def _restore_late_imports(pairs: Iterable[tuple[Any, Any]], early: set[ModuleType]) -> None:
     """Restore the original functions in modules that were first imported during the injection."""
     originals = {id(by): original for original, by in pairs}
     for module in set(_model_modules()) - early:
@@ -154,7 +159,7 @@ def put_back(defect: Defect | None) -> Iterator[None]:
     pairs: list[tuple[Any, Any]] = []
     already_imported: set[ModuleType] = set()
     if defect is not None:
-        pairs = [(_original(r), r.by) for r in defect.replaces]
+        pairs = [(_original_function(r), r.by) for r in defect.replaces]
         already_imported = set(_model_modules())
         _clear_caches()  # first, because a replaced function's cache can no longer be found
         wanted = {id(original) for original, _ in pairs}
@@ -173,5 +178,5 @@ def put_back(defect: Defect | None) -> Iterator[None]:
         for module, name, original in swapped:
             setattr(module, name, original)
         if swapped:
-            _restore_latecomers(pairs, already_imported)
+            _restore_late_imports(pairs, already_imported)
             _clear_caches()

@@ -20,16 +20,16 @@ from hypothesis.internal.conjecture.choice import choice_permitted
 from hypothesis.internal.conjecture.data import ConjectureData
 from hypothesis.internal.conjecture.providers import PrimitiveProvider
 
-from wavetank.drivers.pool import SIZE, WEAR, Pool
-from wavetank.drivers.random_walk import FRESH
+from wavetank.drivers.pool import RESUME_VISIT_WEIGHT, RUNS_PER_TARGET, RunPool
+from wavetank.drivers.random_walk import FRESH_START_SHARE
 
 Choices = tuple[Any, ...]
 
-EVENTS_MOST = 1000
+MAX_EVENTS = 1000
 """Maximum number of distinct events stored; a test may report a new one in every case."""
 
 
-class TankProvider(PrimitiveProvider):
+class CoverageGuidedProvider(PrimitiveProvider):
     """The provider for one test function. State machines store their runs in ``pools``."""
 
     lifetime = "test_function"
@@ -37,7 +37,7 @@ class TankProvider(PrimitiveProvider):
     def __init__(self, conjecturedata: ConjectureData | None, /) -> None:
         super().__init__(conjecturedata)
         self.random = Random(0)
-        self.pools: dict[type[Any], Pool[Any]] = {}
+        self.pools: dict[type[Any], RunPool[Any]] = {}
         self._ways: dict[str, deque[Choices]] = {}
         self._visits: dict[str, float] = {}
         self._best: dict[str, tuple[float, Choices]] = {}
@@ -60,7 +60,7 @@ class TankProvider(PrimitiveProvider):
         self._new_case(current_build_context().data if currently_in_test_context() else None)
         if self._given:
             self.begin_with(self._given.popleft(), "given choices")
-        elif (self._ways or self._best) and self.random.random() > FRESH:
+        elif (self._ways or self._best) and self.random.random() > FRESH_START_SHARE:
             self._go_on()
         try:
             yield
@@ -80,14 +80,14 @@ class TankProvider(PrimitiveProvider):
         return self._origin.startswith("target ")
 
     def _go_on(self) -> None:
-        if self._best and (not self._ways or self.random.random() < WEAR):
+        if self._best and (not self._ways or self.random.random() < RESUME_VISIT_WEIGHT):
             label = self.random.choice(list(self._best))
             choices = self._best[label][1]
             self.begin_with(choices[: self.random.randrange(len(choices) or 1)], f"target {label}")
             return
         weights = [1 / (visits * visits) for visits in self._visits.values()]
         (event,) = self.random.choices(list(self._visits), weights)
-        self._visits[event] += WEAR
+        self._visits[event] += RESUME_VISIT_WEIGHT
         self.begin_with(min(self.random.choices(self._ways[event], k=2), key=len), event)
 
     def _note_events(self) -> None:
@@ -98,9 +98,11 @@ class TankProvider(PrimitiveProvider):
             if self._events.get(name) == payload:
                 continue
             event = f"{name}: {payload}" if payload != "" else name
-            if event in self._ways or len(self._ways) < EVENTS_MOST:
+            if event in self._ways or len(self._ways) < MAX_EVENTS:
                 self._visits[event] = self._visits.get(event, 0) + 1
-                self._ways.setdefault(event, deque(maxlen=SIZE)).append(tuple(self._made))
+                self._ways.setdefault(event, deque(maxlen=RUNS_PER_TARGET)).append(
+                    tuple(self._made)
+                )
         self._events = dict(self._case.events)
 
     def _draw(self, kind: type[Any], name: str, constraints: Any) -> Any:

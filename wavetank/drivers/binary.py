@@ -15,7 +15,7 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from wavetank.drivers.decode import STEP_BYTES, Menu, chunks
+from wavetank.drivers.decode import STEP_BYTES, ActionTable, split_into_steps
 from wavetank.drivers.machine import violation_of
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, InvariantViolation
@@ -24,9 +24,9 @@ from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 
 
-def run_bytes(run: Run[Any], menu: Menu[Any], data: bytes) -> Run[Any]:
+def run_bytes(run: Run[Any], menu: ActionTable[Any], data: bytes) -> Run[Any]:
     """Take the steps that ``data`` encodes, skipping disabled actions."""
-    for chunk in chunks(data):
+    for chunk in split_into_steps(data):
         chosen = menu.pick(run.world, chunk)
         if chosen is None or chosen[0].why_not(run.world, chosen[1]) is not None:
             continue
@@ -51,7 +51,9 @@ def binary_test(
     """
     checker = Checker.of(layer, invariants)
     start = layer.start(config)
-    menu = Menu.of(layer, {rule.name: rule.weight for rule in layer.rules if rule.allowed(start)})
+    menu = ActionTable.of(
+        layer, {rule.name: rule.weight for rule in layer.rules if rule.allowed(start)}
+    )
 
     size = steps * STEP_BYTES
 

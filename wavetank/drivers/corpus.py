@@ -15,39 +15,39 @@ from typing import Any, TypeAlias
 from wavetank.model.digest import digest
 from wavetank.model.world import Action, Layer
 from wavetank.support.errors import BadInput
-from wavetank.traces.codec import build, plain
+from wavetank.traces.codec import from_json_data, to_json_data
 from wavetank.traces.trace_file import replace_file
 
-Way: TypeAlias = list[dict[str, Any]]
+EncodedActions: TypeAlias = list[dict[str, Any]]
 """A sequence of actions, in the format of a trace file."""
 
-Corpus: TypeAlias = dict[str, dict[str, list[Way]]]
+Corpus: TypeAlias = dict[str, dict[str, list[EncodedActions]]]
 """Action sequences by model and configuration, then by coverage target or violated invariant."""
 
 FORMAT = "wavetank corpus"
 
-WAYS = 2
+SEQUENCES_PER_TARGET = 2
 """The number of sequences kept for each target: the shortest and the latest."""
 
 
-def shelf_of(layer: Layer[Any], config: Any) -> str:
+def corpus_key(layer: Layer[Any], config: Any) -> str:
     """Return the corpus key of a configuration, which is also the stem of its file name."""
     return f"{layer.name}-{digest(config)}"
 
 
-def way_of(layer: Layer[Any], actions: Sequence[Action]) -> Way:
+def encode_actions(layer: Layer[Any], actions: Sequence[Action]) -> EncodedActions:
     """Return the actions as JSON data."""
-    return [{"do": layer.name_of(action), **plain(action)} for action in actions]
+    return [{"do": layer.name_of(action), **to_json_data(action)} for action in actions]
 
 
-def ways_in(corpus: Corpus, layer: Layer[Any], config: Any) -> Iterator[list[Action]]:
+def sequences_for(corpus: Corpus, layer: Layer[Any], config: Any) -> Iterator[list[Action]]:
     """Yield the sequences of a configuration, the most recently reached target first."""
-    shelf = corpus.get(shelf_of(layer, config), {}) if corpus else {}
+    shelf = corpus.get(corpus_key(layer, config), {}) if corpus else {}
     for way in [way for ways in reversed(shelf.values()) for way in ways]:
-        yield actions_of(layer, way)
+        yield decode_actions(layer, way)
 
 
-def actions_of(layer: Layer[Any], way: Way) -> list[Action]:
+def decode_actions(layer: Layer[Any], way: EncodedActions) -> list[Action]:
     """Decode a sequence, skipping unknown actions, such as those of an extension that is not
     loaded.
     """
@@ -56,11 +56,11 @@ def actions_of(layer: Layer[Any], way: Way) -> list[Action]:
     for item in way:
         with suppress(BadInput, KeyError):
             fields = {name: value for name, value in item.items() if name != "do"}
-            actions.append(build(kinds[str(item["do"])], fields, "corpus", "$"))
+            actions.append(from_json_data(kinds[str(item["do"])], fields, "corpus", "$"))
     return actions
 
 
-def merged(older: Corpus, newer: Corpus) -> Corpus:
+def merge_corpora(older: Corpus, newer: Corpus) -> Corpus:
     """Return the union of two corpora, without changing either."""
     whole = dict(older)
     for name, shelf in newer.items():
@@ -68,19 +68,22 @@ def merged(older: Corpus, newer: Corpus) -> Corpus:
         for goal, ways in shelf.items():
             known = [*both.get(goal, ()), *ways]
             shortest = min(known, key=len)
-            both[goal] = [shortest, *[way for way in known if way != shortest][1 - WAYS :]]
+            both[goal] = [
+                shortest,
+                *[way for way in known if way != shortest][1 - SEQUENCES_PER_TARGET :],
+            ]
     return whole
 
 
 def read_corpus(folder: Path, layer: str) -> Corpus:
     """Read a model's corpus from ``folder``, which need not exist. Raises ``BadInput``."""
-    return {path.stem: _read(path) for path in sorted(folder.glob(f"{layer}-*.corpus"))}
+    return {path.stem: _read_corpus_file(path) for path in sorted(folder.glob(f"{layer}-*.corpus"))}
 
 
-def _read(path: Path) -> dict[str, list[Way]]:
+def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
     try:
         data = json.loads(path.read_bytes())
-        shelf: dict[str, list[Way]] = data["ways"]
+        shelf: dict[str, list[EncodedActions]] = data["ways"]
         items = (item for ways in shelf.values() for way in ways for item in way)
         if data["format"] == FORMAT and all(isinstance(item, dict) for item in items):
             return shelf
@@ -95,5 +98,7 @@ def write_corpus(folder: Path, corpus: Corpus) -> None:
     """Merge a corpus into the files of ``folder``, each atomically. Raises ``BadInput``."""
     for name, shelf in corpus.items():
         path = folder / f"{name}.corpus"
-        both = merged({name: _read(path)} if path.exists() else {}, {name: shelf})
+        both = merge_corpora(
+            {name: _read_corpus_file(path)} if path.exists() else {}, {name: shelf}
+        )
         replace_file(path, json.dumps({"format": FORMAT, "ways": both[name]}) + "\n")

@@ -21,17 +21,17 @@ W = TypeVar("W")
 STEP_BYTES = 7
 """Bytes per step: one for the kind of action and six for its fields."""
 
-PLACES = 255
+TABLE_SLOTS = 255
 
 
 @frozen
-class Menu(Generic[W]):
+class ActionTable(Generic[W]):
     """A table that maps each value of the kind byte (1 to 255) to a rule."""
 
     places: tuple[Row[W], ...]
 
     @classmethod
-    def of(cls, layer: Layer[W], weights: Mapping[str, int] | None = None) -> Menu[W]:
+    def of(cls, layer: Layer[W], weights: Mapping[str, int] | None = None) -> ActionTable[W]:
         """Build the table for a model, using the rules' weights or ``weights`` (kind -> weight)."""
         shares = [
             (rule, rule.weight if weights is None else weights.get(rule.name, 0))
@@ -42,7 +42,7 @@ class Menu(Generic[W]):
         cumulative = 0
         for rule, weight in shares:
             cumulative += weight
-            places.extend([rule] * (cumulative * PLACES // total - len(places)))
+            places.extend([rule] * (cumulative * TABLE_SLOTS // total - len(places)))
         return cls(tuple(places))
 
     def pick(self, world: W, draws: Sequence[int]) -> tuple[Row[W], Action] | None:
@@ -54,6 +54,6 @@ class Menu(Generic[W]):
         return None if action is None else (rule, action)
 
 
-def chunks(data: bytes) -> list[bytes]:
+def split_into_steps(data: bytes) -> list[bytes]:
     """Split ``data`` into steps of :data:`STEP_BYTES` bytes, dropping an incomplete last one."""
     return [data[i : i + STEP_BYTES] for i in range(0, len(data) - STEP_BYTES + 1, STEP_BYTES)]

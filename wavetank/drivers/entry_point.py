@@ -18,4 +18,4 @@ def register() -> None:
     import_module("hypothesis")
     backends = getattr(sys.modules.get(_PROVIDERS), "AVAILABLE_PROVIDERS", None)
     if backends is not None:
-        backends[BACKEND] = "wavetank.drivers.backend.TankProvider"
+        backends[BACKEND] = "wavetank.drivers.backend.CoverageGuidedProvider"

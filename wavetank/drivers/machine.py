@@ -6,7 +6,7 @@ domain order. Invariants are checked within the step, and the calm phase runs at
 
 Each invariant raises its own exception class, which carries the run as minimized by wavetank's
 shrinker. That takes a second where Hypothesis's shrinker takes minutes, so ``TestCase`` omits
-Hypothesis's shrink phase; :func:`unshrunk` does the same for your own settings. With
+Hypothesis's shrink phase; :func:`without_shrinking` does the same for your own settings. With
 ``backend="wavetank"``, most cases resume where an earlier one reached a rare coverage target.
 """
 
@@ -29,11 +29,11 @@ from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_state_machine_as_test
 
 from wavetank.compat.imports import warn_deprecated
-from wavetank.drivers.corpus import actions_of, read_corpus, way_of, ways_in
+from wavetank.drivers.corpus import decode_actions, encode_actions, read_corpus, sequences_for
 from wavetank.drivers.entry_point import BACKEND, register
-from wavetank.drivers.known_steps import KnownSteps
-from wavetank.drivers.pool import Pool
-from wavetank.drivers.random_walk import FRESH, RARE
+from wavetank.drivers.pool import RunPool
+from wavetank.drivers.random_walk import FRESH_START_SHARE, MAX_RARE_WEIGHT
+from wavetank.drivers.step_cache import StepCache
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, InvariantViolation
 from wavetank.model.same import once
@@ -42,7 +42,7 @@ from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 
 if TYPE_CHECKING:
-    from wavetank.drivers.backend import TankProvider
+    from wavetank.drivers.backend import CoverageGuidedProvider
 
 register()  # needed when Hypothesis's plugin loading is disabled
 
@@ -53,37 +53,37 @@ def violation_of(run: Run[Any]) -> InvariantViolation:
     return finding.invariant.violation(finding.evidence, run)
 
 
-def unshrunk(wanted: settings) -> settings:
+def without_shrinking(wanted: settings) -> settings:
     """Return the settings without Hypothesis's shrink and explain phases."""
     left_out = (Phase.shrink, Phase.explain)
     phases = tuple(phase for phase in wanted.phases if phase not in left_out)
     return settings(wanted, phases=phases)
 
 
-_last: list[tuple[Run[Any], Run[Any]]] = []
+_last_shrunk: list[tuple[Run[Any], Run[Any]]] = []
 """The last run that was shrunk, and the result. Hypothesis executes a failing case twice."""
 
 
-def _reduced(run: Run[Any]) -> Run[Any]:
+def _shrink_cached(run: Run[Any]) -> Run[Any]:
     """Return the run minimized by wavetank's shrinker, reusing the last result if possible."""
-    for before, after in _last:
+    for before, after in _last_shrunk:
         if before.checker is run.checker and before.actions == run.actions:
             return after
     after = shrink(run, canonical=True).run
-    _last[:] = [(run, after)]
+    _last_shrunk[:] = [(run, after)]
     return after
 
 
 @once
-def _start(layer: Layer[Any], config: Any, checker: Checker[Any]) -> Run[Any]:
+def _initial_run(layer: Layer[Any], config: Any, checker: Checker[Any]) -> Run[Any]:
     """Return the initial run that all test cases share."""
     return Run(layer, config, checker)
 
 
 @once
-def _known_steps(_test: object, _start: Run[Any]) -> KnownSteps:
+def _step_cache_for(_test: object, _start: Run[Any]) -> StepCache:
     """Return the step cache for one test. A function may be patched before the next test."""
-    return KnownSteps()
+    return StepCache()
 
 
 class LayerMachine(RuleBasedStateMachine):
@@ -98,18 +98,18 @@ class LayerMachine(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        start = _start(self.layer, self.layer_config, self.checker)
+        start = _initial_run(self.layer, self.layer_config, self.checker)
         context = current_build_context() if currently_in_test_context() else None
         test = getattr(context, "wrapped_test", self)
         self.tank: Run[Any] = Run.resume(start)
-        self.known = _known_steps(test, start)
+        self.known = _step_cache_for(test, start)
         self.known.make_room()
         has_only_our_rules = "places" in vars(type(self))  # a subclass may add its own
         if has_only_our_rules and _can_select_rules(self, getattr(context, "data", None)):
-            self._rules_strategy = _NextStep(self)  # type: ignore[assignment]
+            self._rules_strategy = _NextStepStrategy(self)  # type: ignore[assignment]
         self._possible = self.tank.readings.unreached
         self._is_enabled: dict[int, bool] = {}
-        self._pool: Pool[Any] | None = None
+        self._pool: RunPool[Any] | None = None
         self._is_steered = currently_in_test_context() and settings().backend == BACKEND
         if self._is_steered and not self.tank.findings:
             self._begin()
@@ -117,32 +117,32 @@ class LayerMachine(RuleBasedStateMachine):
 
     def _begin(self) -> None:
         """Draw a path to a coverage target as the first choice, so Hypothesis can replay it."""
-        from wavetank.drivers.backend import TankProvider
+        from wavetank.drivers.backend import CoverageGuidedProvider
 
         data = current_build_context().data
-        if isinstance(data.provider, TankProvider):
+        if isinstance(data.provider, CoverageGuidedProvider):
             self._offer_a_way(data.provider)
         path = []
         with suppress(zlib.error, ValueError):  # bytes that Hypothesis generates encode no path
             path = json.loads(zlib.decompress(data.draw(st.binary())))
-        self.tank.follow(actions_of(self.layer, path))
+        self.tank.follow(decode_actions(self.layer, path))
         self.tank.inherited = len(self.tank.actions)
 
-    def _offer_a_way(self, provider: TankProvider) -> None:
+    def _offer_a_way(self, provider: CoverageGuidedProvider) -> None:
         self._pool, run, origin = provider.pools.get(type(self)), self.tank, ""
         if self._pool is None:
-            self._pool = provider.pools[type(self)] = Pool(provider.random)
+            self._pool = provider.pools[type(self)] = RunPool(provider.random)
             corpus = {} if self.corpus is None else read_corpus(self.corpus, self.layer.name)
-            for actions in ways_in(corpus, self.layer, self.layer_config):
+            for actions in sequences_for(corpus, self.layer, self.layer_config):
                 followed = self._pool.follow(Run.resume(self.tank), actions)
                 if followed.findings:
                     run, origin = followed, "a counterexample of the corpus"
         elif provider.is_after_a_target():
             return
-        elif self._pool.runs and provider.random.random() > FRESH:
+        elif self._pool.runs and provider.random.random() > FRESH_START_SHARE:
             run, coverage_target = self._pool.draw()
             origin = coverage_target.name
-        path = json.dumps(way_of(self.layer, run.actions))
+        path = json.dumps(encode_actions(self.layer, run.actions))
         provider.begin_with((zlib.compress(path.encode()),), origin)
 
     def is_enabled(self, number: int) -> bool:
@@ -166,7 +166,7 @@ class LayerMachine(RuleBasedStateMachine):
     def _broken(self) -> None:
         if self.tank.findings:
             self.on_run(self.tank)
-            raise violation_of(_reduced(self.tank))
+            raise violation_of(_shrink_cached(self.tank))
 
     def teardown(self) -> None:
         """Run the calm phase, unless an invariant is already violated."""
@@ -191,7 +191,7 @@ def _enabled_actions(row: Row[Any]) -> st.SearchStrategy[Action]:
 
 
 def _can_select_rules(machine: LayerMachine, data: object) -> bool:
-    """Return whether Hypothesis has the private attributes that :class:`_NextStep` uses.
+    """Return whether Hypothesis has the private attributes that :class:`_NextStepStrategy` uses.
 
     Without them the machine uses Hypothesis's own rule selection, which is slower.
     """
@@ -203,7 +203,7 @@ def _can_select_rules(machine: LayerMachine, data: object) -> bool:
     )
 
 
-class _NextStep(st.SearchStrategy[Any]):
+class _NextStepStrategy(st.SearchStrategy[Any]):
     """A strategy for a rule and an action in two draws: the first enabled kind from a random slot.
 
     Hypothesis's own strategy samples rules until one is enabled, and then falls back to checking
@@ -225,7 +225,7 @@ class _NextStep(st.SearchStrategy[Any]):
                 (number, name)
                 for number, name in machine.places
                 if swarm_bytes[number]
-                < (128 if rows[number].fault or rows[number].weight <= RARE else 243)
+                < (128 if rows[number].fault or rows[number].weight <= MAX_RARE_WEIGHT else 243)
             ] or list(machine.places)
         offset = data.draw_integer(0, len(self._on) - 1)
         checked = set()
@@ -238,7 +238,7 @@ class _NextStep(st.SearchStrategy[Any]):
         return data.draw(self._usual)  # raises Hypothesis's error for "no rule is enabled"
 
 
-def _name_of(row: Row[Any]) -> str:
+def _method_name(row: Row[Any]) -> str:
     """Return a valid method name for the rule. Hypothesis prints it as code, so no ``continue``."""
     name = row.name.replace(".", "_")
     is_taken = (
@@ -247,7 +247,7 @@ def _name_of(row: Row[Any]) -> str:
     return f"{name}_" if is_taken else name
 
 
-def _method(number: int, layer_rule: Row[Any]) -> Any:
+def _build_hypothesis_rule(number: int, layer_rule: Row[Any]) -> Any:
     """Return the Hypothesis rule for one kind of action."""
 
     def is_enabled(self: LayerMachine) -> bool:
@@ -256,7 +256,7 @@ def _method(number: int, layer_rule: Row[Any]) -> Any:
     def act(self: LayerMachine, action: Action) -> None:
         self.act(layer_rule, action)
 
-    act.__name__ = act.__qualname__ = _name_of(layer_rule)
+    act.__name__ = act.__qualname__ = _method_name(layer_rule)
     return precondition(is_enabled)(rule(action=_enabled_actions(layer_rule))(act))
 
 
@@ -276,14 +276,14 @@ def machine_for(
     """
     start = layer.start(config)
     rules = {
-        _name_of(layer_rule): _method(number, layer_rule)
+        _method_name(layer_rule): _build_hypothesis_rule(number, layer_rule)
         for number, layer_rule in enumerate(layer.rules)
         if layer_rule.allowed(start)
     }
     places = [
         (number, name)
         for number, row in enumerate(layer.rules)
-        if (name := _name_of(row)) in rules
+        if (name := _method_name(row)) in rules
         for _ in range(row.weight or 1)
     ]
     Random(0).shuffle(places)
@@ -298,7 +298,7 @@ def machine_for(
         "__doc__": f"The {layer.name} layer, driven by Hypothesis.",
     }
     machine: type[LayerMachine] = type(f"{layer.name.capitalize()}Machine", (LayerMachine,), body)
-    machine.TestCase.settings = unshrunk(machine.TestCase.settings)
+    machine.TestCase.settings = without_shrinking(machine.TestCase.settings)
     return machine
 
 

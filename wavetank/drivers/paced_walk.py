@@ -20,61 +20,61 @@ from itertools import islice
 from random import Random
 from typing import Generic, TypeVar
 
-from wavetank.drivers.fair_work import SMALL_STEPS_MOST, FairWork, Roles, who_of
-from wavetank.drivers.moments import Moment, gist_of
-from wavetank.drivers.pool import Pool
+from wavetank.drivers.checkpoints import Checkpoint, disturbance_key
+from wavetank.drivers.delay_scheduler import MAX_WORK_STEPS, ActionRoles, DelayScheduler, actor_of
+from wavetank.drivers.pool import RunPool
 from wavetank.model.world import Action, Row
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
 
-KINDS = (1, 1, 2, 3)
+KIND_COUNTS = (1, 1, 2, 3)
 """Choices for the number of kinds of user operation, and of fault, in one run."""
 
-FAULTS = (0, 1, 3)
-TIME = (0, 0.3, 1)
+FAULT_RATIOS = (0, 1, 3)
+CLOCK_RATIOS = (0, 0.3, 1)
 """Choices per run for the number of faults, and of clock advances, per user operation."""
 
-DISTURBANCES = (3, 5, 8)
-HOLDS = (0.0, 0.0, 0.05, 0.2)
+DISTURBANCE_COUNTS = (3, 5, 8)
+DELAY_PROBABILITIES = (0.0, 0.0, 0.05, 0.2)
 """Choices per run for the number of disturbances, and the probability of delaying a lane."""
 
-COLD = 0.25
-FROM_A_SITUATION = 0.25
+COLD_START_SHARE = 0.25
+FROM_TARGET_SHARE = 0.25
 """Fractions of episodes that start from the initial state, and from a coverage target. The rest
 start from the converged initial state.
 """
 
-RACES = 4
+RACES_PER_EPISODE = 4
 """Number of checkpoints that are raced per episode."""
 
-SOLOS = 4
+SOLOS_PER_RACE = 4
 """Number of checkpoints that are tried for a solo run, per raced checkpoint."""
 
-LATER = 0.2
+LATE_DELAY_PROBABILITY = 0.2
 """Probability that a lane is delayed only from some steps after its checkpoint."""
 
-MEANWHILE = (1, 1, 2, 3)
+BURST_SIZES = (1, 1, 2, 3)
 """Choices for the number of disturbances of one category while a step is delayed."""
 
-PAUSES = (0, 4, 12, 32, 64, SMALL_STEPS_MOST)
+PAUSE_LENGTHS = (0, 4, 12, 32, 64, MAX_WORK_STEPS)
 """Choices for the maximum number of small steps between two disturbances."""
 
-PATIENCE = (0.0, 0.7, 1.0)
+RELEASE_PROBABILITIES = (0.0, 0.7, 1.0)
 """Choices per pause for the probability of releasing a lane before the next disturbance."""
 
-ROUNDS = (1, 1, 1, 2, 2, 7)
+ROUND_COUNTS = (1, 1, 1, 2, 2, 7)
 """Choices for the number of calm rounds by which time advances fairly."""
 
-FAIR_TIME = 0.4
+FAIR_TIME_PROBABILITY = 0.4
 """Probability that time advances in fair rounds instead of in one jump."""
 
-FEW_STEPS = 16
-SOME_STEPS = 48
-SOON = (FEW_STEPS, SOME_STEPS, SOME_STEPS)
+ONE_REACTION_STEPS = 16
+MOST_REACTIONS_STEPS = 48
+REACTION_STEP_LIMITS = (ONE_REACTION_STEPS, MOST_REACTIONS_STEPS, MOST_REACTIONS_STEPS)
 """Choices for a short step limit: enough for one component to react, or for most of them."""
 
-NEAR = 0.5
+SAME_ACTOR_PROBABILITY = 0.5
 """Probability that a fault targets the actor of the last step, if possible."""
 
 
@@ -86,9 +86,9 @@ class PacedWalk(Generic[W]):
     as converged.
     """
 
-    def __init__(self, start: Run[W], pool: Pool[W], random: Random, rounds: int = 0) -> None:
+    def __init__(self, start: Run[W], pool: RunPool[W], random: Random, rounds: int = 0) -> None:
         self._start, self._pool, self._random = start, pool, random
-        self._roles, self._rounds = Roles(start), rounds
+        self._roles, self._rounds = ActionRoles(start), rounds
         self._rows = [row for row in start.layer.rules if row.weight and row.allowed(start.world)]
         self._clocks = [row for row in self._rows if row.action in self._roles.clocks]
         self._possible: set[str] = set()
@@ -96,7 +96,7 @@ class PacedWalk(Generic[W]):
 
     def __iter__(self) -> Iterator[Run[W]]:
         random, pool = self._random, self._pool
-        work = FairWork(Moment(self._start), self._roles, pool, random)
+        work = DelayScheduler(Checkpoint(self._start), self._roles, pool, random)
         self._look_around(work.run)
         work.go_on(until=lambda: work.made % 5 == 0 and self._look_around(work.run))
         for _ in range(self._rounds):
@@ -109,17 +109,19 @@ class PacedWalk(Generic[W]):
         while True:
             yield from islice(alone, 1)
             draw = random.random()
-            if draw < FROM_A_SITUATION and pool.runs:
+            if draw < FROM_TARGET_SHARE and pool.runs:
                 run = pool.draw()[0]
                 others = tuple(a for a in run.actions if type(a) not in self._roles.work)
-                yield self._episode(Moment(run, others))
+                yield self._episode(Checkpoint(run, others))
             else:
-                yield self._episode(Moment(self._start if draw > 1 - COLD else warm))
+                yield self._episode(
+                    Checkpoint(self._start if draw > 1 - COLD_START_SHARE else warm)
+                )
             yield self._haste(self._start if random.random() < 0.5 else warm)
-            for _ in range(RACES if pool.moments else 0):
+            for _ in range(RACES_PER_EPISODE if pool.moments else 0):
                 yield from self._races(pool.moments.draw())
-                for moment in pool.moments.some(SOLOS):
-                    if who_of(moment.step) in self._roles.workers:
+                for moment in pool.moments.some(SOLOS_PER_RACE):
+                    if actor_of(moment.step) in self._roles.workers:
                         yield self._solo(moment)
 
     def _each_alone(self, warm: Run[W]) -> Iterator[Run[W]]:
@@ -127,66 +129,66 @@ class PacedWalk(Generic[W]):
         rows = (row for row in self._rows if row.action not in self._roles.work)
         disturbances = [(row, action) for row in rows for action in row.enabled(warm.world)]
         self._random.shuffle(disturbances)
-        for row, action in {gist_of(each[1]): each for each in disturbances}.values():
-            work = FairWork(Moment(warm), self._roles, self._pool, self._random)
+        for row, action in {disturbance_key(each[1]): each for each in disturbances}.values():
+            work = DelayScheduler(Checkpoint(warm), self._roles, self._pool, self._random)
             work.disturb(row, action)
             self._look_around(work.run)
-            yield self._ended(work, SMALL_STEPS_MOST)
+            yield self._ended(work, MAX_WORK_STEPS)
 
     def _haste(self, start: Run[W]) -> Run[W]:
         """Apply a few user operations in quick succession, mostly of one kind, then converge."""
         random = self._random
-        work = FairWork(Moment(start), self._roles, self._pool, random)
-        kinds, pause = self._kinds(faults=False), random.choice(PAUSES[1:])
-        for _ in range(1 + random.choice(MEANWHILE)):
+        work = DelayScheduler(Checkpoint(start), self._roles, self._pool, random)
+        kinds, pause = self._kinds(faults=False), random.choice(PAUSE_LENGTHS[1:])
+        for _ in range(1 + random.choice(BURST_SIZES)):
             if self._disturb(work, random.choice((kinds, kinds, kinds[::-1]))):
                 work.go_on(most=random.randint(pause // 2, pause))
-        return self._ended(work, SMALL_STEPS_MOST)
+        return self._ended(work, MAX_WORK_STEPS)
 
-    def _races(self, moment: Moment[W]) -> Iterator[Run[W]]:
+    def _races(self, moment: Checkpoint[W]) -> Iterator[Run[W]]:
         """Yield runs in which one step is delayed while everything else continues.
 
         Before the step is released, one of these happens: nothing more, time passes, faults hit the
         step's actor, or other disturbances occur.
         """
         random = self._random
-        work = FairWork(moment, self._roles, self._pool, random)
+        work = DelayScheduler(moment, self._roles, self._pool, random)
         assert moment.step is not None
-        if random.random() < LATER:
-            work.go_on(0.0, random.randint(1, SOME_STEPS))
+        if random.random() < LATE_DELAY_PROBABILITY:
+            work.go_on(0.0, random.randint(1, MOST_REACTIONS_STEPS))
         work.hold(moment.step)
-        work.go_on(0.0, random.choice(SOON))
+        work.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
         waiting = work.moment()
         if work.made:
-            yield self._ended(work, random.choice(SOON))
+            yield self._ended(work, random.choice(REACTION_STEP_LIMITS))
         if waiting.run.findings:
             return
         repeated = [row for row in self._rows if row.action in map(type, moment.disturbances)]
         others = random.choice((repeated, self._kinds(faults=False), self._kinds(faults=True)))
         faults = [row for row in self._rows if row.fault]
         for kinds, victim in ((self._clocks, None), (faults, moment.step), (others, None)):
-            work = FairWork(waiting, self._roles, self._pool, random)
-            for _ in range(1 if kinds is self._clocks else random.choice(MEANWHILE)):
+            work = DelayScheduler(waiting, self._roles, self._pool, random)
+            for _ in range(1 if kinds is self._clocks else random.choice(BURST_SIZES)):
                 if self._disturb(work, random.sample(kinds, len(kinds)), victim):
-                    work.go_on(0.0, random.choice(SOON))
+                    work.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
             if work.made:
-                yield self._ended(work, FEW_STEPS)
+                yield self._ended(work, ONE_REACTION_STEPS)
 
-    def _solo(self, moment: Moment[W]) -> Run[W]:
+    def _solo(self, moment: Checkpoint[W]) -> Run[W]:
         """Run one worker on its stale view while time passes and faults hit it."""
         random = self._random
-        work = FairWork(moment, self._roles, self._pool, random)
-        work.alone = who_of(moment.step)
+        work = DelayScheduler(moment, self._roles, self._pool, random)
+        work.alone = actor_of(moment.step)
         faults = [row for row in self._rows if row.fault]
-        for _ in range(1 + random.choice(MEANWHILE)):
-            work.go_on(0.0, random.choice((0, 1, 2, FEW_STEPS)))
+        for _ in range(1 + random.choice(BURST_SIZES)):
+            work.go_on(0.0, random.choice((0, 1, 2, ONE_REACTION_STEPS)))
             random.shuffle(faults)
             if random.random() < 0.4 or not self._disturb(work, faults, moment.step):
                 self._disturb(work, self._clocks)
-        work.go_on(0.0, FEW_STEPS)
+        work.go_on(0.0, ONE_REACTION_STEPS)
         return work.run
 
-    def _ended(self, work: FairWork[W], most: int) -> Run[W]:
+    def _ended(self, work: DelayScheduler[W], most: int) -> Run[W]:
         """Release the delayed lanes, take at most ``most`` small steps, and return the run."""
         if work.go_on(most=most):
             self._doubt(work.run)
@@ -208,53 +210,65 @@ class PacedWalk(Generic[W]):
             if row.name in self._possible and row.action not in others and bool(row.fault) == faults
         ]
         weights = [row.weight for row in rows]
-        return rows and self._random.choices(rows, weights, k=self._random.choice(KINDS))
+        return rows and self._random.choices(rows, weights, k=self._random.choice(KIND_COUNTS))
 
-    def _episode(self, moment: Moment[W]) -> Run[W]:
+    def _episode(self, moment: Checkpoint[W]) -> Run[W]:
         random = self._random
-        work = FairWork(moment, self._roles, self._pool, random, random.choice(HOLDS))
+        work = DelayScheduler(
+            moment, self._roles, self._pool, random, random.choice(DELAY_PROBABILITIES)
+        )
         operations, faults = self._kinds(faults=False), self._kinds(faults=True)
         clocks = self._clocks
-        shares = 1, random.choice(FAULTS) if faults else 0, random.choice(TIME)
+        shares = 1, random.choice(FAULT_RATIOS) if faults else 0, random.choice(CLOCK_RATIOS)
         for kinds in random.choices(
-            (operations, faults, clocks), shares, k=random.choice(DISTURBANCES)
+            (operations, faults, clocks), shares, k=random.choice(DISTURBANCE_COUNTS)
         ):
             random.shuffle(kinds)
             if kinds and self._pause(work, kinds[0]):
                 self._doubt(work.run)
             if work.run.findings:
                 return work.run
-            if kinds is clocks and random.random() < FAIR_TIME:
-                for _ in range(random.choice(ROUNDS) - 1):
+            if kinds is clocks and random.random() < FAIR_TIME_PROBABILITY:
+                for _ in range(random.choice(ROUND_COUNTS) - 1):
                     work.tick()
-                    work.go_on(0.0, SOME_STEPS)
+                    work.go_on(0.0, MOST_REACTIONS_STEPS)
                 work.tick()
             elif not self._disturb(work, kinds) and kinds is not clocks:
                 kinds += self._kinds(faults=kinds is faults)
                 self._disturb(work, kinds)
         self._look_around(work.run)
-        return self._ended(work, random.choice((SOME_STEPS, SMALL_STEPS_MOST)))
+        return self._ended(work, random.choice((MOST_REACTIONS_STEPS, MAX_WORK_STEPS)))
 
-    def _pause(self, work: FairWork[W], row: Row[W]) -> bool:
+    def _pause(self, work: DelayScheduler[W], row: Row[W]) -> bool:
         """Run work until ``row`` is due and enabled; return True if the system converged first."""
-        began, steps = work.made, self._random.randint(0, self._random.choice(PAUSES))
+        began, steps = work.made, self._random.randint(0, self._random.choice(PAUSE_LENGTHS))
 
         def is_due() -> bool:
             return work.made >= began + steps and any(row.enabled(work.run.world))
 
         if is_due() or not row.allowed(work.run.world):
             return False
-        converged = work.go_on(self._random.choice(PATIENCE), steps + SOME_STEPS, is_due)
+        converged = work.go_on(
+            self._random.choice(RELEASE_PROBABILITIES), steps + MOST_REACTIONS_STEPS, is_due
+        )
         return converged and work.made > began
 
-    def _disturb(self, work: FairWork[W], kinds: list[Row[W]], whom: Action | None = None) -> bool:
+    def _disturb(
+        self, work: DelayScheduler[W], kinds: list[Row[W]], whom: Action | None = None
+    ) -> bool:
         """Apply an action of the first enabled kind; with ``whom``, only to that step's actor."""
         for row in () if work.run.findings else kinds:
             actions = list(row.enabled(work.run.world))
             if whom is not None:
-                actions = [each for each in actions if who_of(each) == who_of(whom)]
-            elif work.last is not None and row.fault and self._random.random() < NEAR:
-                actions = [each for each in actions if who_of(each) == who_of(work.last)] or actions
+                actions = [each for each in actions if actor_of(each) == actor_of(whom)]
+            elif (
+                work.last is not None
+                and row.fault
+                and self._random.random() < SAME_ACTOR_PROBABILITY
+            ):
+                actions = [
+                    each for each in actions if actor_of(each) == actor_of(work.last)
+                ] or actions
             if actions:
                 work.disturb(row, self._random.choice(actions))
                 return True

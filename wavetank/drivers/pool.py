@@ -12,27 +12,27 @@ from collections.abc import Iterable
 from random import Random
 from typing import Generic, TypeVar
 
-from wavetank.drivers.moments import Moments
-from wavetank.invariants.checker import Checker, Readings
+from wavetank.drivers.checkpoints import CheckpointStore
+from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action, Rule
-from wavetank.runs.run import Run, unknown_value
+from wavetank.runs.run import Run, describe_unknown_value
 
 W = TypeVar("W")
 
-SIZE = 48
-TURNOVER = 0.2
+RUNS_PER_TARGET = 48
+REPLACE_PROBABILITY = 0.2
 """Runs stored per coverage target, and the probability that a new run replaces an old one."""
 
-WEAR = 0.2
+RESUME_VISIT_WEIGHT = 0.2
 """Visit count added when a run resumes from a coverage target, or a resumed run reaches one.
 
 A run from the initial state adds 1. Targets with low counts are drawn more often.
 """
 
 
-class Pool(Generic[W]):
+class RunPool(Generic[W]):
     """A bounded random sample of ``runs`` per coverage target. Rarer targets are drawn more often.
 
     Novelty only breaks ties within a target. Of two sampled runs, the pool prefers the one whose
@@ -41,7 +41,7 @@ class Pool(Generic[W]):
 
     def __init__(self, random: Random) -> None:
         self.runs: dict[Invariant, list[Run[W]]] = {}
-        self.moments: Moments[W] = Moments(random)
+        self.moments: CheckpointStore[W] = CheckpointStore(random)
         self._random = random
         self._visits: dict[Invariant, float] = {}
         self._drawn: Counter[tuple[Invariant, ...]] = Counter()
@@ -56,18 +56,22 @@ class Pool(Generic[W]):
             world, readings = run.world, run.readings
             if run.findings:
                 break
-            if unknown_value(run.layer, world, action) or not run.try_step(action) or run.findings:
+            if (
+                describe_unknown_value(run.layer, world, action)
+                or not run.try_step(action)
+                or run.findings
+            ):
                 continue
             if run.readings.unreached is not readings.unreached:
                 self.keep_last(run, world, readings)
         return run
 
-    def keep_last(self, run: Run[W], world: W, readings: Readings) -> None:
+    def keep_last(self, run: Run[W], world: W, readings: CheckerState) -> None:
         """Store the run for each coverage target that its last action newly reached.
 
         ``world`` and ``readings`` are from before that action.
         """
-        visits = WEAR if run.inherited else 1
+        visits = RESUME_VISIT_WEIGHT if run.inherited else 1
         if isinstance(run.layer.rule_of(run.actions[-1]), Rule):
             unreached = run.readings.unreached
             self._keep(
@@ -81,16 +85,16 @@ class Pool(Generic[W]):
         for target in targets:
             kept = self.runs.setdefault(target, [])
             self._visits[target] = self._visits.get(target, 0) + visits
-            if len(kept) < SIZE:
+            if len(kept) < RUNS_PER_TARGET:
                 kept.append(Run.resume(run))
-            elif self._random.random() < TURNOVER:
-                kept[self._random.randrange(SIZE)] = Run.resume(run)
+            elif self._random.random() < REPLACE_PROBABILITY:
+                kept[self._random.randrange(RUNS_PER_TARGET)] = Run.resume(run)
 
     def draw(self) -> tuple[Run[W], Invariant]:
         """Return a run to resume and its coverage target. The pool must not be empty."""
         weights = [1 / (visits * visits) for visits in self._visits.values()]
         (target,) = self._random.choices(list(self._visits), weights)
-        self._visits[target] += WEAR
+        self._visits[target] += RESUME_VISIT_WEIGHT
         candidates = self._random.choices(self.runs[target], k=2)
         run = min(
             candidates, key=lambda run: (self._drawn[run.readings.unreached], len(run.actions))

@@ -14,40 +14,40 @@ from random import Random
 from typing import Any, TypeVar
 
 from wavetank.compat.imports import warn_deprecated
-from wavetank.drivers.choice import Choice
-from wavetank.drivers.pool import Pool
+from wavetank.drivers.action_sampler import ActionSampler
+from wavetank.drivers.pool import RunPool
 from wavetank.invariants.checker import Checker
 from wavetank.model.world import Action, Layer
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
 
-LENGTHS = (20, 40, 80, 160)
+EPISODE_LENGTHS = (20, 40, 80, 160)
 """Choices for the number of steps in an episode. Short ones shrink well; long ones go deep."""
 
-FURTHER = (10, 20, 40, 80)
+RESUMED_EPISODE_LENGTHS = (10, 20, 40, 80)
 """Choices for the length of an episode resumed from a coverage target, which is short-lived."""
 
-SLOW = (0.0, 0.3)
-SLOWER = 0.05
+SLOW_ACTION_SHARES = (0.0, 0.3)
+SLOW_ACTION_PROBABILITY = 0.05
 """Choices per episode for the fraction of slow actions, and the probability that a slow action is
 taken when drawn.
 """
 
-RARE = 2
+MAX_RARE_WEIGHT = 2
 """Kinds with at most this weight are disabled as often as faults are."""
 
-FRESH = 0.3
+FRESH_START_SHARE = 0.3
 """Fraction of episodes that start from the initial state."""
 
-STAYING = 0.6
+STAY_IN_TARGET_SHARE = 0.6
 """Fraction of resumed episodes that stay within their coverage target until they reach another."""
 
-MISSES_MAX = 40
+MAX_REJECTIONS_PER_STEP = 40
 """Expected rejected samples allowed per step of an episode's length, before the episode ends."""
 
 
-def swarm(layer: Layer[W], random: Random, start: W) -> dict[str, int]:
+def draw_swarm_weights(layer: Layer[W], random: Random, start: W) -> dict[str, int]:
     """Return weights for one episode: most normal kinds stay enabled, and about half of the faults.
 
     Kinds that are not allowed in a run from ``start`` are disabled.
@@ -55,7 +55,7 @@ def swarm(layer: Layer[W], random: Random, start: W) -> dict[str, int]:
     weights = {}
     rules = [rule for rule in layer.rules if rule.weight and rule.allowed(start)]
     for rule in rules:
-        keep = 0.5 if rule.fault or rule.weight <= RARE else 0.95
+        keep = 0.5 if rule.fault or rule.weight <= MAX_RARE_WEIGHT else 0.95
         scale = random.choice((1, 1, 2, 4))
         weights[rule.name] = rule.weight * scale if random.random() < keep else 0
     if not any(weights.values()):
@@ -63,12 +63,12 @@ def swarm(layer: Layer[W], random: Random, start: W) -> dict[str, int]:
     return weights
 
 
-def episode(
+def run_episode(
     run: Run[W],
-    choice: Choice[W],
+    choice: ActionSampler[W],
     random: Random,
     length: int,
-    pool: Pool[W] | None = None,
+    pool: RunPool[W] | None = None,
     *,
     slow: float = 0.0,
     stays: Callable[[Run[W]], bool] | None = None,
@@ -78,7 +78,7 @@ def episode(
     ``slow`` is the fraction of actions that are usually skipped; they stay the same throughout. A
     step after which ``stays`` is false is undone, unless it reached a new coverage target.
     """
-    misses_left: float = MISSES_MAX * length
+    misses_left: float = MAX_REJECTIONS_PER_STEP * length
     is_slow: dict[Action, bool] = {}
     chance = random.random
     choice.begin(run.world)
@@ -87,7 +87,11 @@ def episode(
         if chosen is None:
             break
         misses_left -= missed
-        if (slow or stays) and is_slow.setdefault(chosen[1], chance() < slow) and chance() > SLOWER:
+        if (
+            (slow or stays)
+            and is_slow.setdefault(chosen[1], chance() < slow)
+            and chance() > SLOW_ACTION_PROBABILITY
+        ):
             continue
         length -= 1
         world, readings = run.world, run.readings
@@ -103,12 +107,12 @@ def episode(
     return run
 
 
-def episodes(
+def generate_episodes(
     layer: Layer[W],
     config: Any,
     checker: Checker[W],
     random: Random | int = 0,
-    pool: Pool[W] | None = None,
+    pool: RunPool[W] | None = None,
     *,
     seed: int | None = None,
 ) -> Iterator[Run[W]]:
@@ -121,17 +125,28 @@ def episodes(
     if not isinstance(random, Random):
         warn_deprecated("episodes(seed)", "random=Random(seed)")
         random = Random(random if seed is None else seed)
-    pool = pool or Pool(random)
+    pool = pool or RunPool(random)
     start = Run(layer, config, checker)
     while True:
-        choice, slow = Choice(layer, swarm(layer, random, start.world)), random.choice(SLOW)
+        choice, slow = (
+            ActionSampler(layer, draw_swarm_weights(layer, random, start.world)),
+            random.choice(SLOW_ACTION_SHARES),
+        )
         if start.findings:
             yield Run.resume(start)
-        elif not pool.runs or random.random() < FRESH:
-            yield episode(
-                Run.resume(start), choice, random, random.choice(LENGTHS), pool, slow=slow
+        elif not pool.runs or random.random() < FRESH_START_SHARE:
+            yield run_episode(
+                Run.resume(start), choice, random, random.choice(EPISODE_LENGTHS), pool, slow=slow
             )
         else:
             run, target = pool.draw()
-            stays = partial(pool.is_in, target) if random.random() < STAYING else None
-            yield episode(run, choice, random, random.choice(FURTHER), pool, slow=slow, stays=stays)
+            stays = partial(pool.is_in, target) if random.random() < STAY_IN_TARGET_SHARE else None
+            yield run_episode(
+                run,
+                choice,
+                random,
+                random.choice(RESUMED_EPISODE_LENGTHS),
+                pool,
+                slow=slow,
+                stays=stays,
+            )

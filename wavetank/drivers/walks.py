@@ -14,30 +14,30 @@ from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of, ways_in
-from wavetank.drivers.failures import Failures
+from wavetank.drivers.corpus import Corpus, corpus_key, encode_actions, merge_corpora, sequences_for
 from wavetank.drivers.paced_walk import PacedWalk
-from wavetank.drivers.pool import Pool
-from wavetank.drivers.random_walk import episodes
+from wavetank.drivers.pool import RunPool
+from wavetank.drivers.random_walk import generate_episodes
+from wavetank.drivers.request_failures import RequestFailureInjector
 from wavetank.invariants.checker import Checker
 from wavetank.model.world import Layer
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
 
-DRAWN_RUNS = 12
+RUNS_PER_DRAWN_CONFIG = 12
 """Number of runs in a randomly drawn configuration before the next one is drawn."""
 
-BETWEEN_WAYS = 2
+RUNS_BETWEEN_CORPUS_PATHS = 2
 """Number of random runs between two paths replayed from the corpus."""
 
 
-PACED_OBJECTS_MOST = 100
+MAX_PACED_OBJECTS = 100
 """Maximum number of objects for paced runs. Converging a larger cluster would use up the budget."""
 
 
 @frozen
-class Pace:
+class StrategyMix:
     """The division of a hunt's work between strategies, for one kind of model.
 
     - ``paced``: actions of the paced walk per action of the plain walk.
@@ -55,9 +55,9 @@ class Pace:
     failures: tuple[str, ...] = ()
 
 
-PACES = {
-    "kube": Pace(2, 100, 0.04, failures=("refuse write", "lose answer")),
-    "raft": Pace(0.25, 1500, 0.25, rounds=6),
+STRATEGY_MIXES = {
+    "kube": StrategyMix(2, 100, 0.04, failures=("refuse write", "lose answer")),
+    "raft": StrategyMix(0.25, 1500, 0.25, rounds=6),
 }
 """Work division by component; the first one that a model has applies.
 
@@ -66,20 +66,22 @@ in a row, which the plain walk provides.
 """
 
 
-def pace_of(layer: Layer[Any]) -> Pace:
+def strategy_mix_of(layer: Layer[Any]) -> StrategyMix:
     """Return the work division for a model. A user-defined model gets only the plain walk."""
     names = {component.name for component in layer.components}
-    return next((pace for name, pace in PACES.items() if name in names), Pace())
+    return next((pace for name, pace in STRATEGY_MIXES.items() if name in names), StrategyMix())
 
 
-def walk(checker: Checker[W], config: Any, random: Random, pool: Pool[W]) -> Iterator[Run[W]]:
+def generate_runs(
+    checker: Checker[W], config: Any, random: Random, pool: RunPool[W]
+) -> Iterator[Run[W]]:
     """Yield plain and paced runs in one configuration forever. They share ``pool``."""
     layer = checker.layer
-    is_small = len(getattr(config, "objects", ())) <= PACED_OBJECTS_MOST
-    pace = pace_of(layer) if is_small else Pace()
+    is_small = len(getattr(config, "objects", ())) <= MAX_PACED_OBJECTS
+    pace = strategy_mix_of(layer) if is_small else StrategyMix()
     paced: Iterator[Run[W]] | None = None
     paced_budget = -pace.paced * pace.plain_first
-    for run in episodes(layer, config, checker, random, pool):
+    for run in generate_episodes(layer, config, checker, random, pool):
         paced_budget += pace.paced * (len(run.actions) - run.inherited)
         yield run
         while paced_budget > 0:
@@ -89,7 +91,7 @@ def walk(checker: Checker[W], config: Any, random: Random, pool: Pool[W]) -> Ite
             yield paced_run
 
 
-class Walks(Generic[W]):
+class MultiConfigWalk(Generic[W]):
     """An endless iterable of runs: round-robin over ``configs``, plus as many in configurations
     drawn by ``swarm``.
 
@@ -105,10 +107,10 @@ class Walks(Generic[W]):
         corpus: Corpus | None = None,
     ) -> None:
         self._checker, self._layer, self._corpus = checker, checker.layer, corpus or {}
-        self._pools: list[tuple[Any, Pool[W]]] = []
+        self._pools: list[tuple[Any, RunPool[W]]] = []
         alone = len(configs) == 1
-        faults = () if swarm is None else pace_of(self._layer).failures
-        self._failures: Failures[W] = Failures(faults, random)
+        faults = () if swarm is None else strategy_mix_of(self._layer).failures
+        self._failures: RequestFailureInjector[W] = RequestFailureInjector(faults, random)
         self._walks = [
             self._walk(config, random if alone else Random(random.getrandbits(32)))
             for config in configs
@@ -125,9 +127,9 @@ class Walks(Generic[W]):
     def learned(self) -> Corpus:
         """Return a corpus of paths to the coverage targets that were reached."""
         sections = {
-            shelf_of(self._layer, config): {
+            corpus_key(self._layer, config): {
                 target.name: [
-                    way_of(self._layer, run.actions)
+                    encode_actions(self._layer, run.actions)
                     for run in (min(runs, key=lambda run: len(run.actions)), runs[-1])
                 ]
                 for target, runs in pool.runs.items()
@@ -136,24 +138,24 @@ class Walks(Generic[W]):
             for config, pool in self._pools
             if pool.runs
         }
-        return merged({}, sections)
+        return merge_corpora({}, sections)
 
     def _walk(self, config: Any, random: Random) -> Iterator[Run[W]]:
-        pool: Pool[W] = Pool(random)
+        pool: RunPool[W] = RunPool(random)
         self._pools.append((config, pool))
-        runs = self._failures.noting(walk(self._checker, config, random, pool), pool)
+        runs = self._failures.noting(generate_runs(self._checker, config, random, pool), pool)
         start = None
-        for path in ways_in(self._corpus, self._layer, config):
+        for path in sequences_for(self._corpus, self._layer, config):
             start = start or Run(self._layer, config, self._checker)
             run = pool.follow(Run.resume(start), path)
             if not run.findings:
                 run.settle()
             yield run
-            yield from islice(runs, BETWEEN_WAYS)
+            yield from islice(runs, RUNS_BETWEEN_CORPUS_PATHS)
         yield from runs
 
     def _drawn(self, swarm: Callable[[Random], Any], random: Random) -> Iterator[Run[W]]:
         while True:
-            pool: Pool[W] = Pool(random)
-            runs = walk(self._checker, swarm(random), random, pool)
-            yield from islice(self._failures.noting(runs, pool), DRAWN_RUNS)
+            pool: RunPool[W] = RunPool(random)
+            runs = generate_runs(self._checker, swarm(random), random, pool)
+            yield from islice(self._failures.noting(runs, pool), RUNS_PER_DRAWN_CONFIG)

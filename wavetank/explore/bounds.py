@@ -12,23 +12,23 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from wavetank.explore.space import AtMost, Question, Some
+from wavetank.explore.space import ActionFilter, SearchProblem, StateBound
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Layer, Rule
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.traces.bounds import check_config
-from wavetank.traces.codec import build, plain
+from wavetank.traces.codec import from_json_data, to_json_data
 
-UNBOUNDED = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.pass_time")
+UNBOUNDED_ACTIONS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.pass_time")
 """Actions that no bound limits. A search excludes them unless the user requests them."""
 
 
-CLUSTERS = ("kube", "network", "full")
-SIZES = ("nodes", "replicas", "pods")
+CLUSTER_MODELS = ("kube", "network", "full")
+CLUSTER_SIZE_BOUNDS = ("nodes", "replicas", "pods")
 """Cluster size bounds: identical nodes, Deployment replicas, bare pods on the first node."""
 
-MEASURES: dict[str, Callable[[Any], int]] = {
+GROWTH_MEASURES: dict[str, Callable[[Any], int]] = {
     "objects": lambda plane: len(plane.store.keys),
     "seconds": lambda plane: plane.clock,
 }
@@ -37,7 +37,7 @@ the next.
 """
 
 
-def question_of(
+def build_search_problem(
     layer: Layer[Any],
     words: Sequence[str],
     invariants: Iterable[Invariant],
@@ -46,61 +46,72 @@ def question_of(
     only: Sequence[str] = (),
     also: Sequence[str] = (),
     config: Any = None,
-) -> Question:
+) -> SearchProblem:
     """Build a search problem by applying the bounds in ``words`` to ``config``.
 
     If ``config`` is None, the model's minimal configuration is used. ``without`` and ``only`` name
     action types, optionally narrowed by field values (``crash kept=part,everything``). ``also``
-    enables actions from :data:`UNBOUNDED`. Raises ``BadInput``.
+    enables actions from :data:`UNBOUNDED_ACTIONS`. Raises ``BadInput``.
     """
     plane = next((each.of for each in layer.components if each.name == "kube"), None)
-    growth_limits, words = _counts(words, MEASURES if plane else ())
-    config = bounded(layer, words, config)
+    growth_limits, words = _parse_counts(words, GROWTH_MEASURES if plane else ())
+    config = apply_bounds(layer, words, config)
     at_most = []
     for name, count in growth_limits.items():
         assert plane is not None
-        at_most.append(AtMost(name, count, _growth(name, plane, layer.start(config))))
-    filters = [_some(layer, "--without", each) for each in without]
-    wanted = {_some(layer, "--also", each).name for each in also}
+        at_most.append(
+            StateBound(name, count, _make_growth_measure(name, plane, layer.start(config)))
+        )
+    filters = [_parse_action_filter(layer, "--without", each) for each in without]
+    wanted = {_parse_action_filter(layer, "--also", each).name for each in also}
     wanted |= {"pass_until_due"} if "seconds" in growth_limits else set()
     names = {row.name for row in layer.rules if isinstance(row, Rule)} - wanted
-    left_out = [*filter(names.__contains__, UNBOUNDED), *(s.name for s in filters if not s.fields)]
+    left_out = [
+        *filter(names.__contains__, UNBOUNDED_ACTIONS),
+        *(s.name for s in filters if not s.fields),
+    ]
     filters = [each for each in filters if each.fields] + [
-        _some(layer, "--only", each) for each in only
+        _parse_action_filter(layer, "--only", each) for each in only
     ]
     for each in filters if layer.name == "raft" else ():  # other models create names at run time
-        _check_values(layer, config, each)
+        _check_filter_values(layer, config, each)
     kinds = tuple(dict.fromkeys(left_out))
-    return Question(layer, config, tuple(invariants), kinds, tuple(filters), tuple(at_most))
+    return SearchProblem(layer, config, tuple(invariants), kinds, tuple(filters), tuple(at_most))
 
 
-def _growth(name: str, plane: Callable[[Any], Any], start: Any) -> Callable[[Any], int]:
-    measure = MEASURES[name]
+def _make_growth_measure(
+    name: str, plane: Callable[[Any], Any], start: Any
+) -> Callable[[Any], int]:
+    measure = GROWTH_MEASURES[name]
     initial = measure(plane(start))
     return lambda world: measure(plane(world)) - initial
 
 
-def _counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str, int], list[str]]:
+def _parse_counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str, int], list[str]]:
     """Return the counts that ``words`` assign to ``names``, and the remaining words."""
     counts, others = {}, []
     for word in words:
         name, _, text = word.partition("=")
         if name not in names:
             others.append(word)
-        elif text.isascii() and text.isdigit() and len(text) <= (2 if name in SIZES else 9):
+        elif (
+            text.isascii()
+            and text.isdigit()
+            and len(text) <= (2 if name in CLUSTER_SIZE_BOUNDS else 9)
+        ):
             counts[name] = int(text)
         else:
-            raise BadInput(f"{shortened(word)}: expected a small whole number, as in {name}=2")
+            raise BadInput(f"{truncate_name(word)}: expected a small whole number, as in {name}=2")
     return counts, others
 
 
-def _some(layer: Layer[Any], option: str, text: str) -> Some:
+def _parse_action_filter(layer: Layer[Any], option: str, text: str) -> ActionFilter:
     name, *words = text.split() or [""]
     kinds: dict[str, Any] = {row.name: row.action for row in layer.rules if isinstance(row, Rule)}
     if name not in kinds:
         raise BadInput(
-            f"{option} {shortened(name)}: the {layer.name} world has no such action"
-            f"{nearest(name, kinds)}; `wavetank worlds` lists them"
+            f"{option} {truncate_name(name)}: the {layer.name} world has no such action"
+            f"{did_you_mean(name, kinds)}; `wavetank worlds` lists them"
         )
     known = attrs.fields_dict(kinds[name])
     assignments = [word.partition("=") for word in words]
@@ -112,24 +123,25 @@ def _some(layer: Layer[Any], option: str, text: str) -> Some:
         [],
     ):
         raise BadInput(
-            f"{option} {shortened(text)!r}: expected '{name} FIELD=VALUE,VALUE'; "
+            f"{option} {truncate_name(text)!r}: expected '{name} FIELD=VALUE,VALUE'; "
             f"its fields: {', '.join(known) or 'none'}"
         )
-    return Some(
+    return ActionFilter(
         name,
         tuple((f, tuple(values.split(","))) for f, _, values in assignments),
         option == "--only",
     )
 
 
-def _check_values(layer: Layer[Any], config: Any, action_filter: Some) -> None:
+def _check_filter_values(layer: Layer[Any], config: Any, action_filter: ActionFilter) -> None:
     row: Any = next(row for row in layer.rules if row.name == action_filter.name)
     domains = zip(attrs.fields_dict(row.action), row.domains(layer.start(config)), strict=True)
     for field, domain in domains:
         known = [str(value) for value in domain]
         if not set(dict(action_filter.fields).get(field, ())) <= set(known):
             raise BadInput(
-                f"{shortened(str(action_filter))}: expected as {field} some of {','.join(known)}"
+                f"{truncate_name(str(action_filter))}: "
+                f"expected as {field} some of {','.join(known)}"
             )
 
 
@@ -142,7 +154,7 @@ def small_config(layer: Layer[Any], **sizes: int) -> Any:
 
         raft = evolve(_small_raft(), members=1, proposals=0)
         return EtcdConfig(clients=1, requests=1, watches=0, keys=("a",), raft=raft)
-    if layer.name in CLUSTERS:
+    if layer.name in CLUSTER_MODELS:
         if layer.name != "full":
             default = layer.config()
             small = _small_cluster(default, **sizes)
@@ -177,21 +189,23 @@ def _small_raft() -> Any:
     return evolve(REPLICATION_ONLY, terms=1, proposals=1, link_capacity=2, faults=FrozenMap())
 
 
-def bounded(layer: Layer[Any], words: Iterable[str], config: Any = None) -> Any:
+def apply_bounds(layer: Layer[Any], words: Iterable[str], config: Any = None) -> Any:
     """Apply ``name=value`` bounds to ``config``, or to the model's minimal configuration.
 
     A name refers to a configuration field, a nested field (``raft.terms``, or ``terms`` if that is
     unambiguous), or a fault (``crash=1`` or ``crashes=1``). Raises ``BadInput``.
     """
     if config is None:
-        sizes, words = _counts(words, SIZES if layer.name in CLUSTERS else ())
+        sizes, words = _parse_counts(
+            words, CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ()
+        )
         config = small_config(layer, **sizes)
-    data = plain(config)
-    paths = dict(_places(layer, config))
+    data = to_json_data(config)
+    paths = dict(_bound_paths(layer, config))
     for word in words:
         name, equals, text = word.partition("=")
         if not equals or not text:
-            raise BadInput(f"{shortened(word)!r}: expected a bound like terms=2")
+            raise BadInput(f"{truncate_name(word)!r}: expected a bound like terms=2")
         for spelling in (
             name,
             name.replace("_", " "),
@@ -206,19 +220,20 @@ def bounded(layer: Layer[Any], words: Iterable[str], config: Any = None) -> Any:
             found = [name]
         if not found:
             raise BadInput(
-                f"{shortened(word)}: the {layer.name} world has no bound {shortened(name)!r}"
-                f"{nearest(name, [path.rpartition('.')[2] for path in paths])}; "
+                f"{truncate_name(word)}: the {layer.name} world "
+                f"has no bound {truncate_name(name)!r}"
+                f"{did_you_mean(name, [path.rpartition('.')[2] for path in paths])}; "
                 f"`wavetank worlds` lists them"
             )
         if len(found) > 1:
-            raise BadInput(f"{shortened(word)}: there are several: {', '.join(found)}")
-        _put(data, paths[found[0]], _value(text))
-    config = build(layer.config, data, "bounds", "$")
+            raise BadInput(f"{truncate_name(word)}: there are several: {', '.join(found)}")
+        _set_at_path(data, paths[found[0]], _parse_value(text))
+    config = from_json_data(layer.config, data, "bounds", "$")
     check_config(layer, config, "bounds")
     return config
 
 
-def _put(data: Any, path: tuple[str, ...], value: Any) -> None:
+def _set_at_path(data: Any, path: tuple[str, ...], value: Any) -> None:
     for part in path[:-1]:
         data = data[part]
     data[path[-1]] = value
@@ -228,12 +243,12 @@ def _has_effect(layer: Layer[Any], config: Any, path: tuple[str, ...]) -> bool:
     """Return False for a fault limit of a nested configuration that enables no rule."""
     if len(path) < 3 or path[-2] != "faults":
         return True
-    _put(data := plain(config), path, 1)
-    start = layer.start(build(layer.config, data, "bounds", "$"))
+    _set_at_path(data := to_json_data(config), path, 1)
+    start = layer.start(from_json_data(layer.config, data, "bounds", "$"))
     return any(row.fault == path[-1] and row.allowed(start) for row in layer.rules)
 
 
-def _value(text: str) -> Any:
+def _parse_value(text: str) -> Any:
     """Parse a bound's value as a boolean, None, an integer or else a string."""
     known = {"true": True, "false": False, "none": None}
     if text.lower() in known:
@@ -241,7 +256,7 @@ def _value(text: str) -> Any:
     return int(text) if text.isascii() and text.removeprefix("-").isdigit() else text
 
 
-def _places(
+def _bound_paths(
     layer: Layer[Any], config: Any, path: tuple[str, ...] = ()
 ) -> Iterator[tuple[str, tuple[str, ...]]]:
     """Yield the name of each available bound and its path in the serialized configuration.
@@ -258,4 +273,4 @@ def _places(
         elif not attrs.has(type(value)):
             yield f"{prefix}{name}", (*path, name)
         elif name != "flags":
-            yield from _places(layer, value, (*path, name))
+            yield from _bound_paths(layer, value, (*path, name))

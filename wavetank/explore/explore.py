@@ -10,32 +10,40 @@ from attrs import asdict, evolve, field, frozen
 
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
-from wavetank.explore.by_parts import ByParts
+from wavetank.explore.direct_space import DirectSpace, initial_search_state
 from wavetank.explore.fingerprints import collision_bound
-from wavetank.explore.liveness import Lively
-from wavetank.explore.own_code import look_at_field, own_files, unnoticed_look
-from wavetank.explore.plain import Plain, beginning
-from wavetank.explore.search import ALONE, NO_LIMITS, Limits, Means, Progress, Searched, search
+from wavetank.explore.liveness import LivenessSpace
+from wavetank.explore.memoized_space import MemoizedSpace
+from wavetank.explore.search import (
+    DEFAULT_OPTIONS,
+    NO_LIMITS,
+    ProgressCallback,
+    SearchLimits,
+    SearchOptions,
+    SearchResult,
+    search,
+)
 from wavetank.explore.search.checkpoint import Checkpoint
-from wavetank.explore.space import Broken, DoesNotApply, Question, Space
-from wavetank.explore.symmetry import Renamings, alike_in
+from wavetank.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
+from wavetank.explore.symmetry import Renamings, find_interchangeable_groups
+from wavetank.explore.user_code import find_field_access, find_undetectable_access, find_user_files
 from wavetank.invariants.checker import Checker
 from wavetank.model.digest import digest
 from wavetank.model.world import Action
-from wavetank.runs.failure import watched
 from wavetank.runs.run import Run
+from wavetank.runs.step_failures import hang_watchdog
 from wavetank.support.code_digest import code_digest
 from wavetank.support.errors import BadInput
-from wavetank.traces.codec import plain
-from wavetank.traces.record import trace_of
+from wavetank.traces.codec import to_json_data
+from wavetank.traces.record import build_trace
 from wavetank.traces.trace import Trace
 
-How = Literal["tables", "plain", "symmetry", "spot checks"]
-SYMMETRIC = ("symmetry", "spot checks")
+SearchMode = Literal["tables", "plain", "symmetry", "spot checks"]
+SYMMETRY_MODES = ("symmetry", "spot checks")
 
 
 @frozen
-class Method:
+class SearchMethod:
     """The optimizations and reductions of a search.
 
     - ``tables``: the kinds of transition table left to try (``group``, ``parts``); the first is in
@@ -52,7 +60,7 @@ class Method:
     given_up: list[str] = field(factory=list)
     spot_checks: bool = False
 
-    def without(self, what: str, why: str) -> Method:
+    def without(self, what: str, why: str) -> SearchMethod:
         """Return the method to try after a check of ``what`` has failed.
 
         If ``what`` is not in use, another reduction is dropped. Raises ``BadInput`` if none is
@@ -76,7 +84,7 @@ class Method:
 
 
 @frozen
-class Explored:
+class ExplorationResult:
     """The result of an exhaustive search.
 
     - ``question``: what was searched.
@@ -87,27 +95,27 @@ class Explored:
     - ``trace``: the counterexample, or None.
     """
 
-    question: Question
-    searched: Searched
+    question: SearchProblem
+    searched: SearchResult
     how: str
-    method: Method
+    method: SearchMethod
     renamings: int
     collision: float
     trace: Trace | None = None
 
 
 def explore(
-    question: Question,
+    question: SearchProblem,
     *,
     defect: Defect | None = None,
-    limits: Limits = NO_LIMITS,
+    limits: SearchLimits = NO_LIMITS,
     exact: bool = False,
-    how: How = "tables",
+    how: SearchMode = "tables",
     confluence: bool = False,
     liveness: bool = False,
-    means: Means = ALONE,
-    on_progress: Progress = lambda searched: None,
-) -> Explored:
+    means: SearchOptions = DEFAULT_OPTIONS,
+    on_progress: ProgressCallback = lambda searched: None,
+) -> ExplorationResult:
     """Search a state space, with ``defect`` injected if given.
 
     - ``exact``: compare whole states instead of fingerprints.
@@ -119,31 +127,46 @@ def explore(
     If a reduction fails its self-check, it is dropped and the search restarts. Raises ``BadInput``
     for incompatible options and for a checkpoint of a different search.
     """
-    _check(limits, means, how, exact=exact, confluence=confluence, liveness=liveness)
+    _check_options(limits, means, how, exact=exact, confluence=confluence, liveness=liveness)
     with put_back(defect), ExitStack() as stack:
-        method, checkpoint = _method(question, "plain" if liveness else how, confluence), None
+        method, checkpoint = (
+            _choose_method(question, "plain" if liveness else how, confluence),
+            None,
+        )
         if means.checkpoint is not None:
-            about = _about(question, defect) | {"options": [how, confluence, means.depth_first]}
+            about = _checkpoint_identity(question, defect) | {
+                "options": [how, confluence, means.depth_first]
+            }
             checkpoint = stack.enter_context(closing(Checkpoint(means.checkpoint, about)))
             checkpoint.method = checkpoint.method or asdict(method)
-            method = Method(**checkpoint.method)
+            method = SearchMethod(**checkpoint.method)
         if means.spill is not None:
             means.spill.mkdir(parents=True, exist_ok=True)
         while True:
             began = monotonic()
             try:
-                renamings = _renamings(question, method)
-                space = Lively(question) if liveness else _space(question, method, renamings)
+                renamings = _build_renamings(question, method)
+                space = (
+                    LivenessSpace(question)
+                    if liveness
+                    else _build_space(question, method, renamings)
+                )
                 extended = _with_verification(limits, checkpoint)
                 found = search(
                     space, extended, on_progress, means, exact=exact, checkpoint=checkpoint
                 )
                 loop: tuple[Action, ...] = ()
-                if found.way is None and isinstance(space, Lively) and (lasso := space.lasso()):
+                if (
+                    found.way is None
+                    and isinstance(space, LivenessSpace)
+                    and (lasso := space.lasso())
+                ):
                     found, loop = evolve(found, way=lasso[0]), lasso[1]
-                trace = None if found.way is None else _trace(question, found.way, loop, defect)
+                trace = (
+                    None if found.way is None else _build_trace(question, found.way, loop, defect)
+                )
                 break
-            except DoesNotApply as failed:
+            except ReductionFailed as failed:
                 method = method.without(failed.what, failed.why)
                 if checkpoint is not None:
                     checkpoint.begin_again(asdict(method))
@@ -153,10 +176,10 @@ def explore(
         found = _with_verification_remark(found, checkpoint)
     count = 1 if renamings is None else len(renamings.all)
     collision = 0.0 if exact else collision_bound(found.distinct, count)
-    return Explored(question, found, space.name, method, count, collision, trace)
+    return ExplorationResult(question, found, space.name, method, count, collision, trace)
 
 
-def _with_verification(limits: Limits, checkpoint: Checkpoint | None) -> Limits:
+def _with_verification(limits: SearchLimits, checkpoint: Checkpoint | None) -> SearchLimits:
     """Raise a limit on new states by the inherited states that are still to be re-verified."""
     if checkpoint is None or limits.places is None:
         return limits
@@ -164,7 +187,7 @@ def _with_verification(limits: Limits, checkpoint: Checkpoint | None) -> Limits:
     return evolve(limits, places=limits.places + left)
 
 
-def _with_verification_remark(found: Searched, checkpoint: Checkpoint) -> Searched:
+def _with_verification_remark(found: SearchResult, checkpoint: Checkpoint) -> SearchResult:
     verified = min(found.distinct, checkpoint.inherited)
     remark = (
         f"the checkpoint was made by wavetank {checkpoint.inherited_from}, so its search was "
@@ -173,12 +196,18 @@ def _with_verification_remark(found: Searched, checkpoint: Checkpoint) -> Search
     return evolve(found, remarks=[*found.remarks, remark], resumed=max(found.resumed, verified))
 
 
-def _check(
-    limits: Limits, means: Means, how: How, *, exact: bool, confluence: bool, liveness: bool
+def _check_options(
+    limits: SearchLimits,
+    means: SearchOptions,
+    how: SearchMode,
+    *,
+    exact: bool,
+    confluence: bool,
+    liveness: bool,
 ) -> None:
     shared = {"--workers": means.workers > 1, "--spill": means.spill}
     shared["--checkpoint"] = means.checkpoint
-    symmetry = {"--symmetry": how in SYMMETRIC}
+    symmetry = {"--symmetry": how in SYMMETRY_MODES}
     is_cut = means.depth_first and limits.depth is not None
     for is_asked, why, others in (
         (exact, "--exact keeps whole worlds in one process", shared | symmetry),
@@ -194,35 +223,39 @@ def _check(
                 raise BadInput(f"{why}; leave out {option}")
 
 
-def _start(question: Question) -> Any:
+def _initial_state(question: SearchProblem) -> Any:
     """Return the state where the search begins, or the initial state if its prefix has a
     violation.
     """
     try:
-        return beginning(question).world
-    except Broken:
+        return initial_search_state(question).world
+    except ViolationFound:
         return question.layer.start(question.config)
 
 
-def _method(question: Question, how: How, confluence: bool) -> Method:
+def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -> SearchMethod:
     """Return the method to try first."""
     layer = question.layer
     tables = ["group"] * (layer.name == "raft") + ["parts"] * bool(layer.parts)
-    method = Method([] if how == "plain" else tables, confluence=confluence)
+    method = SearchMethod([] if how == "plain" else tables, confluence=confluence)
     if confluence and "group" not in method.tables:
         method = method.without("confluence", "it is asked of the tables of the raft world")
-    if method.tables and (look := unnoticed_look(own_files(question))):
-        method = Method([], given_up=[f"without tables{' and confluence' * confluence}: {look}"])
-    if how not in SYMMETRIC:
+    if method.tables and (look := find_undetectable_access(find_user_files(question))):
+        method = SearchMethod(
+            [], given_up=[f"without tables{' and confluence' * confluence}: {look}"]
+        )
+    if how not in SYMMETRY_MODES:
         return method
     method = evolve(method, spot_checks=how == "spot checks")
-    start, names = _start(question), {rule.name for rule in question.rules}
-    alike = [symmetry for symmetry in layer.symmetries if alike_in(start, symmetry)]
+    start, names = _initial_state(question), {rule.name for rule in question.rules}
+    alike = [
+        symmetry for symmetry in layer.symmetries if find_interchangeable_groups(start, symmetry)
+    ]
     for symmetry in alike:
         method = evolve(method, symmetry=[*method.symmetry, symmetry.name])
         if by_name := names.intersection(symmetry.unless):
             method = method.without("symmetry", f"{min(by_name)} goes by their names")
-        elif look := look_at_field(own_files(question), symmetry.blurs):
+        elif look := find_field_access(find_user_files(question), symmetry.blurs):
             method = method.without("symmetry", look)
     if not alike:
         things = " or ".join(symmetry.name for symmetry in layer.symmetries)
@@ -231,28 +264,30 @@ def _method(question: Question, how: How, confluence: bool) -> Method:
     return method
 
 
-def _renamings(question: Question, method: Method) -> Renamings | None:
+def _build_renamings(question: SearchProblem, method: SearchMethod) -> Renamings | None:
     chosen = [each for each in question.layer.symmetries if each.name in method.symmetry]
     if not chosen:
         return None
-    return Renamings(question, _start(question), chosen, spot_checks=method.spot_checks)
+    return Renamings(question, _initial_state(question), chosen, spot_checks=method.spot_checks)
 
 
-def _space(question: Question, method: Method, renamings: Renamings | None) -> Space:
+def _build_space(
+    question: SearchProblem, method: SearchMethod, renamings: Renamings | None
+) -> StateSpace:
     if "group" in method.tables:
-        from wavetank.explore.raft.tables import Tables
+        from wavetank.explore.raft.raft_space import RaftSpace
 
-        return Tables(question, renamings, confluence=method.confluence)
-    return (ByParts if method.tables else Plain)(question, renamings)
+        return RaftSpace(question, renamings, confluence=method.confluence)
+    return (MemoizedSpace if method.tables else DirectSpace)(question, renamings)
 
 
-def _about(question: Question, defect: Defect | None) -> dict[str, Any]:
+def _checkpoint_identity(question: SearchProblem, defect: Defect | None) -> dict[str, Any]:
     """Return everything that the result of a search depends on, to identify its checkpoint."""
     further = [(bound.name, bound.most) for bound in question.at_most]
-    invariants, files = [inv.name for inv in question.invariants], own_files(question)
+    invariants, files = [inv.name for inv in question.invariants], find_user_files(question)
     sources = code_digest(("model", "invariants", "defects", "explore"), files)
     return {
-        "bounds": [question.layer.name, plain(question.config), further],
+        "bounds": [question.layer.name, to_json_data(question.config), further],
         "actions": repr((question.without, question.some, question.after)),
         "invariants": invariants,
         "defects": defect and defect.id,
@@ -261,13 +296,16 @@ def _about(question: Question, defect: Defect | None) -> dict[str, Any]:
     }
 
 
-def _trace(
-    question: Question, way: tuple[Action, ...], loop: tuple[Action, ...], defect: Defect | None
+def _build_trace(
+    question: SearchProblem,
+    way: tuple[Action, ...],
+    loop: tuple[Action, ...],
+    defect: Defect | None,
 ) -> Trace:
     """Run the path to a violation with the invariants checked again, and return its trace."""
     checker: Checker[Any] = Checker.of(question.layer, question.invariants)
-    with watched():
+    with hang_watchdog():
         run = Run(question.layer, question.config, checker)
         if not (run.findings or run.follow((*question.after, *way)) or run.settle(loop)):
-            raise DoesNotApply("tables", "what breaks in the search holds in a run")
-        return evolve(trace_of(run, defect, "explore", None), loop=loop)
+            raise ReductionFailed("tables", "what breaks in the search holds in a run")
+        return evolve(build_trace(run, defect, "explore", None), loop=loop)

@@ -18,16 +18,16 @@ from typing import Any, Generic, TypeVar
 
 import attrs
 
-from wavetank.explore.space import DoesNotApply
+from wavetank.explore.space import ReductionFailed
 from wavetank.model.frozen_list import FrozenList
 from wavetank.support.errors import BadInput
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
 
-ALL_BITS = (1 << 64) - 1
-_AS_THEY_ARE = frozenset((int, str, bool, float, bytes, NoneType))
-_KEPT_MOST = 100_000
+FINGERPRINT_MASK = (1 << 64) - 1
+_PRIMITIVE_TYPES = frozenset((int, str, bool, float, bytes, NoneType))
+_MAX_CACHED_HASHES = 100_000
 
 
 def collision_bound(places: int, renamings: int = 1) -> float:
@@ -45,7 +45,7 @@ class Fingerprinter:
         """Return the combined fingerprint of ``values``. Raises ``BadInput`` for a mutable
         value.
         """
-        if len(self._kept) > _KEPT_MOST:
+        if len(self._kept) > _MAX_CACHED_HASHES:
             self._kept.clear()
         return int(self._hashed(values)[:16], 16)
 
@@ -55,8 +55,8 @@ class Fingerprinter:
             return cached[1]
         kind = value.__class__
         parts = [
-            repr(part) if part.__class__ in _AS_THEY_ARE else self._hashed(part)
-            for part in _parts_of(kind)(value)
+            repr(part) if part.__class__ in _PRIMITIVE_TYPES else self._hashed(part)
+            for part in _parts_getter(kind)(value)
         ]
         if kind is frozenset:
             parts.sort()
@@ -67,7 +67,7 @@ class Fingerprinter:
 
 
 @cache
-def _parts_of(kind: Any) -> Callable[[Any], Any]:
+def _parts_getter(kind: Any) -> Callable[[Any], Any]:
     if issubclass(kind, Flag):
         return lambda value: (value.value,)  # a combination may have no name
     if issubclass(kind, Enum):
@@ -92,7 +92,7 @@ def _parts_of(kind: Any) -> Callable[[Any], Any]:
     return lambda value: [getattr(value, name) for name in names]
 
 
-class Numbers(Generic[K]):
+class Interner(Generic[K]):
     """Interning table: assigns each distinct value a consecutive id, from 0 to ``2 ** bits -
     1``.
     """
@@ -110,13 +110,13 @@ class Numbers(Generic[K]):
             number = self._of.setdefault(value, len(self.values))
             if number == len(self.values):
                 if number >= self._most:
-                    raise DoesNotApply("tables", f"a part has more than {self._most:,} values")
+                    raise ReductionFailed("tables", f"a part has more than {self._most:,} values")
                 self.values.append(value)
                 self._of_object[id(value)] = number
         return number
 
 
-class Table(dict[K, V]):
+class MemoTable(dict[K, V]):
     """A dict that computes and stores the value of a missing key on first lookup."""
 
     __slots__ = ("_make",)

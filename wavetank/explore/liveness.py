@@ -12,19 +12,19 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from wavetank.explore.direct_space import DirectSpace, SearchState
 from wavetank.explore.fingerprints import Fingerprinter
-from wavetank.explore.plain import Place, Plain
-from wavetank.explore.space import ASKED, Broken, Question
+from wavetank.explore.space import SAFETY_KINDS, SearchProblem, ViolationFound
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.world import Action, Schedule
-from wavetank.runs.calm import calm_down
-from wavetank.runs.loops import after, is_fault, owed
+from wavetank.runs.calm import run_calm_phase
+from wavetank.runs.fair_loops import apply_action, is_fault, pending_actions
 
-Way = tuple[Action, ...]
+ActionPath = tuple[Action, ...]
 
 
-class Node(NamedTuple):
+class GraphNode(NamedTuple):
     """A state in the graph of fault-free transitions.
 
     - ``leads``: the successor for each non-fault action that stays within the bounds.
@@ -34,12 +34,12 @@ class Node(NamedTuple):
     """
 
     leads: dict[Action, int]
-    owed: Way
+    owed: ActionPath
     is_missing: bool
     values: Hashable
 
 
-class Lively(Plain):
+class LivenessSpace(DirectSpace):
     """State space that records the transition graph for :meth:`lasso`.
 
     It uses no reductions, because none of them preserves cycles.
@@ -47,23 +47,23 @@ class Lively(Plain):
 
     name = "world by world, with fair rounds from each"
 
-    def __init__(self, question: Question) -> None:
+    def __init__(self, question: SearchProblem) -> None:
         super().__init__(question)
         eventually = question.of_kind(Kind.EVENTUALLY)
-        self.checker = Checker.of(question.layer, (*question.of_kind(*ASKED), *eventually))
+        self.checker = Checker.of(question.layer, (*question.of_kind(*SAFETY_KINDS), *eventually))
         self._patient: Checker[Any] = Checker.of(question.layer, eventually)
         self._ghosts = sorted({ghost.name for inv in eventually for ghost in inv.ghosts})
         self._fingerprint_of = Fingerprinter()
         self._settle: set[Hashable] = set()
-        self._late: tuple[int, Way] | None = None
-        self._graph: dict[int, Node] = {}
+        self._late: tuple[int, ActionPath] | None = None
+        self._graph: dict[int, GraphNode] = {}
         self._came: dict[int, tuple[int, Action] | None] = {}
 
-    def _name(self, place: Place) -> int:
+    def _name(self, place: SearchState) -> int:
         """Return a state's graph id. Monitors are excluded: they may keep counting in a cycle."""
         return self._fingerprint_of(place.world, *(place.ghosts[name] for name in self._ghosts))
 
-    def steps(self, place: Place) -> Iterator[tuple[Action, Place]]:
+    def steps(self, place: SearchState) -> Iterator[tuple[Action, SearchState]]:
         """Yield every enabled small step, and record it in the graph."""
         name, leads = self._name(place), {}
         self._came.setdefault(name, None)
@@ -73,7 +73,7 @@ class Lively(Plain):
             yield action, successor
         reached = self._patient.reached(place.world, place.readings)
         layer = self.question.layer
-        due = owed(layer, place.world)
+        due = pending_actions(layer, place.world)
         for action in due:
             if isinstance(layer.rule_of(action), Schedule):
                 leads[action] = self._name(self._after(place, action))
@@ -82,7 +82,7 @@ class Lively(Plain):
                     f"where {layer.name_of(action)} is due and beyond the bounds no other loop is "
                     "fair: there the layer's own order of the rounds was tried, and no other"
                 )
-        self._graph[name] = Node(
+        self._graph[name] = GraphNode(
             {
                 action: successor
                 for action, successor in leads.items()
@@ -93,7 +93,7 @@ class Lively(Plain):
             tuple(each.value for each in reached),
         )
 
-    def ask(self, places: Sequence[Place]) -> None:
+    def ask(self, places: Sequence[SearchState]) -> None:
         """Run the fair rounds from each state, once for all states that have the same future.
 
         A goal that is not reached in time, without the rounds repeating, is undecided. It is
@@ -109,14 +109,14 @@ class Lively(Plain):
             if shape in self._settle:
                 continue
             for path, start in (((), place), (round_actions, after_round)):
-                calm = calm_down(self._patient, start.readings, start.world)
+                calm = run_calm_phase(self._patient, start.readings, start.world)
                 if calm.verdict == "not_reached":
                     self._late = self._late or (self._name(place), path)
                 elif calm.findings:
-                    raise Broken(*path)
+                    raise ViolationFound(*path)
             self._settle.add(shape)
 
-    def _round(self, place: Place) -> tuple[Way, Place]:
+    def _round(self, place: SearchState) -> tuple[ActionPath, SearchState]:
         layer = self.question.layer
         done: list[Action] = []
         for action in layer.calm(place.world):
@@ -125,14 +125,16 @@ class Lively(Plain):
                 done.append(action)
         return tuple(done), place
 
-    def _after(self, place: Place, action: Action, done: Sequence[Action] = ()) -> Place:
+    def _after(
+        self, place: SearchState, action: Action, done: Sequence[Action] = ()
+    ) -> SearchState:
         try:
-            readings, world = after(self._patient, place.readings, place.world, action)
+            readings, world = apply_action(self._patient, place.readings, place.world, action)
         except Exception:  # replaying the counterexample reports the exception
-            raise Broken(*done, action) from None
-        return Place(world, readings.monitors, readings.ghosts)
+            raise ViolationFound(*done, action) from None
+        return SearchState(world, readings.monitors, readings.ghosts)
 
-    def lasso(self) -> tuple[Way, Way] | None:
+    def lasso(self) -> tuple[ActionPath, ActionPath] | None:
         """Return the path to the nearest fair cycle in which a goal is unmet or changes, and the
         cycle.
 
@@ -141,14 +143,16 @@ class Lively(Plain):
         """
         graph = self._graph
         order = {name: at for at, name in enumerate(self._came)}
-        components = [sorted(each, key=order.__getitem__) for each in _components(graph)]
+        components = [
+            sorted(each, key=order.__getitem__) for each in _strongly_connected_components(graph)
+        ]
         for names in sorted(components, key=lambda each: order[each[0]]):
-            loop = _fair_loop({name: graph[name] for name in names})
+            loop = _find_fair_loop({name: graph[name] for name in names})
             if loop:
                 return self._way_to(names[0]), loop
         return self._late and ((*self._way_to(self._late[0]), *self._late[1]), ())
 
-    def _way_to(self, name: int) -> Way:
+    def _way_to(self, name: int) -> ActionPath:
         path, parent = [], self._came.get(name)
         while parent is not None:
             path.append(parent[1])
@@ -156,7 +160,7 @@ class Lively(Plain):
         return tuple(reversed(path))
 
 
-def _fair_loop(component: dict[int, Node]) -> Way:
+def _find_fair_loop(component: dict[int, GraphNode]) -> ActionPath:
     """Return a fair cycle from the first node in which a goal is unmet or changes, or ``()``."""
     first, start = next(iter(component.items()))
     loop: list[tuple[int, Action, int]] = []
@@ -192,7 +196,7 @@ def _fair_loop(component: dict[int, Node]) -> Way:
     return tuple(action for _, action, _ in loop)
 
 
-def _components(graph: dict[int, Node]) -> Iterator[list[int]]:
+def _strongly_connected_components(graph: dict[int, GraphNode]) -> Iterator[list[int]]:
     """Yield the strongly connected components (Gabow, 2000), without recursion."""
     position: dict[int, int | None] = {}
     path: list[int] = []

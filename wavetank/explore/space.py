@@ -16,11 +16,11 @@ from attrs import evolve, frozen
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action, Layer, Rule
 
-ASKED = (Kind.ALWAYS, Kind.TRANSITION, Kind.HISTORY)
+SAFETY_KINDS = (Kind.ALWAYS, Kind.TRANSITION, Kind.HISTORY)
 """Invariant kinds that are checked during the search. ``liveness`` checks ``eventually`` ones."""
 
 
-class Broken(Exception):
+class ViolationFound(Exception):
     """Raised on an invariant violation. ``actions`` are the remaining steps to it, if known."""
 
     def __init__(self, *actions: Action) -> None:
@@ -28,7 +28,7 @@ class Broken(Exception):
         self.actions = actions
 
 
-class DoesNotApply(Exception):
+class ReductionFailed(Exception):
     """Raised when an optimization fails its self-check; the search restarts without ``what``."""
 
     def __init__(self, what: Literal["tables", "symmetry", "confluence"], why: str) -> None:
@@ -37,7 +37,7 @@ class DoesNotApply(Exception):
 
 
 @frozen
-class Some:
+class ActionFilter:
     """A filter for the actions of type ``name`` whose ``fields`` have one of the given string
     values.
 
@@ -58,7 +58,7 @@ class Some:
 
 
 @frozen
-class AtMost:
+class StateBound:
     """A bound outside the configuration: steps after which ``of(world) > most`` are not taken."""
 
     name: str
@@ -67,7 +67,7 @@ class AtMost:
 
 
 @frozen
-class Question:
+class SearchProblem:
     """A search problem.
 
     - ``layer``, ``config``: the model and its configuration.
@@ -82,8 +82,8 @@ class Question:
     config: Any
     invariants: tuple[Invariant, ...]
     without: tuple[str, ...] = ()
-    some: tuple[Some, ...] = ()
-    at_most: tuple[AtMost, ...] = ()
+    some: tuple[ActionFilter, ...] = ()
+    at_most: tuple[StateBound, ...] = ()
     after: tuple[Action, ...] = ()
 
     @property
@@ -93,7 +93,7 @@ class Question:
         """
         start = self.layer.start(self.config)
         return tuple(
-            _narrowed(rule, [some for some in self.some if some.name == rule.name])
+            _apply_filters(rule, [some for some in self.some if some.name == rule.name])
             for rule in self.layer.rules
             if isinstance(rule, Rule) and rule.name not in self.without and rule.allowed(start)
         )
@@ -103,7 +103,7 @@ class Question:
         return tuple(inv for inv in self.invariants if inv.kind in kinds)
 
 
-def _narrowed(rule: Rule[Any], filters: list[Some]) -> Rule[Any]:
+def _apply_filters(rule: Rule[Any], filters: list[ActionFilter]) -> Rule[Any]:
     wanted = {True} if any(choice.only for choice in filters) else set()
 
     def why_not(world: Any, action: Action) -> str | None:
@@ -113,7 +113,7 @@ def _narrowed(rule: Rule[Any], filters: list[Some]) -> Rule[Any]:
     return evolve(rule, why_not=why_not) if filters else rule
 
 
-class Space(ABC):
+class StateSpace(ABC):
     """A state space: hashable search states and the transitions between them.
 
     - ``name``: a description of the search method.
@@ -133,25 +133,27 @@ class Space(ABC):
 
     @abstractmethod
     def first(self) -> Any:
-        """Return the state in which the search starts. Raises :class:`Broken`."""
+        """Return the state in which the search starts. Raises :class:`ViolationFound`."""
 
     @abstractmethod
     def steps(self, place: Any) -> Iterator[tuple[Action, Any]]:
-        """Yield each action and its successor. Raises :class:`Broken` with a violating action."""
+        """Yield each action and its successor. Raises :class:`ViolationFound` with a violating
+        action.
+        """
 
     @abstractmethod
     def fingerprints(self, places: Sequence[Any]) -> list[int]:
         """Return a 64-bit fingerprint of each state, equal across processes and merged states."""
 
     def after(self, places: Sequence[Any]) -> list[list[Any]]:
-        """Return the successors of each state. Raises :class:`Broken`."""
+        """Return the successors of each state. Raises :class:`ViolationFound`."""
         return [[then for _, then in self.steps(place)] for place in places]
 
     def ask(self, places: Sequence[Any]) -> None:  # noqa: B027 (most check during a step)
-        """Run the checks that apply to states, once for each. Raises :class:`Broken`."""
+        """Run the checks that apply to states, once for each. Raises :class:`ViolationFound`."""
 
     def look_again(self, place: Any) -> None:  # noqa: B027
-        """Cross-check a sampled state by an independent method. Raises :class:`DoesNotApply`."""
+        """Cross-check a sampled state by an independent method. Raises :class:`ReductionFailed`."""
 
     def in_full(self, way: tuple[Action, ...]) -> tuple[Action, ...]:
         """Return the path to a violation with the steps that a reduction skipped filled in."""

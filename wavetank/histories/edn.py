@@ -13,18 +13,18 @@ from typing import Any
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|[\[\](){}]|[^\s,\[\](){}"]+')
 _CLOSING = {"[": "]", "(": ")", "{": "}"}
 
-DEPTH_MOST = 100
+MAX_DEPTH = 100
 
 
-def forms(text: str) -> Iterator[Any]:
+def parse_edn(text: str) -> Iterator[Any]:
     """Yield the top-level values in a text. Raises ``ValueError`` for unbalanced brackets."""
     inside: list[tuple[str, list[Any]]] = []
     for token in _TOKEN.findall(text):
         value = None if token in ("nil", "null") else token
         if token in _CLOSING:
             inside.append((_CLOSING[token], []))
-            if len(inside) > DEPTH_MOST:
-                raise ValueError(f"more than {DEPTH_MOST} brackets are open")
+            if len(inside) > MAX_DEPTH:
+                raise ValueError(f"more than {MAX_DEPTH} brackets are open")
             continue
         if token in "])}":
             if not inside or inside[-1][0] != token:
@@ -40,8 +40,8 @@ def forms(text: str) -> Iterator[Any]:
         raise ValueError(f"{inside[-1][0]} is missing")
 
 
-def written(value: Any) -> str:
+def format_edn(value: Any) -> str:
     """Format a parsed value as EDN, for example ``[1 nil]``."""
     if isinstance(value, tuple):
-        return f"[{' '.join(map(written, value))}]"
+        return f"[{' '.join(map(format_edn, value))}]"
     return "nil" if value is None else str(value)

@@ -15,10 +15,10 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.histories.edn import forms, written
-from wavetank.invariants.histories.models import REGISTER, STORE, TEXTS
-from wavetank.invariants.histories.recorded import Operation, Specification
-from wavetank.support.errors import BadInput, shortened
+from wavetank.histories.edn import format_edn, parse_edn
+from wavetank.invariants.histories.offline import Operation, Specification
+from wavetank.invariants.histories.specifications import REGISTER_SPEC, STORE_SPEC, TEXT_SPEC
+from wavetank.support.errors import BadInput, truncate_name
 
 LOG_LINE = re.compile(r"(?:.*?jepsen\.util\b[\s:-]*?\s)?(:?\w+)\s+:(\w+)\s+:([\w-]+)\s+(.*)")
 OTHER_LOG_LINE = re.compile(r"(?!.*jepsen\.util)(?:\S+ \S+\s+)?(?:INFO|WARN|DEBUG|ERROR)\s")
@@ -51,10 +51,10 @@ class _Line:
 
 def read_history(path: Path) -> History:
     """Read a history file. Raises ``BadInput`` with the file and line if it is invalid."""
-    return history_of(text_of(path), str(path))
+    return parse_history(read_text(path), str(path))
 
 
-def text_of(path: Path) -> str:
+def read_text(path: Path) -> str:
     """Return the text of a file. Raises ``BadInput`` if it cannot be read as UTF-8."""
     try:
         return path.read_text(encoding="utf-8-sig")
@@ -62,9 +62,9 @@ def text_of(path: Path) -> str:
         raise BadInput(f"{path}: cannot be read: {error}") from None
 
 
-def history_of(text: str, where: str) -> History:
+def parse_history(text: str, where: str) -> History:
     """Parse a history. ``where`` names its source in error messages."""
-    lines = list(_lines(text, where))
+    lines = list(_parse_lines(text, where))
     if not lines:
         raise BadInput(
             f"{where}: no operations; expected Jepsen log lines, EDN maps or JSON objects"
@@ -72,12 +72,12 @@ def history_of(text: str, where: str) -> History:
     calls = [line for line in lines if line.type == "invoke"]
     kinds = {line.f for line in calls}
     if "txn" in kinds:
-        return History(tuple(_paired(lines, where, _transaction)), STORE)
+        return History(tuple(_pair_operations(lines, where, _parse_transaction)), STORE_SPEC)
     if any(map(_must_be_keyed, calls)):
-        lines = [_keyed(line, where) for line in lines]
+        lines = [_split_key(line, where) for line in lines]
     if kinds & {"get", "put", "append"}:
-        return History(tuple(_paired(lines, where, _text)), TEXTS)
-    return History(tuple(_paired(lines, where, _register)), REGISTER)
+        return History(tuple(_pair_operations(lines, where, _parse_string_operation)), TEXT_SPEC)
+    return History(tuple(_pair_operations(lines, where, _parse_register_operation)), REGISTER_SPEC)
 
 
 def _is_row(value: Any, length: int) -> bool:
@@ -94,18 +94,18 @@ def _must_be_keyed(call: _Line) -> bool:
     )
 
 
-def _keyed(line: _Line, where: str) -> _Line:
+def _split_key(line: _Line, where: str) -> _Line:
     if line.type in ("info", "fail"):
         return line
     if not _is_row(line.value, 2):
         raise BadInput(
-            f"{where}: line {line.number}: {line.f} {shortened(written(line.value))}: "
+            f"{where}: line {line.number}: {line.f} {truncate_name(format_edn(line.value))}: "
             "expected [key value], as in other lines"
         )
-    return evolve(line, key=written(line.value[0]), value=line.value[1])
+    return evolve(line, key=format_edn(line.value[0]), value=line.value[1])
 
 
-def _elements(text: str, where: str) -> list[str]:
+def _split_json_array(text: str, where: str) -> list[str]:
     """Return the elements of a JSON array, each as one line of JSON."""
     try:
         return [json.dumps(each) for each in json.loads(text)]
@@ -113,48 +113,50 @@ def _elements(text: str, where: str) -> list[str]:
         raise BadInput(f"{where}: no JSON: {error}") from None
 
 
-def _lines(text: str, where: str) -> Iterator[_Line]:
-    rows = _elements(text, where) if JSON_ARRAY.match(text) else text.splitlines()
+def _parse_lines(text: str, where: str) -> Iterator[_Line]:
+    rows = _split_json_array(text, where) if JSON_ARRAY.match(text) else text.splitlines()
     for number, line in enumerate(map(str.strip, rows), 1):
         if line in ("", *"[]()") or ":process :nemesis" in line or OTHER_LOG_LINE.match(line):
             continue
         try:
-            read = _line(line, number)
+            read = _parse_line(line, number)
         except (ValueError, RecursionError) as error:
             raise BadInput(f"{where}: line {number}: {error}") from None
         if read is not None:
             yield read
 
 
-def _line(line: str, number: int) -> _Line | None:
+def _parse_line(line: str, number: int) -> _Line | None:
     if JSON_OBJECT.match(line):
-        read = _from_json(line, number)
+        read = _parse_json_line(line, number)
         return None if read.process == "nemesis" else read
     if found := EDN_MAP.fullmatch(line):
-        return _from_edn(found[1], number)
+        return _parse_edn_line(found[1], number)
     if found := LOG_LINE.match(line):
         process, kind, f, rest = found.groups()
         if process == ":nemesis":  # nemesis events have no fixed format
             return None
         value, _, error = rest.partition("\t")
-        return _Line(number, process, kind, f, "", next(forms(value), None), bool(error))
+        return _Line(number, process, kind, f, "", next(parse_edn(value), None), bool(error))
     raise ValueError(
         "expected a Jepsen log line (INFO jepsen.util - 0 :invoke :read nil), "
         "an EDN map or a JSON object"
     )
 
 
-def _from_edn(text: str, number: int) -> _Line:
+def _parse_edn_line(text: str, number: int) -> _Line:
     """Parse an EDN map such as ``{:type :invoke, :f :write, :value 3, :process 0}``."""
-    row, *more = forms(text)
+    row, *more = parse_edn(text)
     if more or len(row) % 2:
         raise ValueError("expected one EDN map a line, with a value for each field")
     fields = dict(zip(row[::2], row[1::2], strict=True))
     for name in (":process", ":type", ":f"):
         if name not in fields:
             raise ValueError(f"the field {name} is missing")
-    process, kind, f = (written(fields[n]).removeprefix(":") for n in (":process", ":type", ":f"))
-    key = written(fields.get(":key", ""))
+    process, kind, f = (
+        format_edn(fields[n]).removeprefix(":") for n in (":process", ":type", ":f")
+    )
+    key = format_edn(fields.get(":key", ""))
     return _Line(number, process, kind, f, key, fields.get(":value"), bool(fields.get(":error")))
 
 
@@ -164,7 +166,7 @@ def _as_edn(value: Any) -> Any:
     return None if value is None else json.dumps(value)
 
 
-def _from_json(line: str, number: int) -> _Line:
+def _parse_json_line(line: str, number: int) -> _Line:
     """Parse ``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2], "key": "k"}``."""
     try:
         event = json.loads(line)
@@ -185,7 +187,7 @@ def _from_json(line: str, number: int) -> _Line:
     )
 
 
-def _paired(lines: list[_Line], where: str, read: Any) -> list[Operation]:
+def _pair_operations(lines: list[_Line], where: str, read: Any) -> list[Operation]:
     """Pair each invocation with its completion, by process. Failed reads and writes are dropped."""
     operations: list[Operation | None] = []
     pending: dict[str, int] = {}
@@ -223,7 +225,7 @@ def _paired(lines: list[_Line], where: str, read: Any) -> list[Operation]:
     return [operation for operation in operations if operation is not None]
 
 
-def _register(line: _Line, where: str) -> tuple[Any, Any]:
+def _parse_register_operation(line: _Line, where: str) -> tuple[Any, Any]:
     """Return the request and result of a register operation."""
     if line.f == "read":
         return ("read",), line.value
@@ -233,7 +235,7 @@ def _register(line: _Line, where: str) -> tuple[Any, Any]:
         words = line.value if isinstance(line.value, tuple) else ()
         if line.type == "invoke" and len(words) != 2:
             raise BadInput(
-                f"{where}: line {line.number}: cas {shortened(written(line.value))}: "
+                f"{where}: line {line.number}: cas {truncate_name(format_edn(line.value))}: "
                 f"expected two values, the old and the new"
             )
         return ("cas", *words), True
@@ -243,45 +245,47 @@ def _register(line: _Line, where: str) -> tuple[Any, Any]:
     )
 
 
-def _transaction(line: _Line, where: str) -> tuple[Any, Any]:
+def _parse_transaction(line: _Line, where: str) -> tuple[Any, Any]:
     """Return the request and the values read of ``txn [[:r x nil] [:w y 1]]``."""
     rows = line.value if line.f == "txn" and isinstance(line.value, tuple) else (None,)
     parts = [
-        (written(row[0]).strip(':"'), written(row[1]), row[2]) for row in rows if _is_row(row, 3)
+        (format_edn(row[0]).strip(':"'), format_edn(row[1]), row[2])
+        for row in rows
+        if _is_row(row, 3)
     ]
     if len(parts) < len(rows) or any(kind not in ("r", "w", "append") for kind, _, _ in parts):
         raise BadInput(
-            f"{where}: line {line.number}: {line.f} {shortened(written(line.value))}: "
+            f"{where}: line {line.number}: {line.f} {truncate_name(format_edn(line.value))}: "
             "expected txn [[:r key nil] [:w key value] [:append key value]]"
         )
     found = tuple(value or None for kind, _, value in parts if kind == "r")
     return ("txn", *(part[:2] if part[0] == "r" else part for part in parts)), found or True
 
 
-def _text(line: _Line, where: str) -> tuple[Any, Any]:
+def _parse_string_operation(line: _Line, where: str) -> tuple[Any, Any]:
     """Return the request and result of a string operation (get, put or append)."""
     at = f"{where}: line {line.number}"
     if line.f not in ("get", "put", "append"):
         raise BadInput(f"{at}: a text has no operation :{line.f}; there are: get, put, append")
-    text = '""' if line.value is None else written(line.value)
+    text = '""' if line.value is None else format_edn(line.value)
     if not text.startswith('"'):
-        raise BadInput(f"{at}: {line.f} {shortened(text)}: expected a text in quotes")
+        raise BadInput(f"{at}: {line.f} {truncate_name(text)}: expected a text in quotes")
     value = text[1:-1]
     return (("get",), value) if line.f == "get" else ((line.f, value), True)
 
 
-def sentence(operation: Operation) -> str:
+def describe_operation(operation: Operation) -> str:
     """Describe an operation, for example ``process 3: cas 1 4 -> False``."""
-    words = " ".join(map(written, operation.request))
+    words = " ".join(map(format_edn, operation.request))
     about = f" of {operation.key}" if operation.key else ""
     result = "no answer" if operation.returned is None else operation.result
     suffix = (
-        "" if result is True else f" -> {'nothing' if result in (None, '') else written(result)}"
+        "" if result is True else f" -> {'nothing' if result in (None, '') else format_edn(result)}"
     )
     return f"process {operation.client}: {words}{about}{suffix}"
 
 
-def drawn(operations: Sequence[Operation]) -> Iterator[str]:
+def draw_timeline(operations: Sequence[Operation]) -> Iterator[str]:
     """Yield a timeline with one bar per operation, from invocation to response."""
     ends = sorted({t for each in operations for t in (each.called, each.returned) if t is not None})
     place = {time: 3 * number for number, time in enumerate(ends)}
@@ -292,4 +296,4 @@ def drawn(operations: Sequence[Operation]) -> Iterator[str]:
         bar = (
             f"{' ' * first}|{'-' * max(0, last - first - 1)}{'>' if each.returned is None else '|'}"
         )
-        yield f"{bar:{width}} {sentence(each)}"
+        yield f"{bar:{width}} {describe_operation(each)}"

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from attrs import evolve, frozen
 
-from wavetank.runs.normal_form import unnumbered
+from wavetank.runs.normal_form import strip_numbers
 from wavetank.traces.trace import Trace
 
 
@@ -38,14 +38,14 @@ class Cause:
         pattern must be a subset of the other.
         """
         own_types, other_types = set(self.pattern), set(other.pattern)
-        is_same_message = unnumbered(self.trace.evidence) == unnumbered(other.trace.evidence)
+        is_same_message = strip_numbers(self.trace.evidence) == strip_numbers(other.trace.evidence)
         return self.trace.invariant == other.trace.invariant and (
             own_types == other_types
             or (is_same_message and (own_types < other_types or other_types < own_types))
         )
 
 
-def grouped(found: Iterable[Cause]) -> tuple[Cause, ...]:
+def group_by_cause(found: Iterable[Cause]) -> tuple[Cause, ...]:
     """Merge similar findings into one cause each, in the order in which they were first found."""
     groups: list[Cause] = []
     for cause in found:

@@ -19,46 +19,51 @@ from attrs import field, frozen
 
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
-from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of
-from wavetank.drivers.random_walk import episodes
-from wavetank.drivers.walks import Walks, pace_of
+from wavetank.drivers.corpus import Corpus, corpus_key, encode_actions, merge_corpora
+from wavetank.drivers.random_walk import generate_episodes
+from wavetank.drivers.walks import MultiConfigWalk, strategy_mix_of
 from wavetank.hunts import WALK
 from wavetank.hunts.budget import Budget
-from wavetank.hunts.causes import Cause, grouped
+from wavetank.hunts.causes import Cause, group_by_cause
 from wavetank.hunts.other_drivers import DRIVERS
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import Invariant
+from wavetank.invariants.plurals import format_count
 from wavetank.model.world import Layer
-from wavetank.runs.failure import HANGS_AFTER, NO_STEP_HANGS, SURELY_HANGS_AFTER, watched
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
-from wavetank.traces.record import trace_of
+from wavetank.runs.step_failures import (
+    HANG_TIMEOUT,
+    KNOWN_HANG_TIMEOUT,
+    NO_STEP_HANGS,
+    hang_watchdog,
+)
+from wavetank.traces.record import build_trace
 from wavetank.traces.trace import Trace
 
-EARLY = 4000
+EARLY_STEPS = 4000
 """Number of initial steps during which a hunt runs twice the usual share of calm phases."""
 
-POLISH_STEPS = 10_000
-POLISH_STEPS_EACH = 500
-POLISH_SHRINKS = 6
+MAX_POLISH_STEPS = 10_000
+POLISH_STEPS_PER_ACTION = 500
+MAX_POLISH_SHRINKS = 6
 """Limits on the search for a shorter counterexample of the same invariant after shrinking: total
 steps, steps per action of the shrunk trace, and further counterexamples to shrink.
 """
 
-LEARN_EVERY = 30.0
+CORPUS_REPORT_SECONDS = 30.0
 """Seconds between reports of new corpus entries."""
 
-SHRINK_LEAST = 3.0
-CANONICAL_LEAST = 1.0
+MIN_SHRINK_SECONDS = 3.0
+MIN_CANONICALIZE_SECONDS = 1.0
 """Minimum seconds for shrinking and for canonicalizing, even if the budget is already spent."""
 
-HANG_SHRINK_MOST = 8.0
+MAX_HANG_SHRINK_SECONDS = 8.0
 """Maximum seconds to shrink a run that ends in a hanging step; each attempt takes seconds."""
 
 
 @frozen
-class Progress:
+class HuntProgress:
     """A progress report of a hunt.
 
     - ``episodes``, ``steps``, ``seconds``: runs, steps and elapsed time so far.
@@ -132,7 +137,7 @@ class HuntResult:
 
 
 @frozen
-class Ground:
+class HuntOptions:
     """Options of a hunt, in addition to its main configuration.
 
     - ``variants``: more configurations to alternate between; ``names`` names the leading ones.
@@ -165,8 +170,8 @@ def hunt(
     seed: int,
     defect: Defect | None = None,
     findings_max: int = 1,
-    on_progress: Callable[[Progress], None] = lambda progress: None,
-    ground: Ground | None = None,
+    on_progress: Callable[[HuntProgress], None] = lambda progress: None,
+    ground: HuntOptions | None = None,
     samples: int = 1,
 ) -> HuntResult:
     """Search until ``findings_max`` different invariants are violated or the budget is spent.
@@ -175,8 +180,8 @@ def hunt(
     be found; its findings are grouped by cause. A hanging step ends the hunt, because it would hang
     again for seconds each time.
     """
-    with put_back(defect), watched():
-        return _Hunt(layer, ground or Ground(), budget, seed, defect, on_progress).go(
+    with put_back(defect), hang_watchdog():
+        return _Hunt(layer, ground or HuntOptions(), budget, seed, defect, on_progress).go(
             config, Checker.of(layer, invariants), findings_max, samples
         )
 
@@ -187,11 +192,11 @@ class _Hunt:
     def __init__(
         self,
         layer: Layer[Any],
-        ground: Ground,
+        ground: HuntOptions,
         budget: Budget,
         seed: int,
         defect: Defect | None,
-        on_progress: Callable[[Progress], None],
+        on_progress: Callable[[HuntProgress], None],
     ) -> None:
         self.layer, self.ground, self.budget = layer, ground, budget
         self.seed, self.defect, self.on_progress = seed, defect, on_progress
@@ -228,7 +233,7 @@ class _Hunt:
         configs = (config, *ground.variants)
         try:
             for _ in range(findings_max):
-                walks = Walks(checker, configs, random, ground.swarm, ground.corpus)
+                walks = MultiConfigWalk(checker, configs, random, ground.swarm, ground.corpus)
                 violated = self._until_broken(
                     self._runs(checker, config, walks, random), walks, samples
                 )
@@ -264,16 +269,16 @@ class _Hunt:
         )
 
     def _runs(
-        self, checker: Checker[Any], config: Any, walks: Walks[Any], random: Random
+        self, checker: Checker[Any], config: Any, walks: MultiConfigWalk[Any], random: Random
     ) -> Iterator[Run[Any]]:
         if self.ground.driver != WALK:
             drive = DRIVERS[self.ground.driver]
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
-        calm_steps, share = 0, pace_of(self.layer).calm
+        calm_steps, share = 0, strategy_mix_of(self.layer).calm
         for run in chain(self.ground.first(checker), walks):
             self.count(run)
-            is_due = calm_steps <= share * (self.steps + min(self.steps, EARLY))
+            is_due = calm_steps <= share * (self.steps + min(self.steps, EARLY_STEPS))
             if is_due and not run.findings and run.calm is None:
                 run.settle()
                 calm_steps += len(run.calm.actions) if run.calm else 0
@@ -281,7 +286,7 @@ class _Hunt:
             yield run
 
     def _until_broken(
-        self, runs: Iterator[Run[Any]], walks: Walks[Any], samples: int
+        self, runs: Iterator[Run[Any]], walks: MultiConfigWalk[Any], samples: int
     ) -> Invariant | None:
         """Return the first invariant violated ``samples`` times, or None if the budget ends
         first.
@@ -297,28 +302,28 @@ class _Hunt:
                 ):
                     self.broken[violated.name] += 1
                     if self.ground.corpus is not None:
-                        entry = {violated.name: [way_of(self.layer, run.actions)]}
-                        corpus = merged(corpus, {shelf_of(self.layer, run.config): entry})
-                    is_easy = self.ground.driver == WALK and self.steps < POLISH_STEPS
+                        entry = {violated.name: [encode_actions(self.layer, run.actions)]}
+                        corpus = merge_corpora(corpus, {corpus_key(self.layer, run.config): entry})
+                    is_easy = self.ground.driver == WALK and self.steps < MAX_POLISH_STEPS
                     self._keep(run, polished=samples == 1 and is_easy and self.ground.polishes)
                     if self.broken[violated.name] == samples or violated is NO_STEP_HANGS:
                         return violated
                 if self.spent() or self.interrupted:
                     break
-                if self.seconds > last_report + LEARN_EVERY:
+                if self.seconds > last_report + CORPUS_REPORT_SECONDS:
                     last_report = self.seconds
                     self._learn(walks, corpus)
             return None
         finally:
             self._learn(walks, corpus)
 
-    def _learn(self, walks: Walks[Any], corpus: Corpus) -> None:
+    def _learn(self, walks: MultiConfigWalk[Any], corpus: Corpus) -> None:
         if self.ground.corpus is not None:
-            self.learned = merged(merged(self.learned, walks.learned()), corpus)
+            self.learned = merge_corpora(merge_corpora(self.learned, walks.learned()), corpus)
             self._tell(learned=self.learned)
 
     def _tell(self, **updates: Any) -> None:
-        self.on_progress(Progress(self.episodes, self.steps, self.seconds, **updates))
+        self.on_progress(HuntProgress(self.episodes, self.steps, self.seconds, **updates))
 
     def _tick_off(self, run: Run[Any]) -> None:
         """Record which of the coverage targets possible in the run's configuration it reached."""
@@ -347,32 +352,32 @@ class _Hunt:
         hangs = run.findings[0].invariant is NO_STEP_HANGS
         driver = "random walk" if self.ground.driver == WALK else self.ground.driver
         if self.ground.shrinks and not hangs:
-            self._tell(found=trace_of(run, self.defect, driver, self.seed), is_raw=True)
-        until = max(self.budget.seconds or inf, self.seconds + SHRINK_LEAST)
+            self._tell(found=build_trace(run, self.defect, driver, self.seed), is_raw=True)
+        until = max(self.budget.seconds or inf, self.seconds + MIN_SHRINK_SECONDS)
         if hangs:
-            until = min(until, self.seconds + HANG_SHRINK_MOST)
+            until = min(until, self.seconds + MAX_HANG_SHRINK_SECONDS)
 
         def enough() -> bool:
             return self.seconds >= until or not self.ground.shrinks
 
         def shrinking(length: int) -> None:
-            self._tell(doing=f"shrinking to {counted(length, 'step')}")
+            self._tell(doing=f"shrinking to {format_count(length, 'step')}")
 
-        with watched(SURELY_HANGS_AFTER if hangs else HANGS_AFTER):
+        with hang_watchdog(KNOWN_HANG_TIMEOUT if hangs else HANG_TIMEOUT):
             shrunk = shrink(run, on_progress=shrinking, enough=enough)
             best, self.interrupted = shrunk.run, shrunk.interrupted
             if self.interrupted or (shrunk.out_of_time and len(best.actions) > 1):
                 self.long.append(best.findings[0].invariant.name)
             elif not hangs:  # these passes would hang for seconds again
                 best = self._polish(best, shrinking, enough) if polished else best
-                until = max(until, self.seconds + CANONICAL_LEAST)
+                until = max(until, self.seconds + MIN_CANONICALIZE_SECONDS)
                 if not self.interrupted:
                     shrunk = shrink(best, on_progress=shrinking, enough=enough, canonical=True)
                     best, self.interrupted = shrunk.run, shrunk.interrupted
-            trace = trace_of(best, self.defect, driver, self.seed)
+            trace = build_trace(best, self.defect, driver, self.seed)
         named = zip(self.ground.names, self.ground.variants, strict=False)
         variant = next((name for name, config in named if config is run.config), "")
-        self.causes = grouped((*self.causes, Cause(trace, variant)))
+        self.causes = group_by_cause((*self.causes, Cause(trace, variant)))
         if self.causes[-1].trace is trace:
             self._tell(found=trace)
 
@@ -386,10 +391,10 @@ class _Hunt:
         """
         invariant = best.findings[0].invariant
         checker = Checker.of(self.layer, (invariant,))
-        steps, shrinks_left = 0, POLISH_SHRINKS
-        max_steps = min(POLISH_STEPS, POLISH_STEPS_EACH * len(best.actions))
+        steps, shrinks_left = 0, MAX_POLISH_SHRINKS
+        max_steps = min(MAX_POLISH_STEPS, POLISH_STEPS_PER_ACTION * len(best.actions))
         try:
-            for run in episodes(self.layer, best.config, checker, Random(self.seed + 1)):
+            for run in generate_episodes(self.layer, best.config, checker, Random(self.seed + 1)):
                 steps += len(run.actions) - run.inherited
                 if run.findings:
                     shrinks_left -= 1

@@ -15,21 +15,21 @@ from attrs import asdict, evolve, field, frozen
 from attrs.validators import instance_of
 
 from wavetank.defects.defect import Anomaly
-from wavetank.explore.own_code import own_files
-from wavetank.hunts.fault_choice import spared, striking
+from wavetank.explore.user_code import find_user_files
+from wavetank.hunts.fault_filter import disable_faults, enabled_faults
 from wavetank.hunts.hunt import HuntResult
-from wavetank.hunts.order import Order
-from wavetank.runs.failure import watched
-from wavetank.support.code_digest import OF_HUNTS, code_digest
+from wavetank.hunts.request import HuntRequest
+from wavetank.runs.step_failures import hang_watchdog
+from wavetank.support.code_digest import HUNT_PACKAGES, code_digest
 from wavetank.support.errors import BadInput
-from wavetank.traces.replay import as_far_as_possible
+from wavetank.traces.replay import run_enabled_steps
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import replace_file
 from wavetank.worlds import variants_of
 
 
 @frozen
-class Shot:
+class DetectionResult:
     """The result of one hunt.
 
     - ``steps``, ``seconds``: steps and CPU time until the finding, or until the hunt ended.
@@ -46,17 +46,17 @@ class Shot:
     false_alarm: str = field(default="", validator=instance_of(str))
 
     @classmethod
-    def of(cls, order: Order, result: HuntResult) -> Shot:
+    def of(cls, order: HuntRequest, result: HuntResult) -> DetectionResult:
         """Extract the benchmark's measurements from a hunt's result."""
         if not result.traces or result.found_after is None:
             return cls(result.steps, result.seconds)
         trace = result.traces[0]
-        if order.defect is None or _breaks_without(order, trace):
+        if order.defect is None or _fails_without_defect(order, trace):
             return cls(*result.found_after, false_alarm=trace.invariant)
         return cls(*result.found_after, trace.invariant, len(trace.actions))
 
 
-def clean(order: Order) -> Order:
+def without_defect(order: HuntRequest) -> HuntRequest:
     """Return the same hunt without the defect.
 
     An anomaly is part of the unmodified model. For an anomaly, the invariants that it violates are
@@ -64,24 +64,24 @@ def clean(order: Order) -> Order:
     """
     if not isinstance(order.defect, Anomaly):
         return evolve(order, defect=None)
-    usual = map(striking, (order.layer.config(), *variants_of(order.layer.name).values()))
-    config = spared(order.config, sorted(striking(order.config).difference(*usual)))
+    usual = map(enabled_faults, (order.layer.config(), *variants_of(order.layer.name).values()))
+    config = disable_faults(order.config, sorted(enabled_faults(order.config).difference(*usual)))
     return evolve(order, config=config, defect=None, but=order.defect.breaks)
 
 
-def _breaks_without(order: Order, trace: Trace) -> bool:
+def _fails_without_defect(order: HuntRequest, trace: Trace) -> bool:
     """Return whether the trace's steps, as far as possible without the defect, violate the same
     invariant.
     """
-    baseline = clean(order)
+    baseline = without_defect(order)
     invariants = [inv for inv in baseline.asked if inv.name == trace.invariant]
     if not invariants:
         return False
-    with watched():
-        return bool(as_far_as_possible(trace, baseline.config, invariants).findings)
+    with hang_watchdog():
+        return bool(run_enabled_steps(trace, baseline.config, invariants).findings)
 
 
-class Shots:
+class DetectionCache:
     """Hunt results by name (``known``). With a ``path``, they persist between commands.
 
     Raises ``BadInput`` if the file has another format or was written by different code.
@@ -89,12 +89,12 @@ class Shots:
 
     def __init__(self, path: Path | None) -> None:
         self._path = path
-        self._code = stored_digest = code_digest(OF_HUNTS, own_files()) if path else ""
-        self.known: dict[str, Shot] = {}
+        self._code = stored_digest = code_digest(HUNT_PACKAGES, find_user_files()) if path else ""
+        self.known: dict[str, DetectionResult] = {}
         try:
             if path is not None and path.exists():
                 data = json.loads(path.read_text(encoding="utf-8"))
-                self.known = {name: Shot(**shot) for name, shot in data["hunts"].items()}
+                self.known = {name: DetectionResult(**shot) for name, shot in data["hunts"].items()}
                 stored_digest = data["code"]
         except (OSError, ValueError, LookupError, TypeError, AttributeError):
             raise BadInput(
@@ -106,7 +106,7 @@ class Shots:
                 "expected a new file"
             )
 
-    def add(self, name: str, shot: Shot) -> None:
+    def add(self, name: str, shot: DetectionResult) -> None:
         """Store a result. Raises ``BadInput`` if the file cannot be written."""
         self.known[name] = shot
         if self._path is not None:
@@ -115,13 +115,13 @@ class Shots:
             replace_file(self._path, json.dumps(data, indent=1) + "\n")
 
 
-def order_for(defect: str, driver: str, budget: str) -> Order:
+def build_benchmark_request(defect: str, driver: str, budget: str) -> HuntRequest:
     """Return the hunt for a defect, with its budget in CPU time so that load has no effect."""
-    order = Order.of(defect=defect, budget=budget, driver=driver)
+    order = HuntRequest.of(defect=defect, budget=budget, driver=driver)
     return evolve(order, budget=evolve(order.budget, of_cpu=True))
 
 
-def figures(shots: list[Shot]) -> dict[str, Any]:
+def summarize_detections(shots: list[DetectionResult]) -> dict[str, Any]:
     """Summarize the results of several seeds as one table row.
 
     Medians include all seeds, with a miss counted as infinite; they are None unless most seeds

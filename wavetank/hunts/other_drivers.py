@@ -14,13 +14,13 @@ from typing import Any, Protocol
 import attrs
 
 from wavetank.hunts.budget import Budget
-from wavetank.hunts.fault_choice import faults_of
+from wavetank.hunts.fault_filter import fault_names
 from wavetank.invariants.checker import Checker
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.runs.run import Run
 
 
-class Meter(Protocol):
+class BudgetMeter(Protocol):
     """A driver's interface to the hunt's budget."""
 
     def count(self, run: Run[Any], more: int = 0) -> None:
@@ -33,21 +33,21 @@ class Meter(Protocol):
         """Return the remaining budget."""
 
 
-Driver = Callable[[Checker[Any], Any, int, Meter], Run[Any] | None]
+Driver = Callable[[Checker[Any], Any, int, BudgetMeter], Run[Any] | None]
 """A driver function; it takes a checker, a configuration, a seed and a budget meter."""
 
-REQUESTS = ("proposals", "reads", "changes", "transfers", "snapshots", "forgets")
-WISHES = ("requests", "watches", "wishes")
+RAFT_REQUEST_BOUNDS = ("proposals", "reads", "changes", "transfers", "snapshots", "forgets")
+CLIENT_REQUEST_BOUNDS = ("requests", "watches", "wishes")
 """Configuration fields that bound client requests, in Raft and in the models built on it."""
 
-WORLDS = 2000
+INITIAL_STATE_LIMIT = 2000
 """State limit of each search of the first size. It quadruples with each further size."""
 
 
-def _within(config: Any, size: int, requests: int, fault: str) -> Any:
+def _restrict_config(config: Any, size: int, requests: int, fault: str) -> Any:
     """Restrict a configuration to ``size`` terms, ``requests`` of each type, and one fault type."""
     limits = {"terms": size, "link_capacity": 2 + requests} | dict.fromkeys(
-        REQUESTS + WISHES, requests
+        RAFT_REQUEST_BOUNDS + CLIENT_REQUEST_BOUNDS, requests
     )
     changes: dict[str, Any] = {}
     for name, value in attrs.asdict(config, recurse=False).items():
@@ -58,43 +58,47 @@ def _within(config: Any, size: int, requests: int, fault: str) -> Any:
                 {f: min(n, requests or 1) for f, n in value.items() if f == fault}
             )
         elif hasattr(value, "faults"):
-            changes[name] = _within(value, size, requests, fault)
+            changes[name] = _restrict_config(value, size, requests, fault)
     if "spares" in vars(type(config)) and changes.get("changes") == 0:
         changes["spares"] = 0
     return attrs.evolve(config, **changes)
 
 
-def _growing(config: Any, size: int) -> Iterator[Any]:
+def _growing_configs(config: Any, size: int) -> Iterator[Any]:
     """Yield restricted configurations up to ``size``, smallest first, and then ``config``
     itself.
     """
-    faults = ("", *faults_of(config))
+    faults = ("", *fault_names(config))
     for terms, requests, fault in product(range(1, size + 1), range(size + 1), faults):
         if terms + requests + bool(fault) <= size + 1:
-            yield _within(config, terms, requests, fault)
+            yield _restrict_config(config, terms, requests, fault)
     yield config
 
 
-def searches(checker: Checker[Any], config: Any, _seed: int, meter: Meter) -> Run[Any] | None:
+def run_bounded_searches(
+    checker: Checker[Any], config: Any, _seed: int, meter: BudgetMeter
+) -> Run[Any] | None:
     """Search breadth first with growing bounds, repeating a cut-off search with a higher limit."""
-    from wavetank.explore.bounds import UNBOUNDED
+    from wavetank.explore.bounds import UNBOUNDED_ACTIONS
     from wavetank.explore.explore import explore
-    from wavetank.explore.search import Limits
-    from wavetank.explore.space import ASKED, Question
+    from wavetank.explore.search import SearchLimits
+    from wavetank.explore.space import SAFETY_KINDS, SearchProblem
 
     layer = checker.layer
-    invariants = tuple(inv for inv in checker.invariants if inv.kind in ASKED)
+    invariants = tuple(inv for inv in checker.invariants if inv.kind in SAFETY_KINDS)
     complete: set[Any] = set()
     for size in count(1):
-        for small in dict.fromkeys(_growing(config, size)):
+        for small in dict.fromkeys(_growing_configs(config, size)):
             if meter.spent() or config in complete:
                 return None
             if small in complete:
                 continue
-            max_states, left = WORLDS * 4 ** (size - 1), meter.left()
-            limits = Limits(None, min(max_states, left.steps or max_states), left.seconds)
+            max_states, left = INITIAL_STATE_LIMIT * 4 ** (size - 1), meter.left()
+            limits = SearchLimits(None, min(max_states, left.steps or max_states), left.seconds)
             explored = explore(
-                Question(layer, small, invariants, UNBOUNDED), limits=limits, how="spot checks"
+                SearchProblem(layer, small, invariants, UNBOUNDED_ACTIONS),
+                limits=limits,
+                how="spot checks",
             )
             run = Run(layer, small, checker)
             run.follow(() if explored.trace is None else explored.trace.actions)
@@ -108,12 +112,12 @@ def searches(checker: Checker[Any], config: Any, _seed: int, meter: Meter) -> Ru
     return None
 
 
-class _Over(BaseException):
+class _StopHypothesis(BaseException):
     """Raised to end a Hypothesis test without a failure that Hypothesis would investigate."""
 
 
-def _by_hypothesis(
-    kind: str, checker: Checker[Any], config: Any, number: int, meter: Meter
+def _run_hypothesis(
+    kind: str, checker: Checker[Any], config: Any, number: int, meter: BudgetMeter
 ) -> Run[Any] | None:
     from hypothesis import HealthCheck, Phase, Verbosity, seed, settings
 
@@ -124,7 +128,7 @@ def _by_hypothesis(
     def on_run(run: Run[Any]) -> None:
         meter.count(run)
         if run.findings or meter.spent():
-            raise _Over(run)
+            raise _StopHypothesis(run)
 
     endless = settings(
         max_examples=10**9,
@@ -141,14 +145,14 @@ def _by_hypothesis(
             seed(number)(endless(binary_test(*given, on_run=on_run)))()
         else:
             run_machine(seed(number)(machine_for(*given, on_run=on_run)), endless)
-    except _Over as over:
+    except _StopHypothesis as over:
         last: Run[Any] = over.args[0]
         return last if last.findings else None
     return None
 
 
 DRIVERS: dict[str, Driver] = {
-    "explore": searches,
-    **{kind: partial(_by_hypothesis, kind) for kind in ("machine", "backend", "binary")},
+    "explore": run_bounded_searches,
+    **{kind: partial(_run_hypothesis, kind) for kind in ("machine", "backend", "binary")},
 }
 """The drivers, by name."""

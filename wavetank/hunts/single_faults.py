@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator
 from itertools import count
 from typing import Any
 
-from wavetank.hunts.own_variants import STRANGER
+from wavetank.hunts.user_controller_configs import UNRELATED_OBJECT_NAME
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.own.brought import brought
+from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.controller import Controller, key_of_owner
@@ -32,7 +32,7 @@ Fault = Callable[[ControlPlane, ProcessName], tuple[Action, ...]]
 """Returns the actions that replace the next request of a process."""
 
 
-def _replaced(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
+def _recreate_before_delete(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
     """Have a user delete and recreate the object that the controller is about to delete."""
     for running in plane.processes[name].running.values():
         request = running.request
@@ -43,17 +43,17 @@ def _replaced(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
     return ()
 
 
-def _too_late(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
+def _delete_owner_before_create(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
     """Have a user delete the resource for which the controller is about to create an object.
 
     The controller receives the deletion event first.
     """
-    kind = brought()[name].reconciles
+    kind = registered_controllers()[name].reconciles
     for running in plane.processes[name].running.values():
         obj = f"{kind} {running.key}"
         if isinstance(running.request, Create) and obj in configured(plane.config):
             deliveries = (ServerReceives(plane.connections[name]), Receive(f"{name}/{kind}"))
-            return DeleteObject(obj), Send(name), *deliveries * TURNS_MOST
+            return DeleteObject(obj), Send(name), *deliveries * MAX_TURNS
     return ()
 
 
@@ -61,39 +61,43 @@ FAULTS: tuple[Fault, ...] = (
     lambda plane, name: (RefuseWrite(name),),
     lambda plane, name: (LoseAnswer(name),),
     lambda plane, name: (Crash(name),),
-    _replaced,
-    _too_late,
+    _recreate_before_delete,
+    _delete_owner_before_create,
 )
 
-Life = tuple[Action | None, ...]
+Scenario = tuple[Action | None, ...]
 """A scenario: a sequence of actions, with None wherever the controller gets time to work."""
 
-REQUESTS_MOST = 12
+MAX_FAULTED_REQUESTS = 12
 """Maximum number of a controller's requests that are disrupted, one at a time, per scenario."""
 
-TURNS_MOST = 8
+MAX_TURNS = 8
 """Maximum number of times that a controller processes its work after each user operation."""
 
 
-def single_faults(
+def generate_single_fault_runs(
     layer: Layer[Any], config: KubeConfig, checker: Checker[Any], *, strike: bool = True
 ) -> Iterator[Run[Any]]:
     """Yield a run for each controller, scenario and disrupted request, ending in the calm phase.
 
     Each scenario first runs without a fault. If ``strike`` is False, only those runs are made.
     """
-    for controller in brought().values():
-        first = _lived(Run(layer, config, checker), controller, (None,), 0, None)[0]
+    for controller in registered_controllers().values():
+        first = _run_scenario(Run(layer, config, checker), controller, (None,), 0, None)[0]
         yield first
-        scenarios = tuple(_lives(controller, config))
-        for scenario in (*scenarios, *_losses(controller, first.world), *_undone(scenarios)):
-            yield _lived(Run(layer, config, checker), controller, scenario, 0, None)[0]
+        scenarios = tuple(_user_scenarios(controller, config))
+        for scenario in (
+            *scenarios,
+            *_child_deletion_scenarios(controller, first.world),
+            *_revert_scenarios(scenarios),
+        ):
+            yield _run_scenario(Run(layer, config, checker), controller, scenario, 0, None)[0]
         initial_requests = sum(isinstance(action, Send) for action in first.actions)
         for scenario in ((None,), *scenarios) if strike else ():
             skipped = initial_requests if scenario[0] is None and len(scenario) > 1 else 0
-            for number in range(skipped + 1, skipped + REQUESTS_MOST + 1):
+            for number in range(skipped + 1, skipped + MAX_FAULTED_REQUESTS + 1):
                 runs = [
-                    _lived(Run(layer, config, checker), controller, scenario, number, fault)
+                    _run_scenario(Run(layer, config, checker), controller, scenario, number, fault)
                     for fault in FAULTS
                 ]
                 yield from (run for run, fired in runs if fired)
@@ -101,7 +105,7 @@ def single_faults(
                     break
 
 
-def _lives(controller: Controller, config: KubeConfig) -> Iterator[Life]:
+def _user_scenarios(controller: Controller, config: KubeConfig) -> Iterator[Scenario]:
     """Yield scenarios that change the controller's own resources, then other watched objects."""
     objects = configured(config)
     watched = [name for name, obj in objects.items() if obj.kind in controller.kinds]
@@ -120,18 +124,18 @@ def _lives(controller: Controller, config: KubeConfig) -> Iterator[Life]:
             yield None, DeleteObject(name), None, Apply(name), None
             yield None, DeleteObject(name), Apply(name), None
     for name in initial:
-        if objects[name].kind != controller.reconciles and not name.endswith(STRANGER):
+        if objects[name].kind != controller.reconciles and not name.endswith(UNRELATED_OBJECT_NAME):
             yield DeleteObject(name), None, Apply(name), None
 
 
-def _undone(scenarios: tuple[Life, ...]) -> Iterator[Life]:
+def _revert_scenarios(scenarios: tuple[Scenario, ...]) -> Iterator[Scenario]:
     """Yield scenarios in which a user reverts an edit, so that what it added must be removed."""
     for scenario in scenarios:
         if isinstance(edit := scenario[1], Apply) and "#" in edit.obj:
             yield *scenario, Apply(edit.obj.partition("#")[0]), None
 
 
-def _losses(controller: Controller, plane: ControlPlane) -> Iterator[Life]:
+def _child_deletion_scenarios(controller: Controller, plane: ControlPlane) -> Iterator[Scenario]:
     """Yield scenarios in which a user deletes an object that the controller created, one per
     kind.
     """
@@ -140,10 +144,10 @@ def _losses(controller: Controller, plane: ControlPlane) -> Iterator[Life]:
         yield from ((None, DeleteObject(f"{kind} {key_of(obj)}"), None) for obj in children[:1])
 
 
-def _lived(
+def _run_scenario(
     run: Run[Any],
     controller: Controller,
-    scenario: Life,
+    scenario: Scenario,
     number: int,
     fault: Fault | None,
 ) -> tuple[Run[Any], bool]:
@@ -159,7 +163,7 @@ def _lived(
                 while not run.findings and run.try_step(ServerReceives(server)):
                     pass
             continue
-        for action in _work(run, controller):
+        for action in _actions_until_converged(run, controller):
             is_target = isinstance(action, Send) and next(requests) == number
             if is_target and fault is not None:
                 fired = sum(map(run.try_step, fault(run.world, controller.name))) > 0
@@ -175,10 +179,10 @@ def _lived(
     return run, fired
 
 
-def _work(run: Run[Any], controller: Controller) -> Iterator[Action]:
+def _actions_until_converged(run: Run[Any], controller: Controller) -> Iterator[Action]:
     """Alternate between the controller and the other components until those change nothing more."""
-    for _ in range(TURNS_MOST):
-        yield from _its_work(run, controller)
+    for _ in range(MAX_TURNS):
+        yield from _controller_actions(run, controller)
         revision = run.world.store.revision
         yield from happenings(run.world)
         yield from (CatchUp(name) for name in run.world.names if name != controller.name)
@@ -186,11 +190,11 @@ def _work(run: Run[Any], controller: Controller) -> Iterator[Action]:
             return
 
 
-def _its_work(run: Run[Any], controller: Controller) -> Iterator[Action]:
+def _controller_actions(run: Run[Any], controller: Controller) -> Iterator[Action]:
     """Yield the controller's next actions, one at a time, until it is idle."""
     name, why_not = controller.name, run.layer.why_not
     server = ServerReceives(run.world.connections[name])
-    for _ in range(TURNS_MOST):
+    for _ in range(MAX_TURNS):
         while why_not(run.world, send := Send(name)) is None:
             yield send
         if why_not(run.world, answer := ReceiveAnswer(name)) is None:

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from attrs import evolve
 
-from wavetank.invariants.feasibility import Budget
-from wavetank.invariants.feasibility.problem import named
+from wavetank.invariants.feasibility import DisruptionBudget
+from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.inventory.demand import Wanted
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import READY, Pod
@@ -79,11 +79,13 @@ def is_unready(pod: Pod) -> bool:
     return any(said.type == READY and said.status != "True" for said in pod.status.conditions)
 
 
-def budgets(wanted: Wanted) -> Iterator[Budget]:
+def budgets(wanted: Wanted) -> Iterator[DisruptionBudget]:
     """A pod that is placed becomes ready; one that runs and says that it is not, stays so."""
     for each in wanted.manifests.of_kind(PodDisruptionBudget.kind):
         meta, selector = each.metadata, each.spec.selector
-        budget = Budget(named(each.kind, meta.namespace, meta.name), meta.namespace, selector, 0)
+        budget = DisruptionBudget(
+            format_object_name(each.kind, meta.namespace, meta.name), meta.namespace, selector, 0
+        )
         pods = wanted.selected(meta.namespace, selector)
         owned = _owned(wanted, budget, pods)
         status = needs(each, owned) or PodDisruptionBudgetStatus()
@@ -102,7 +104,7 @@ def budgets(wanted: Wanted) -> Iterator[Budget]:
         )
 
 
-def _owned(wanted: Wanted, budget: Budget, pods: Sequence[Pod]) -> list[Owned]:
+def _owned(wanted: Wanted, budget: DisruptionBudget, pods: Sequence[Pod]) -> list[Owned]:
     """These pods, and those that the budget will select once they are made."""
     owners: Counter[tuple[str, str, int | None]] = Counter()
     for pod in pods:

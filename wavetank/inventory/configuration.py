@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from attrs import frozen
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.failing_containers import failing_images
 from wavetank.inventory.installation import as_created, as_installed, is_created
 from wavetank.inventory.kinds import RUN, unlooked, unseen_workloads
@@ -14,7 +14,7 @@ from wavetank.inventory.nodes import nodes_of, nodes_remark, schedulers_for
 from wavetank.inventory.placeholders import granted, made_up_classes, made_up_pod_classes, next_of
 from wavetank.inventory.workloads import about, workloads
 from wavetank.manifests import Manifests, read_manifests
-from wavetank.manifests.changes import other_versions
+from wavetank.manifests.spec_changes import generate_versions
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.support.errors import BadInput
 
@@ -42,7 +42,7 @@ def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
         schedulers=schedulers_for(manifests),
         nodes=nodes,
         objects=(*made_up_pod_classes(manifests), *objects, *made_up_classes(manifests)),
-        edits=tuple(other_versions(manifests.objects)),
+        edits=tuple(generate_versions(manifests.objects)),
         images=(*new, *bad, *images),
         bad_images=(*bad, *sorted(failing_images(manifests))),
         granted=granted(manifests.objects),
@@ -97,7 +97,8 @@ def too_many_pods(manifests: Manifests) -> str:
     pods = sum(each.replicas for each in workloads(manifests) if each.kind in RUN)
     if pods > PODS_MAX:
         return (
-            f"{counted(pods, 'pod')} are asked for, and at most {PODS_MAX:,} are run: nothing was "
+            f"{format_count(pods, 'pod')} are asked for, "
+            f"and at most {PODS_MAX:,} are run: nothing was "
             "hunted; lower the replicas to see how the controllers get on"
         )
     return ""

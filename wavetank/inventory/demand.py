@@ -14,22 +14,22 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.invariants.feasibility import PodGroup, Step, Storage, problem_of
-from wavetank.invariants.feasibility.changes import after
-from wavetank.invariants.feasibility.check import Placing
-from wavetank.invariants.feasibility.grouping import is_tied, with_claims
+from wavetank.invariants.feasibility import PlacementStep, PodGroup, StorageIndex, build_problem
+from wavetank.invariants.feasibility.grouping import is_tied_to_node, with_claims
+from wavetank.invariants.feasibility.messages import format_names
+from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import (
-    HOSTNAME,
+    HOSTNAME_LABEL,
     Label,
     affinity_of,
-    anchors,
-    named,
+    find_blocking_taint,
+    format_object_name,
+    index_labels,
     node_terms_of,
     selector_allows,
     spreads_of,
-    taint_against,
 )
-from wavetank.invariants.feasibility.words import some
+from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.creation import Creation, PodCreator, is_unapplied
 from wavetank.inventory.workloads import PLACED, Workload, all_workloads, daemons
@@ -67,7 +67,7 @@ class Wanted:
 
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
         self.manifests, self.nodes = manifests, list(map(_with_hostname, nodes))
-        self.admission, self.storage = Admission(manifests), Storage(manifests.objects)
+        self.admission, self.storage = Admission(manifests), StorageIndex(manifests.objects)
         self.workloads = tuple(each for each in all_workloads(manifests) if each.kind in PLACED)
         self.daemons = daemons(manifests)
         self._named = {(w.kind, w.namespace, w.name): w for w in (*self.workloads, *self.daemons)}
@@ -83,7 +83,7 @@ class Wanted:
                 self._with[space, label].append(pods)
         self._owners: dict[int, Workload] = {}
         self.lacking = [(each, group) for each in self.workloads for group in self._missing(each)]
-        self.problem = problem_of(
+        self.problem = build_problem(
             self.nodes,
             self.pods,
             [group for _, group in self.lacking],
@@ -104,7 +104,7 @@ class Wanted:
         creator, pods = self.creator, [pod for pod in self.pods if not is_deleting(pod)]
         creator.add_existing([self.as_admitted(pod) for pod in pods if not is_unapplied(pod)])
         for pod in filter(is_unapplied, pods):
-            title = named(pod.kind, pod.metadata.namespace, pod.metadata.name)
+            title = format_object_name(pod.kind, pod.metadata.namespace, pod.metadata.name)
             yield title, creator.create_pod(pod)
         counts = Counter(step.group.name for step in self.daemon_steps)
         for workload, group in self.lacking:
@@ -149,7 +149,7 @@ class Wanted:
                 owner = workload and workload.template_of
                 if not creator.is_replaced_unchanged(self.as_admitted(pod), owner):
                     found.append(pod)
-        return [p for p in found if p.spec.node_name and is_active(p) and not is_tied(p)]
+        return [p for p in found if p.spec.node_name and is_active(p) and not is_tied_to_node(p)]
 
     def as_admitted(self, pod: Pod) -> Pod:
         """Return a pod of the input as it is stored. One without a UID has not been mutated yet."""
@@ -171,12 +171,12 @@ class Wanted:
                 yield pod
             elif is_active(pod):
                 self.strays.append(pod.spec.node_name)
-                if not is_tied(pod):
+                if not is_tied_to_node(pod):
                     yield evolve(pod, spec=evolve(pod.spec, node_name=""))
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Pod]:
         """The pods of the manifests that it selects, but those that have ended or stop."""
-        alike = (pods for label in anchors(selector) for pods in self._with[namespace, label])
+        alike = (pods for label in index_labels(selector) for pods in self._with[namespace, label])
         return [pod for pods in alike if matches(selector, pods[0].metadata.labels) for pod in pods]
 
     def pods_of(self, workload: Workload) -> list[Pod]:
@@ -241,7 +241,7 @@ class Wanted:
         if missing:
             yield self._written(workload, missing, revision)
 
-    def _daemon_steps(self, workload: Workload) -> Iterator[Step]:
+    def _daemon_steps(self, workload: Workload) -> Iterator[PlacementStep]:
         """A pod on each node that lets one in and has none yet, running or waiting."""
         group, served = self.template(workload, 1, "current"), set()
         for pod in self.pods_of(workload):
@@ -253,13 +253,13 @@ class Wanted:
             if (
                 name not in served
                 and selector_allows(group, node)
-                and not taint_against(group, node)
+                and not find_blocking_taint(group, node)
             ):
-                yield Step(group, name)
+                yield PlacementStep(group, name)
 
     def _place_daemons(self) -> None:
         """One that is refused and might yet be let in, after others or in their stead, waits."""
-        placing, placed, waiting = Placing(self.problem), [], []
+        placing, placed, waiting = PlacementChecker(self.problem), [], []
         ranks = (pod.group.spec.priority for room in self.problem.nodes for pod in room.running)
         lowest = min(ranks, default=2**32)
         refused: dict[str, list[tuple[str, str]]] = defaultdict(list)
@@ -271,9 +271,10 @@ class Wanted:
                 waiting.append(evolve(group, spec=evolve(group.spec, node_name=step.node)))
             else:
                 refused[group.name].append((step.node, wrong))
-        self.problem = after(self.problem, placed, (*self.problem.groups, *waiting))
+        self.problem = apply_steps(self.problem, placed, (*self.problem.groups, *waiting))
         self.refused = [
-            f"the pods of {name} must be on {some([node for node, _ in own], 'more nodes')}, "
+            f"the pods of {name} must be on "
+            f"{format_names([node for node, _ in own], 'more nodes')}, "
             f"and {own[0][1]}"
             for name, own in refused.items()
         ]
@@ -282,9 +283,9 @@ class Wanted:
 def _with_hostname(node: Node) -> Node:
     """Every kubelet gives its node this label."""
     meta = node.metadata
-    if HOSTNAME in meta.labels:
+    if HOSTNAME_LABEL in meta.labels:
         return node
-    return evolve(node, metadata=evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name)))
+    return evolve(node, metadata=evolve(meta, labels=meta.labels.set(HOSTNAME_LABEL, meta.name)))
 
 
 def _claim_templates(workload: Workload) -> dict[str, Any]:

@@ -6,7 +6,12 @@ from collections.abc import Sequence
 
 from attrs import evolve
 
-from wavetank.invariants.feasibility.problem import HOSTNAME, node_terms_of, requests_of, spreads_of
+from wavetank.invariants.feasibility.problem import (
+    HOSTNAME_LABEL,
+    node_terms_of,
+    requests_of,
+    spreads_of,
+)
 from wavetank.inventory.workloads import Workload, with_pods
 from wavetank.manifests import Manifests
 from wavetank.model.api.node import Node
@@ -110,7 +115,7 @@ def _labels_for(spec: PodSpec) -> Labels:
         if each.operator in ("In", "Exists")
     }
     wanted |= {key: (value,) for key, value in spec.node_selector.items()}
-    return {key: values for key, values in wanted.items() if key != HOSTNAME}
+    return {key: values for key, values in wanted.items() if key != HOSTNAME_LABEL}
 
 
 def _suits(labels: Labels, spec: PodSpec) -> bool:

@@ -11,8 +11,8 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.feasibility.problem import named
-from wavetank.invariants.operations.days import OF_EACH_POD
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
 from wavetank.manifests import Manifests
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
@@ -54,7 +54,7 @@ class Workload:
     @property
     def title(self) -> str:
         """``Deployment web``; with its namespace where that is not ``default``."""
-        return named(self.kind, self.namespace, self.name)
+        return format_object_name(self.kind, self.namespace, self.name)
 
     @property
     def as_scaled(self) -> Any:
@@ -188,7 +188,8 @@ def _by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload
             start = each.template_of.spec.start
             numbers = range(start, start + min(each.replicas or 1, 100))
             added = [
-                dict(zip(OF_EACH_POD, (f"{each.name}-{n}", str(n)), strict=True)) for n in numbers
+                dict(zip(PER_POD_LABELS, (f"{each.name}-{n}", str(n)), strict=True))
+                for n in numbers
             ]
         for labels in map(each.labels.update, added):
             for label in ((), *labels.items()):

@@ -13,7 +13,7 @@ from threading import Event as Flag
 
 from attrs import astuple, field, frozen
 
-from wavetank.live.notes import Notes
+from wavetank.live.history import HistoryRecorder
 from wavetank.model.etcd.requests import (
     Compare,
     Put,
@@ -26,24 +26,24 @@ from wavetank.model.etcd.requests import (
     Txn,
     TxnReply,
 )
-from wavetank.real_etcd.client import Client, ServerGone
+from wavetank.real_etcd.client import EtcdClient, ServerUnavailable
 
-ANSWER_MOST = 1.5
+REQUEST_TIMEOUT = 1.5
 """Seconds that a client waits for a response."""
 
-DOWN = 0.2
+RECONNECT_DELAY = 0.2
 """Seconds that a client pauses after finding its member unreachable."""
 
-KEYS_EVERY = 2.0
+KEY_ROTATION_INTERVAL = 2.0
 """Seconds after which clients switch to new keys, to keep each key's history short."""
 
 
-_SLOW = (Compare("r", "version", -1, ">", "s"),) * 120
+_SLOW_COMPARES = (Compare("r", "version", -1, ">", "s"),) * 120
 """Transaction conditions that are always true but slow for a member to evaluate."""
 
 
 @frozen
-class Asker:
+class RegisterClient:
     """A register client connected to one member.
 
     - ``starts``: returns the number of times the member has been started.
@@ -55,7 +55,7 @@ class Asker:
     member: str
     address: str
     random: Random = field(eq=False)
-    notes: Notes = field(eq=False)
+    notes: HistoryRecorder = field(eq=False)
     starts: Callable[[], int] = field(eq=False)
     is_local: bool = False
     is_slow: bool = False
@@ -64,17 +64,23 @@ class Asker:
         """Send a request about every ``pace`` s, on ``keys`` keys at a time, until ``over`` is
         set.
         """
-        client, incarnation, known = Client(self.address, ANSWER_MOST), 0, dict[str, str | None]()
+        client, incarnation, known = (
+            EtcdClient(self.address, REQUEST_TIMEOUT),
+            0,
+            dict[str, str | None](),
+        )
         began = time.monotonic()
         while not over.is_set():
-            period = int((time.monotonic() - began) / KEYS_EVERY)
+            period = int((time.monotonic() - began) / KEY_ROTATION_INTERVAL)
             key = f"r{period}-{self.random.randrange(keys)}"
             process = f"{self.name}.{incarnation}"
             incarnation += not self._one(client, process, key, known)
             over.wait(self.random.uniform(0, 2 * pace))
         client.close()
 
-    def _one(self, client: Client, process: str, key: str, known: dict[str, str | None]) -> bool:
+    def _one(
+        self, client: EtcdClient, process: str, key: str, known: dict[str, str | None]
+    ) -> bool:
         """Send one random request. Return False if its outcome is unknown."""
         f = self.random.choices(("write", "read", "cas", "serializable"), (4, 4, 3, 2))[0]
         if f == "serializable":
@@ -87,10 +93,10 @@ class Asker:
         new, old = self.notes.fresh(), known.get(key)
         argument = [old, new] if f == "cas" else new
         put = Put(key, new)
-        compares = _SLOW * self.is_slow + (Compare(key, "value", old),) * (f == "cas")
+        compares = _SLOW_COMPARES * self.is_slow + (Compare(key, "value", old),) * (f == "cas")
         request: Request = Txn(compares, (put,)) if compares else put
         self.notes.note(process, "invoke", f, key, argument)
-        reply = answer_of(client, request)
+        reply = try_request(client, request)
         if reply is None:
             self.notes.note(process, "info", f, key, argument)
             return False
@@ -104,9 +110,11 @@ class Asker:
             known.pop(key, None)
         return True
 
-    def _read(self, client: Client, process: str, key: str, known: dict[str, str | None]) -> bool:
+    def _read(
+        self, client: EtcdClient, process: str, key: str, known: dict[str, str | None]
+    ) -> bool:
         self.notes.note(process, "invoke", "read", key)
-        reply = answer_of(client, Range(key, serializable=self.is_local))
+        reply = try_request(client, Range(key, serializable=self.is_local))
         if not isinstance(reply, RangeReply):
             self.notes.note(process, "fail", "read", key)
             return True
@@ -116,9 +124,9 @@ class Asker:
         known[key] = value
         return True
 
-    def _read_locally(self, client: Client, key: str) -> None:
+    def _read_locally(self, client: EtcdClient, key: str) -> None:
         since = self.starts()
-        reply = answer_of(client, Range(key, serializable=True))
+        reply = try_request(client, Range(key, serializable=True))
         if isinstance(reply, RangeReply) and since == self.starts():
             self._found(key, reply, since)
 
@@ -136,13 +144,13 @@ class Asker:
         )
 
 
-def answer_of(client: Client, request: Request) -> Reply | None:
+def try_request(client: EtcdClient, request: Request) -> Reply | None:
     """Return the reply, or None if there is none or it is an error that leaves the outcome
     unknown.
     """
     try:
         reply, _ = client.ask(request)
-    except ServerGone:
-        time.sleep(DOWN)
+    except ServerUnavailable:
+        time.sleep(RECONNECT_DELAY)
         return None
     return None if isinstance(reply, Refused) else reply

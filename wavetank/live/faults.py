@@ -8,28 +8,28 @@ from threading import Event as Flag
 
 from attrs import frozen
 
-from wavetank.live.links import CLIENTS, Links
+from wavetank.live.history import HistoryRecorder
 from wavetank.live.members import Member
-from wavetank.live.notes import Notes
+from wavetank.live.proxy import CLIENTS, NetworkProxy
 
 Undo = Callable[[], None]
 
 
 @frozen
-class Hit:
+class FaultTarget:
     """The target of a fault: one ``member``, the ``others``, and the ``links`` between them."""
 
     member: Member
     others: Sequence[Member]
-    links: Links
+    links: NetworkProxy
 
 
-def _kill(hit: Hit) -> Undo:
+def _kill(hit: FaultTarget) -> Undo:
     hit.member.kill()
     return hit.member.start
 
 
-def _kill_all(hit: Hit) -> Undo:
+def _kill_all(hit: FaultTarget) -> Undo:
     members = (hit.member, *hit.others)
     for each in members:
         each.kill()
@@ -41,12 +41,12 @@ def _kill_all(hit: Hit) -> Undo:
     return start_all
 
 
-def _pause(hit: Hit) -> Undo:
+def _pause(hit: FaultTarget) -> Undo:
     hit.member.pause()
     return hit.member.go_on
 
 
-def _isolate(hit: Hit) -> Undo:
+def _isolate(hit: FaultTarget) -> Undo:
     names = [each.name for each in hit.others]
     hit.links.cut = frozenset(
         {(hit.member.name, name) for name in names} | {(name, hit.member.name) for name in names}
@@ -54,60 +54,60 @@ def _isolate(hit: Hit) -> Undo:
     return hit.links.heal
 
 
-def _deafen(hit: Hit) -> Undo:
+def _block_inbound(hit: FaultTarget) -> Undo:
     hit.links.cut = frozenset((each.name, hit.member.name) for each in hit.others)
     return hit.links.heal
 
 
-def _lose_answers(hit: Hit) -> Undo:
+def _hold_responses(hit: FaultTarget) -> Undo:
     hit.links.cut = frozenset({(hit.member.name, CLIENTS)})
     return hit.links.heal
 
 
-def _slow(hit: Hit) -> Undo:
+def _delay_outbound(hit: FaultTarget) -> Undo:
     hit.links.slow = {(hit.member.name, each.name): 0.1 for each in hit.others}
     return hit.links.heal
 
 
-KINDS: dict[str, Callable[[Hit], Undo]] = {
+KINDS: dict[str, Callable[[FaultTarget], Undo]] = {
     "kill": _kill,
     "kill-all": _kill_all,
     "pause": _pause,
     "isolate": _isolate,
-    "deafen": _deafen,
-    "lose-answers": _lose_answers,
-    "slow": _slow,
+    "deafen": _block_inbound,
+    "lose-answers": _hold_responses,
+    "slow": _delay_outbound,
 }
 """Faults by name: kill and restart one member or all, pause one, partition it in both directions or
 inbound only, hold back its responses to clients, or delay its messages to its peers.
 """
 
-LASTS = (0.3, 2.5)
+FAULT_DURATION = (0.3, 2.5)
 """Minimum and maximum duration of a fault, in seconds."""
-RESTS = (0.3, 1.5)
+FAULT_INTERVAL = (0.3, 1.5)
 """Minimum and maximum time between two faults, in seconds."""
 
 
-def strike(
+def inject_faults(
     members: Sequence[Member],
-    links: Links,
+    links: NetworkProxy,
     kinds: Sequence[str],
     random: Random,
-    notes: Notes,
+    notes: HistoryRecorder,
     over: Flag,
 ) -> None:
     """Inject faults until ``over`` is set, undoing each before the next."""
-    while kinds and not over.wait(random.uniform(*RESTS)):
+    while kinds and not over.wait(random.uniform(*FAULT_INTERVAL)):
         kind, member = random.choice(kinds), random.choice(members)
         others = [each for each in members if each is not member]
         notes.note("faults", "info", kind, value=member.name)
-        undo = KINDS[kind](Hit(member, others, links))
-        over.wait(random.uniform(*LASTS))
+        undo = KINDS[kind](FaultTarget(member, others, links))
+        over.wait(random.uniform(*FAULT_DURATION))
         undo()
         notes.note("faults", "info", "heal", value=member.name)
 
 
-def restore(members: Sequence[Member], links: Links) -> None:
+def clear_faults(members: Sequence[Member], links: NetworkProxy) -> None:
     """Heal all links, and resume or restart every member."""
     links.heal()
     for member in members:

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from wavetank.live.links import Links
-from wavetank.real_etcd.server import START_MOST
+from wavetank.live.proxy import NetworkProxy
+from wavetank.real_etcd.server import START_TIMEOUT
 from wavetank.support.processes import Process, free_ports
 
 NAMES = ("m1", "m2", "m3")
@@ -37,9 +37,11 @@ class Member:
 
     def wait_until_ready(self) -> None:
         """Wait until the member responds to a status request. Raises ``BadInput`` otherwise."""
-        from wavetank.live.asking import status_of
+        from wavetank.live.maintenance import fetch_status
 
-        self._process.wait_until(lambda: status_of(self.address) is not None, START_MOST, 0.05)
+        self._process.wait_until(
+            lambda: fetch_status(self.address) is not None, START_TIMEOUT, 0.05
+        )
 
     def kill(self) -> None:
         """Kill the member with SIGKILL. Its data directory is kept."""
@@ -60,7 +62,7 @@ class Member:
 
 
 @contextmanager
-def three_members(binary: Path, links: Links) -> Iterator[tuple[Member, ...]]:
+def run_three_members(binary: Path, links: NetworkProxy) -> Iterator[tuple[Member, ...]]:
     """Run three members that are connected through ``links``, until the end of the block."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wavetank-live-")))

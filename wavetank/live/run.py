@@ -13,25 +13,25 @@ from threading import Thread, Timer
 
 from attrs import frozen
 
-from wavetank.live.asking import hash_of, status_of
-from wavetank.live.clients import ANSWER_MOST, Asker, answer_of
-from wavetank.live.faults import restore, strike
-from wavetank.live.leases import hold_leases, note_the_calm
-from wavetank.live.links import Links
-from wavetank.live.members import Member, three_members
-from wavetank.live.notes import Line, Notes
-from wavetank.live.watchers import PATIENCE, Watcher, changes_at
+from wavetank.live.clients import REQUEST_TIMEOUT, RegisterClient, try_request
+from wavetank.live.faults import clear_faults, inject_faults
+from wavetank.live.history import HistoryLine, HistoryRecorder
+from wavetank.live.leases import hold_leases, record_stability
+from wavetank.live.maintenance import fetch_hash, fetch_status
+from wavetank.live.members import Member, run_three_members
+from wavetank.live.proxy import NetworkProxy
+from wavetank.live.watchers import IDLE_TIMEOUT, Watcher, fetch_changes
 from wavetank.model.etcd.lease_requests import LeaseLeases, LeaseLeasesReply, LeaseRevoke
 from wavetank.model.etcd.requests import Compact, Range
-from wavetank.real_etcd.client import Client
+from wavetank.real_etcd.client import EtcdClient
 from wavetank.real_etcd.server import version_of
 
-PEACE_MOST = 30.0
+RECOVERY_TIMEOUT = 30.0
 """Seconds that the cluster has to recover after the last fault."""
 
 
 @frozen
-class Plan:
+class LivePlan:
     """The parameters of a live run.
 
     - ``seconds``, ``seed``, ``faults``: the duration, the seed and the kinds of fault to inject.
@@ -53,11 +53,13 @@ class Plan:
     slow_applies: bool = False
 
 
-def live(plan: Plan, binary: Path, tell: Callable[[str], None] = lambda _: None) -> list[Line]:
+def run_live(
+    plan: LivePlan, binary: Path, tell: Callable[[str], None] = lambda _: None
+) -> list[HistoryLine]:
     """Run the plan and return its history. Ctrl-C stops the faults at once and is recorded."""
-    links, notes, random = Links(), Notes(), Random(plan.seed)
-    with three_members(binary, links) as members:
-        statuses = {member.name: status_of(member.address) for member in members}
+    links, notes, random = NetworkProxy(), HistoryRecorder(), Random(plan.seed)
+    with run_three_members(binary, links) as members:
+        statuses = {member.name: fetch_status(member.address) for member in members}
         links.names = {
             status.member: name for name, status in statuses.items() if status is not None
         }
@@ -66,29 +68,37 @@ def live(plan: Plan, binary: Path, tell: Callable[[str], None] = lambda _: None)
         )
         watchers = [Watcher(f"the watch at {each.name}", each.address, notes) for each in members]
         delete_watcher = Watcher("the watch of deletes", members[0].address, notes, ("put",))
-        with _threads(Flag(), [watcher.watch for watcher in (*watchers, delete_watcher)]):
+        with _running_in_threads(
+            Flag(), [watcher.watch for watcher in (*watchers, delete_watcher)]
+        ):
             try:
-                with _threads(Flag(), list(_work(plan, members, links, notes, random))):
+                with _running_in_threads(
+                    Flag(), list(_workloads(plan, members, links, notes, random))
+                ):
                     _wait(
                         plan.seconds, lambda left: tell(f"{len(notes.lines):,} lines, {left:.0f} s")
                     )
             except KeyboardInterrupt:
                 notes.tell("cluster", "interrupted")
-            restore(members, links)
+            clear_faults(members, links)
             tell("the faults are over")
-            revisions = _peace(members, watchers)
+            revisions = _await_convergence(members, watchers)
         if revisions is not None:
-            _take_stock(members, revisions, notes)
+            _record_final_state(members, revisions, notes)
     return notes.lines
 
 
-def _work(
-    plan: Plan, members: Sequence[Member], links: Links, notes: Notes, random: Random
+def _workloads(
+    plan: LivePlan,
+    members: Sequence[Member],
+    links: NetworkProxy,
+    notes: HistoryRecorder,
+    random: Random,
 ) -> Iterator[Callable[[Flag], None]]:
     for number in range(plan.clients):
-        asker = _asker(plan, number, members, notes, random)
+        asker = _build_client(plan, number, members, notes, random)
         yield partial(asker.work, keys=plan.keys, pace=plan.pace)
-    yield partial(strike, members, links, plan.faults, Random(random.getrandbits(32)), notes)
+    yield partial(inject_faults, members, links, plan.faults, Random(random.getrandbits(32)), notes)
     for each in members:
         yield partial(
             hold_leases,
@@ -97,16 +107,16 @@ def _work(
             Random(random.getrandbits(32)),
             notes,
         )
-    yield partial(note_the_calm, [each.address for each in members], notes)
+    yield partial(record_stability, [each.address for each in members], notes)
 
 
-def _asker(
-    plan: Plan, number: int, members: Sequence[Member], notes: Notes, random: Random
-) -> Asker:
+def _build_client(
+    plan: LivePlan, number: int, members: Sequence[Member], notes: HistoryRecorder, random: Random
+) -> RegisterClient:
     member = members[number % len(members)]
     client_random = Random(random.getrandbits(32))
     name, local = f"c{number + 1}", plan.local_reads
-    return Asker(
+    return RegisterClient(
         name,
         member.name,
         member.address,
@@ -119,7 +129,7 @@ def _asker(
 
 
 @contextmanager
-def _threads(over: Flag, work: Sequence[Callable[[Flag], None]]) -> Iterator[None]:
+def _running_in_threads(over: Flag, work: Sequence[Callable[[Flag], None]]) -> Iterator[None]:
     """Run each function in a thread during the ``with`` block, then set ``over`` and join them."""
     threads = [Thread(target=each, args=(over,), daemon=True) for each in work]
     for thread in threads:
@@ -139,16 +149,16 @@ def _wait(seconds: float, tell: Callable[[float], None]) -> None:
         time.sleep(min(0.5, left))
 
 
-def _peace(members: Sequence[Member], watchers: Sequence[Watcher]) -> list[int] | None:
+def _await_convergence(members: Sequence[Member], watchers: Sequence[Watcher]) -> list[int] | None:
     """Wait until all members have the same applied index and their watches have caught up.
 
     Return the members' revisions, or None on timeout.
     """
-    until = time.monotonic() + PEACE_MOST
+    until = time.monotonic() + RECOVERY_TIMEOUT
     while time.monotonic() < until:
-        has_no_leases = _without_leases(members[0])
+        has_no_leases = _drain_leases(members[0])
         statuses = [
-            member_status for member in members if (member_status := status_of(member.address))
+            member_status for member in members if (member_status := fetch_status(member.address))
         ]
         if (
             has_no_leases
@@ -162,31 +172,33 @@ def _peace(members: Sequence[Member], watchers: Sequence[Watcher]) -> list[int] 
     return None
 
 
-def _without_leases(member: Member) -> bool:
+def _drain_leases(member: Member) -> bool:
     """Revoke all leases. Return True if there were none, so no expiry can change the store."""
-    with closing(Client(member.address, ANSWER_MOST)) as client:
-        listed = answer_of(client, Range("l")) and answer_of(client, LeaseLeases())
+    with closing(EtcdClient(member.address, REQUEST_TIMEOUT)) as client:
+        listed = try_request(client, Range("l")) and try_request(client, LeaseLeases())
         if not isinstance(listed, LeaseLeasesReply):
             return False
-        revoked = [answer_of(client, LeaseRevoke(lease)) for lease in listed.leases]
+        revoked = [try_request(client, LeaseRevoke(lease)) for lease in listed.leases]
     return not revoked
 
 
-def _take_stock(members: Sequence[Member], revisions: Sequence[int], notes: Notes) -> None:
+def _record_final_state(
+    members: Sequence[Member], revisions: Sequence[int], notes: HistoryRecorder
+) -> None:
     """Record each member's contents, then compact and watch from a compacted revision."""
     common = min(revisions)
     for member, revision in zip(members, revisions, strict=True):
-        events, hashed = changes_at(member.address, revision), hash_of(member.address, common)
+        events, hashed = fetch_changes(member.address, revision), fetch_hash(member.address, common)
         if events is not None and hashed is not None:
             notes.tell(
                 member.name, "stored", revision=revision, upto=common, hash=hashed, events=events
             )
-    with closing(Client(members[0].address)) as client:
-        if common > 2 and answer_of(client, Compact(common)):
+    with closing(EtcdClient(members[0].address)) as client:
+        if common > 2 and try_request(client, Compact(common)):
             notes.tell("cluster", "compacted", revision=common)
             late = Watcher("a watch from the beginning", members[0].address, notes)
             over = Flag()
-            timer = Timer(PATIENCE, over.set)
+            timer = Timer(IDLE_TIMEOUT, over.set)
             timer.start()
             late.once(over)
             timer.cancel()

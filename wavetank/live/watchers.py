@@ -10,15 +10,15 @@ from typing import Any
 
 from attrs import define
 
-from wavetank.live.notes import Notes, rows_of
+from wavetank.live.history import HistoryRecorder, encode_events
 from wavetank.model.etcd.requests import prefixed
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchedEvent, WatchResponse
-from wavetank.real_etcd.client import Client
+from wavetank.real_etcd.client import EtcdClient
 
-QUIET = 0.2
+POLL_INTERVAL = 0.2
 """Seconds between checks of the stop flag."""
 
-PATIENCE = 3.0
+IDLE_TIMEOUT = 3.0
 """Seconds without a response after which a watch is reopened."""
 
 
@@ -34,13 +34,13 @@ class Watcher:
 
     name: str
     address: str
-    notes: Notes
+    notes: HistoryRecorder
     filters: tuple[str, ...] = ()
     revision: int = 1
 
     def watch(self, over: Flag) -> None:
         """Watch, reopening as needed, until ``over`` is set."""
-        while not over.wait(QUIET):
+        while not over.wait(POLL_INTERVAL):
             self.once(over)
 
     def once(self, over: Flag) -> None:
@@ -49,7 +49,7 @@ class Watcher:
         record("watch-opened", after=self.revision, filters=self.filters)
         for response in _responses(self.address, self.revision, self.filters, over):
             if response.events:
-                record("watch-events", events=rows_of(response.events))
+                record("watch-events", events=encode_events(response.events))
                 self.revision = max(self.revision, response.events[-1].kv.mod_revision)
             elif response.canceled:
                 record("watch-cancelled", compact_revision=response.compact_revision)
@@ -62,23 +62,23 @@ class Watcher:
 def _responses(
     address: str, after: int, filters: tuple[str, ...], over: Flag
 ) -> Iterator[WatchResponse]:
-    with closing(Client(address)) as client, closing(client.watches()) as stream:
+    with closing(EtcdClient(address)) as client, closing(client.watches()) as stream:
         stream.say(WatchCreate(*prefixed(""), after + 1, True, filters, progress_notify=True))
         silent = 0.0
-        while not over.is_set() and silent < PATIENCE:
-            response = stream.hear(QUIET)
-            silent = 0.0 if response is not None else silent + QUIET
+        while not over.is_set() and silent < IDLE_TIMEOUT:
+            response = stream.hear(POLL_INTERVAL)
+            silent = 0.0 if response is not None else silent + POLL_INTERVAL
             if response is not None:
                 yield response
 
 
-def changes_at(address: str, revision: int) -> list[Any] | None:
+def fetch_changes(address: str, revision: int) -> list[Any] | None:
     """Return a member's encoded events up to ``revision``, or None if it stops sending them."""
     events: list[WatchedEvent] = []
     for response in _responses(address, 1, (), Flag()):
         events += response.events
         if (events[-1].kv.mod_revision if events else 1) >= revision:
-            return rows_of(events)
+            return encode_events(events)
         if not response.events and not response.created:
             break
     return None

@@ -10,16 +10,16 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, parse_amount
 from wavetank.model.machines.behaviour import Behaviour
 
-BEHAVIOUR = "behaviour.wavetank.dev/"
+BEHAVIOUR_ANNOTATION_PREFIX = "behaviour.wavetank.dev/"
 """Annotation key prefix, followed by a container name.
 
 Example value: ``opens_after=45 ports=8080,9090 memory=300Mi``.
 """
 
-IN_BYTES = ("memory", "leaks", "disk", "writes")
+BYTE_FIELDS = ("memory", "leaks", "disk", "writes")
 
 
-def behaviours_of(pod: Pod) -> dict[str, Behaviour]:
+def parse_behaviours(pod: Pod) -> dict[str, Behaviour]:
     """Return the pod's container behaviours by image.
 
     Raises ``ValueError`` naming the invalid annotation and the expected form.
@@ -27,22 +27,22 @@ def behaviours_of(pod: Pod) -> dict[str, Behaviour]:
     images = {each.name: each.image for each in (*pod.spec.init_containers, *pod.spec.containers)}
     behaviours = {}
     for key, text in pod.metadata.annotations.items():
-        if key.startswith(BEHAVIOUR):
-            image = images.get(key.removeprefix(BEHAVIOUR))
+        if key.startswith(BEHAVIOUR_ANNOTATION_PREFIX):
+            image = images.get(key.removeprefix(BEHAVIOUR_ANNOTATION_PREFIX))
             if image is None:
                 raise ValueError(f"{key}: no such container; expected one of {', '.join(images)}")
-            behaviours[image] = Behaviour(**dict(_field(key, word) for word in text.split()))
+            behaviours[image] = Behaviour(**dict(_parse_field(key, word) for word in text.split()))
     return behaviours
 
 
-def _field(key: str, word: str) -> tuple[str, Any]:
+def _parse_field(key: str, word: str) -> tuple[str, Any]:
     name, _, value = word.partition("=")
     if name not in fields_dict(Behaviour):
         raise ValueError(f"{key}: {name!r}: expected one of {', '.join(fields_dict(Behaviour))}")
     try:
         if name == "ports":
             return name, tuple(map(int, value.split(",")))
-        return name, parse_amount("memory", value) if name in IN_BYTES else int(value)
+        return name, parse_amount("memory", value) if name in BYTE_FIELDS else int(value)
     except (ValueError, NotAQuantity):
-        expected = "an amount like 300Mi" if name in IN_BYTES else "a whole number"
+        expected = "an amount like 300Mi" if name in BYTE_FIELDS else "a whole number"
         raise ValueError(f"{key}: {word!r}: expected {expected}") from None

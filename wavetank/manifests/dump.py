@@ -15,10 +15,20 @@ from typing import Any
 
 import attrs
 
-from wavetank.manifests.items import UNREAD, Item, Unusual, items_of_text
-from wavetank.manifests.read import Manifests, check_names, read_manifests, read_manifests_text
-from wavetank.manifests.source import Place
-from wavetank.manifests.stand_ins import OLD_KIND
+from wavetank.manifests.approximations import REPLICATION_CONTROLLER
+from wavetank.manifests.fast_parser import (
+    SKIPPED_FIELDS,
+    ParsedItem,
+    UnsupportedSyntax,
+    parse_items,
+)
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.read import (
+    Manifests,
+    check_unique_names,
+    read_manifests,
+    read_manifests_text,
+)
 from wavetank.model.api.causes import REQUIRED, UNKNOWN, Cause
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.kinds import causes_of, find_kind
@@ -28,16 +38,16 @@ from wavetank.model.api.pod import Pod, PodSpec, PodStatus
 from wavetank.model.api.schema import openapi
 from wavetank.model.evolve import evolve
 
-LARGE = 200_000
+LARGE_DUMP_CHARS = 200_000
 """Minimum length, in characters, at which a text is read as a dump."""
 
-_OWN_METADATA = frozenset({"name", "uid", "creationTimestamp", "annotations", *UNREAD})
-_MIRROR = "kubernetes.io/config.mirror"
-_NOT_NEEDED = re.compile(r"(\.resources\.limits|ontainers\[\d+]\.image)$")
+_PER_POD_METADATA = frozenset({"name", "uid", "creationTimestamp", "annotations", *SKIPPED_FIELDS})
+_MIRROR_ANNOTATION = "kubernetes.io/config.mirror"
+_OPTIONAL_IN_DUMP = re.compile(r"(\.resources\.limits|ontainers\[\d+]\.image)$")
 _MISSPELT = re.compile(r"did you mean '(allocatable|capacity|conditions|phase|status|type)'")
 
 
-def read_dump(paths: Sequence[str], large: int = LARGE) -> Manifests:
+def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
     """Like :func:`read_manifests`, with a fast path for texts of ``large`` characters or more.
 
     The fast path skips custom resources and does not list ignored fields. Raises ``BadInput``.
@@ -49,16 +59,16 @@ def read_dump(paths: Sequence[str], large: int = LARGE) -> Manifests:
             return False
         try:
             dumps.append(_Dump(name, text))
-        except Unusual:
+        except UnsupportedSyntax:
             return False
         return bool(dumps[-1].objects or dumps[-1].skipped)
 
-    manifests = read_manifests(paths, is_read, _does_not_matter)
+    manifests = read_manifests(paths, is_read, _is_ignorable)
     if not dumps:
         return manifests
     objects = (*manifests.objects, *(obj for dump in dumps for obj in dump.objects))
     places = (*manifests.places, *(place for dump in dumps for place in dump.places))
-    check_names(objects, places)
+    check_unique_names(objects, places)
     skipped = dict(sum((dump.skipped for dump in dumps), Counter(manifests.skipped)))
     files = manifests.files + len(dumps)
     return attrs.evolve(manifests, objects=objects, places=places, skipped=skipped, files=files)
@@ -69,34 +79,36 @@ class _Dump:
 
     def __init__(self, name: str, text: str) -> None:
         self.objects: list[Any] = []
-        self.places: list[Place] = []
+        self.places: list[SourceLocation] = []
         self.skipped: Counter[str] = Counter()
         self._specs: dict[bytes, PodSpec] = {}
         self._metadata: dict[bytes, ObjectMeta] = {}
         self._statuses: dict[bytes, PodStatus] = {}
         self._unknown: dict[str, dict[str, int]] = {}
         line, counted = 1, 0
-        for item in items_of_text(text):
+        for item in parse_items(text):
             line, counted = line + text.count("\n", counted, item.starts), item.starts
-            place = Place(name, item.document, line)
+            place = SourceLocation(name, item.document, line)
             try:
                 is_pod = item.data["kind"] == "Pod" and item.data["apiVersion"] == "v1"
-                found: Sequence[Any] = (self._pod(item.data) if is_pod else _object(item.data),)
-            except (Unusual, Undecodable, LookupError, TypeError, AttributeError):
+                found: Sequence[Any] = (
+                    self._pod(item.data) if is_pod else _decode_builtin(item.data),
+                )
+            except (UnsupportedSyntax, Undecodable, LookupError, TypeError, AttributeError):
                 found = self._as_ever(item, place)
             self.objects += found
             self.places += [place] * len(found)
 
-    def _as_ever(self, item: Item, place: Place) -> Sequence[Any]:
+    def _as_ever(self, item: ParsedItem, place: SourceLocation) -> Sequence[Any]:
         """Parse one item with the regular reader, preserving its document and line numbers."""
         kind = f"{item.data.get('apiVersion')} {item.data.get('kind')}"
         if "kind" not in item.data and not self.objects:
-            raise Unusual
+            raise UnsupportedSyntax
         if kind not in self._unknown:
             marks = min(place.document, place.line - 1) if place.document > 1 else 0
             before = "---\n" * marks + "\n" * (place.line - 1 - marks)
             before += "--- " if 0 < marks < place.document else ""
-            found = read_manifests_text([(place.file, before + item.text)], _does_not_matter)
+            found = read_manifests_text([(place.file, before + item.text)], _is_ignorable)
             if found.objects or kind.endswith("List"):
                 self.skipped.update(found.skipped)
                 return found.objects
@@ -110,21 +122,21 @@ class _Dump:
         if not (name and type(name) is type(uid) is type(node) is str) or len(data) > 4 + (
             "status" in data
         ):
-            raise Unusual
-        meta = {key: value for key, value in metadata.items() if key not in _OWN_METADATA}
-        if _MIRROR in (metadata.get("annotations") or ()):
-            meta["annotations"] = {_MIRROR: ""}
+            raise UnsupportedSyntax
+        meta = {key: value for key, value in metadata.items() if key not in _PER_POD_METADATA}
+        if _MIRROR_ANNOTATION in (metadata.get("annotations") or ()):
+            meta["annotations"] = {_MIRROR_ANNOTATION: ""}
         if "volumes" in spec:
-            _without_token(spec)
-        if node and "affinity" in spec and _is_daemon(meta):
+            _strip_token_volume(spec)
+        if node and "affinity" in spec and _is_daemon_set_pod(meta):
             spec["affinity"] = {**spec["affinity"], "nodeAffinity": None}  # differs per node
         meta_key, spec_key = marshal.dumps(meta, 2), marshal.dumps(spec, 2)
         if spec_key not in self._specs:
             whole = {**data, "metadata": {"name": "pod"}, "spec": spec, "status": {}}
-            self._specs[spec_key] = _object(whole).spec
+            self._specs[spec_key] = _decode_builtin(whole).spec
         if meta_key not in self._metadata:
             if any(openapi.check({"metadata": meta}, openapi.struct_of("v1", "Pod") or "")):
-                raise Unusual
+                raise UnsupportedSyntax
             namespace = meta.get("namespace") or "default"
             self._metadata[meta_key] = decode(ObjectMeta, {**meta, "namespace": namespace})
         return Pod(
@@ -147,21 +159,21 @@ class _Dump:
         return self._statuses[key]
 
 
-def _does_not_matter(cause: Cause) -> bool:
+def _is_ignorable(cause: Cause) -> bool:
     """Return whether a validation error concerns a field that the scheduler does not read.
 
     Dumps may be trimmed, or come from a newer Kubernetes release.
     """
     if cause.reason == UNKNOWN:
         return cause.field.startswith("status.") and not _MISSPELT.search(cause.message)
-    return cause.reason == REQUIRED and _NOT_NEEDED.search(cause.field) is not None
+    return cause.reason == REQUIRED and _OPTIONAL_IN_DUMP.search(cause.field) is not None
 
 
-def _is_daemon(meta: dict[str, Any]) -> bool:
+def _is_daemon_set_pod(meta: dict[str, Any]) -> bool:
     return any(owner["kind"] == "DaemonSet" for owner in meta.get("ownerReferences") or ())
 
 
-def _without_token(spec: dict[str, Any]) -> None:
+def _strip_token_volume(spec: dict[str, Any]) -> None:
     """Remove the service account token volume, whose name differs per pod, and its mounts."""
 
     def others(named: Any) -> list[Any]:
@@ -173,21 +185,21 @@ def _without_token(spec: dict[str, Any]) -> None:
             spec[key] = [{**c, "volumeMounts": others(c.get("volumeMounts"))} for c in spec[key]]
 
 
-def _object(data: dict[str, Any]) -> Any:
-    """Decode a valid built-in object. Raises :class:`Unusual` for anything else."""
+def _decode_builtin(data: dict[str, Any]) -> Any:
+    """Decode a valid built-in object. Raises :class:`UnsupportedSyntax` for anything else."""
     version = data["apiVersion"]
     row = find_kind(version, data["kind"], {})
-    if row is None or version in row.gone or row.kind == OLD_KIND:
-        raise Unusual
+    if row is None or version in row.gone or row.kind == REPLICATION_CONTROLLER:
+        raise UnsupportedSyntax
     data = dict(data)
     for part in ("metadata", "status") if data.get("status") else ("metadata",):
-        data[part] = {key: value for key, value in data[part].items() if key not in UNREAD}
+        data[part] = {key: value for key, value in data[part].items() if key not in SKIPPED_FIELDS}
     struct = openapi.struct_of(version, row.kind)
-    if struct is not None and not all(map(_does_not_matter, openapi.check(data, struct))):
-        raise Unusual
+    if struct is not None and not all(map(_is_ignorable, openapi.check(data, struct))):
+        raise UnsupportedSyntax
     obj: Any = decode_object(data)
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
-    if not all(map(_does_not_matter, causes_of(obj))):
-        raise Unusual
+    if not all(map(_is_ignorable, causes_of(obj))):
+        raise UnsupportedSyntax
     return obj

@@ -13,7 +13,14 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.manifests.other_values import Path, fields, may_go, name_of, other_values, with_value
+from wavetank.manifests.field_values import (
+    Path,
+    alternative_values,
+    field_name,
+    is_removable,
+    walk_fields,
+    with_value,
+)
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds
@@ -26,13 +33,13 @@ from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import custom_causes
 from wavetank.model.apiserver.terms import Terms
 from wavetank.support.cel import cel_rules
-from wavetank.support.round_robin import by_turns
+from wavetank.support.round_robin import interleave
 
-EDITS_MOST = 100
+MAX_EDITS = 100
 """Maximum number of edits per object. Every field gets one edit before any gets a second."""
 
 
-class Edits:
+class ResourceEdits:
     """The possible edits of ``obj``. ``objects`` holds its CRD and the objects it may refer to.
 
     - ``spec``: the object's spec, with defaults applied.
@@ -49,7 +56,9 @@ class Edits:
         self._node = of_field(self._root, "spec") or NOTHING_SAID
         self._obj, self.spec = obj, completed_as(thaw(obj.spec), self._node)
         self._obj = self._having(self.spec)
-        self.fields = {path: (value, node) for path, value, node in fields(self.spec, self._node)}
+        self.fields = {
+            path: (value, node) for path, value, node in walk_fields(self.spec, self._node)
+        }
         texts = {value for value, _ in self.fields.values() if isinstance(value, str)}
         self._named: list[Any] = [
             each for each in objects if each.kind != obj.kind and each.metadata.name in texts
@@ -58,7 +67,7 @@ class Edits:
     def versions(self) -> tuple[CustomResource, ...]:
         """Return versions of the object that each change, add or remove one field."""
         paths = sorted(self.fields, key=lambda path: self.fields[path][0] is ABSENT)
-        return tuple(dict.fromkeys(islice(by_turns(map(self._versions_at, paths)), EDITS_MOST)))
+        return tuple(dict.fromkeys(islice(interleave(map(self._versions_at, paths)), MAX_EDITS)))
 
     def second(self) -> CustomResource | None:
         """Return a second object with another name, or None if the CRD does not allow one.
@@ -66,7 +75,7 @@ class Edits:
         All its strings and numbers differ from the original's, because two objects that claim the
         same host, for example, would be a user error.
         """
-        second: CustomResource = _called(self._obj, f"second-{self._obj.metadata.name}")
+        second: CustomResource = _with_name(self._obj, f"second-{self._obj.metadata.name}")
         if self._is_guarded(self._root) or custom_causes(second, None, self._terms):
             return None
         for path, (value, _) in self.fields.items():
@@ -82,13 +91,13 @@ class Edits:
         use.
         """
         specs = (thaw(each.spec) for each in versions)
-        texts = {v for spec in specs for _, v, _ in fields(spec, {}) if isinstance(v, str)}
+        texts = {v for spec in specs for _, v, _ in walk_fields(spec, {}) if isinstance(v, str)}
         yield from self._named
         for obj in self._named:
             if isinstance(obj, ConfigMap):
                 obj = evolve(obj, data=obj.data.set("other", "1"))
-            names = other_values(obj.metadata.name, NOTHING_SAID, "")
-            yield from (_called(obj, name) for name in names if name in texts)
+            names = alternative_values(obj.metadata.name, NOTHING_SAID, "")
+            yield from (_with_name(obj, name) for name in names if name in texts)
 
     def _versions_at(self, path: Path) -> Iterator[CustomResource]:
         value, node = self.fields[path]
@@ -96,14 +105,14 @@ class Edits:
         allowed = (each for other in self._others(path) for each in self._edited(path, other))
         yield from islice(allowed, None if tries_all_values else 1)
         is_set = path and value is not ABSENT
-        if is_set and self._is_free(path) and may_go(path, self.fields[path[:-1]][1]):
+        if is_set and self._is_free(path) and is_removable(path, self.fields[path[:-1]][1]):
             yield from self._edited(path, ABSENT)
 
     def _others(self, path: Path) -> Iterator[Any]:
         value, node = self.fields[path]
         keys = [key for each in self._named for key in getattr(each, "data", ())]
         if self._is_free(path) and value not in keys:
-            yield from other_values(value, node, name_of(path))
+            yield from alternative_values(value, node, field_name(path))
 
     def _far_others(self, path: Path) -> Iterator[Any]:
         """Yield values two edits away first, so that no edit of the first object collides with
@@ -112,7 +121,9 @@ class Edits:
         value, node = self.fields[path]
         near = list(self._others(path))
         if all(each.metadata.name != value for each in self._named):
-            far = (other for each in near for other in other_values(each, node, name_of(path)))
+            far = (
+                other for each in near for other in alternative_values(each, node, field_name(path))
+            )
             yield from (each for each in far if each not in (value, *near))
         yield from near
 
@@ -138,5 +149,5 @@ class Edits:
         return any(unlooked({RULES: node.get(RULES)}, self._terms.admission.rules))
 
 
-def _called(obj: Any, name: str) -> Any:
+def _with_name(obj: Any, name: str) -> Any:
     return evolve(obj, metadata=evolve(obj.metadata, name=name))

@@ -6,13 +6,13 @@ import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from wavetank.manifests.source import read_text
-from wavetank.support.bundled_files import shipped
+from wavetank.manifests.located_yaml import read_text
+from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput
 
 SUFFIXES = (".yaml", ".yml", ".json")
 
-RENDERED_BY = {
+RENDER_COMMANDS = {
     "Chart.yaml": "helm template",
     "kustomization.yaml": "kubectl kustomize",
     "kustomization.yml": "kubectl kustomize",
@@ -20,7 +20,7 @@ RENDERED_BY = {
 """Marker files of Helm charts and kustomizations, and the command that renders each."""
 
 
-def _standard_input() -> str:
+def _read_stdin() -> str:
     binary = getattr(sys.stdin, "buffer", None)
     if binary is None:
         return sys.stdin.read()
@@ -31,14 +31,14 @@ def _standard_input() -> str:
     return text
 
 
-def texts_of(path: str) -> Iterator[tuple[str, str]]:
+def read_texts(path: str) -> Iterator[tuple[str, str]]:
     """Yield (name, text) for a file, each manifest in a directory, or ``-``. Raises
     ``BadInput``.
     """
     if path == "-":
-        yield "standard input", _standard_input()
+        yield "standard input", _read_stdin()
         return
-    found = shipped(Path(path))
+    found = resolve_bundled(Path(path))
     if found.is_dir():
         files = sorted(p for p in found.rglob("*") if p.suffix in SUFFIXES and p.is_file())
         if not files:
@@ -51,10 +51,10 @@ def texts_of(path: str) -> Iterator[tuple[str, str]]:
     yield path, read_text(found)
 
 
-def how_to_render(paths: Sequence[str]) -> str:
+def render_hint(paths: Sequence[str]) -> str:
     """Return a hint on rendering a chart or kustomization found in ``paths``, or "" if none is."""
     for folder in filter(Path.is_dir, map(Path, paths)):
-        for name, command in RENDERED_BY.items():
+        for name, command in RENDER_COMMANDS.items():
             found = min(folder.rglob(name), key=lambda each: (len(each.parts), each), default=None)
             if found is not None:
                 return f"{found} is not followed: pipe in what `{command} {found.parent}` prints"

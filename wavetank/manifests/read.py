@@ -13,10 +13,14 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from wavetank.manifests.files import how_to_render, texts_of
-from wavetank.manifests.other_kinds import BUILT_IN, may_bring_pods
-from wavetank.manifests.source import Located, Place, documents
-from wavetank.manifests.stand_ins import as_replica_set, kept_by, promised_by
+from wavetank.manifests.approximations import (
+    as_replica_set,
+    generated_secret_names,
+    keda_min_replicas,
+)
+from wavetank.manifests.files import read_texts, render_hint
+from wavetank.manifests.located_yaml import Located, SourceLocation, parse_documents
+from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS, may_create_pods
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
@@ -33,17 +37,17 @@ from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import as_defined, custom_causes
 from wavetank.model.apiserver.strictness import causes_of_sent
 from wavetank.model.apiserver.terms import Terms
-from wavetank.support.bundled_files import shipped
+from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.cel import cel_rules
 from wavetank.support.errors import BadInput
 
-Excuse = Callable[[Cause], bool]
+ErrorFilter = Callable[[Cause], bool]
 """A predicate that returns True for a validation error that should be tolerated."""
 
-_LOOKED_INTO = (CustomResourceDefinition, LimitRange, PodDisruptionBudget, ResourceQuota)
+_FULLY_READ_CLASSES = (CustomResourceDefinition, LimitRange, PodDisruptionBudget, ResourceQuota)
 """Classes whose untyped fields the API server reads, so they are not reported as ignored."""
 
-_OF_PODS = re.compile(
+_USED_UNTYPED_FIELDS = re.compile(
     r"\b(volumes|hostNetwork|serviceAccount(Name)?|(priority|runtime)ClassName)$"
     r"|\b((mis)?matchLabelKeys|preemptionPolicy)$"
     r"|^spec\.((ex|in)ternalTrafficPolicy|sessionAffinity(Config)?|trafficDistribution)$"
@@ -54,13 +58,13 @@ _OF_PODS = re.compile(
 )
 """Untyped fields that the kubelet, kube-proxy, the scheduler or admission reads."""
 
-_SHARED = (
+_REPEATABLE_KINDS = (
     *("Namespace", "ServiceAccount", "ConfigMap", "Secret", "CustomResourceDefinition"),
     *("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "PriorityClass", "StorageClass"),
 )
 """Kinds for which several files may contain an identical object."""
 
-_OF_STORAGE = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
+_STORAGE_KINDS = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
 """Kinds that the volume controllers act on if the cluster starts with either of the first two."""
 
 
@@ -81,7 +85,7 @@ class Manifests:
     """
 
     objects: tuple[KubeObject, ...]
-    places: tuple[Place, ...] = ()
+    places: tuple[SourceLocation, ...] = ()
     skipped: dict[str, int] = field(factory=dict)
     ignored: dict[str, int] = field(factory=dict)
     files: int = 0
@@ -101,7 +105,7 @@ class Manifests:
     def may_make_more_pods(self) -> bool:
         """Whether an operator may create pods that these manifests do not show."""
         custom = (obj.kind for obj in self.objects if isinstance(obj, CustomResource))
-        return any(map(may_bring_pods, (*self.skipped, *custom)))
+        return any(map(may_create_pods, (*self.skipped, *custom)))
 
     @property
     def not_acted_on(self) -> dict[str, int]:
@@ -109,7 +113,7 @@ class Manifests:
         counts: dict[str, int] = {}
         binds = any(obj.kind in ("StorageClass", "PersistentVolume") for obj in self.objects)
         for obj in self.objects:
-            if not (kind_named(obj.kind).acted_on or (binds and obj.kind in _OF_STORAGE)):
+            if not (kind_named(obj.kind).acted_on or (binds and obj.kind in _STORAGE_KINDS)):
                 counts[obj.kind] = counts.get(obj.kind, 0) + 1
         return counts
 
@@ -117,7 +121,7 @@ class Manifests:
 def read_manifests(
     paths: Sequence[str],
     is_read: Callable[[str, str], bool] | None = None,
-    excused: Excuse | None = None,
+    excused: ErrorFilter | None = None,
 ) -> Manifests:
     """Read all manifests in the given files and directories. ``-`` is standard input.
 
@@ -128,16 +132,16 @@ def read_manifests(
     passed_over: list[str] = []
     taken = False
     for path in paths:
-        for name, text in texts_of(path):
+        for name, text in read_texts(path):
             if is_read is not None and is_read(name, text):
                 taken = True
                 continue
-            reason = _no_manifest(text, name) if shipped(Path(path)).is_dir() else None
+            reason = _skip_reason(text, name) if resolve_bundled(Path(path)).is_dir() else None
             if reason is None:
                 texts.append((name, text))
             else:
                 passed_over.append(f"{name}: {reason}")
-    advice = how_to_render(paths)
+    advice = render_hint(paths)
     try:
         manifests = read_manifests_text(texts, excused)
     except BadInput as error:
@@ -152,50 +156,54 @@ def read_manifests(
 
 
 def read_manifests_text(
-    texts: Sequence[tuple[str, str]], excused: Excuse | None = None
+    texts: Sequence[tuple[str, str]], excused: ErrorFilter | None = None
 ) -> Manifests:
     """Read manifests from (file name, text) pairs."""
     items = [
         (item, place)
         for name, text in texts
-        for number, document in documents(text, name)
-        for item, place in _items(document, Place(name, number, document.line))
+        for number, document in parse_documents(text, name)
+        for item, place in _expand_lists(document, SourceLocation(name, number, document.line))
     ]
     skipped: dict[str, int] = {}
     objects: list[Any] = []
-    places: list[Place] = []
+    places: list[SourceLocation] = []
     ignored: dict[str, int] = {}
     sized: list[str] = []
-    defined = _definitions(items)
-    min_replicas = dict(each for item, _ in items for each in kept_by(item))
+    defined = _find_custom_kinds(items)
+    min_replicas = dict(each for item, _ in items for each in keda_min_replicas(item))
     stood_in = 0
     first: dict[tuple[str, str], Any] = {}
     for written, place in items:
         item = as_replica_set(written)
         stood_in += item is not written
-        row = _row_of(item, place, defined)
+        row = _resolve_kind(item, place, defined)
         if row is None:
-            kind = _qualified(item)
+            kind = _qualified_kind(item)
             skipped[kind] = skipped.get(kind, 0) + 1
             continue
-        obj, place = _read(row, item, place, defined, excused)
+        obj, place = _read_object(row, item, place, defined, excused)
         known = first.setdefault((obj.kind, key_of(obj)), obj)
-        if known is not obj and (obj.kind == "Event" or (obj.kind in _SHARED and known == obj)):
+        if known is not obj and (
+            obj.kind == "Event" or (obj.kind in _REPEATABLE_KINDS and known == obj)
+        ):
             continue  # files may repeat a Namespace; Events are listed in two API groups
         objects.append(
-            _with_at_least(obj, min_replicas.get(f"{obj.kind} {key_of(obj)}", 0))
+            _with_min_replicas(obj, min_replicas.get(f"{obj.kind} {key_of(obj)}", 0))
             if min_replicas
             else obj
         )
         places.append(place)
-        if _says(item, ("spec", "replicas")) and not obj.metadata.uid:
+        if _has_field(item, ("spec", "replicas")) and not obj.metadata.uid:
             sized.append(f"{obj.kind} {key_of(obj)}")
-        for path in unread(obj) if row.acted_on and not isinstance(obj, _LOOKED_INTO) else ():
-            if _OF_PODS.search(path) or path.startswith("status."):
+        for path in (
+            unread(obj) if row.acted_on and not isinstance(obj, _FULLY_READ_CLASSES) else ()
+        ):
+            if _USED_UNTYPED_FIELDS.search(path) or path.startswith("status."):
                 continue
-            if _says(item, path.split(".")):
+            if _has_field(item, path.split(".")):
                 ignored[path] = ignored.get(path, 0) + 1
-    check_names(objects, places)
+    check_unique_names(objects, places)
     return Manifests(
         tuple(objects),
         tuple(places),
@@ -203,34 +211,34 @@ def read_manifests_text(
         ignored,
         len(texts),
         sized=frozenset(sized),
-        promised=frozenset(name for item, _ in items for name in promised_by(item)),
+        promised=frozenset(name for item, _ in items for name in generated_secret_names(item)),
         stood_in=stood_in,
     )
 
 
-def _with_at_least(obj: Any, replicas: int) -> Any:
+def _with_min_replicas(obj: Any, replicas: int) -> Any:
     if obj.kind not in ("Deployment", "StatefulSet") or obj.spec.replicas >= replicas:
         return obj
     return evolve(obj, spec=evolve(obj.spec, replicas=replicas))
 
 
-def _says(item: Located, path: Sequence[str]) -> bool:
+def _has_field(item: Located, path: Sequence[str]) -> bool:
     """Return whether the manifest sets the field explicitly, as opposed to by server defaulting."""
     if isinstance(item.value, list):
-        return any(_says(each, path) for each in item.value)
+        return any(_has_field(each, path) for each in item.value)
     if not path:
         return True
     if not isinstance(item.value, dict):
         return False
     # Annotation keys and resource names may themselves contain dots.
     return any(
-        _says(item.value[key], path[end:])
+        _has_field(item.value[key], path[end:])
         for end in range(1, len(path) + 1)
         if (key := ".".join(path[:end])) in item.value
     )
 
 
-def _no_manifest(text: str, name: str) -> str | None:
+def _skip_reason(text: str, name: str) -> str | None:
     """Return why a file in a directory is not a manifest, or None if it is one (valid or not)."""
     if "{{" in text and "}}" in text:
         try:  # alerting rules and dashboards also contain double braces
@@ -238,7 +246,7 @@ def _no_manifest(text: str, name: str) -> str | None:
         except BadInput:
             return "a template, not a manifest"
     try:
-        values = [document.value for _, document in documents(text, name)]
+        values = [document.value for _, document in parse_documents(text, name)]
     except BadInput:
         return None
     if any(isinstance(value, dict) and "kind" in value for value in values):
@@ -246,7 +254,9 @@ def _no_manifest(text: str, name: str) -> str | None:
     return "no manifest: nothing in it has a kind" if values else None
 
 
-def _items(document: Located, place: Place, path: str = "") -> Iterator[tuple[Located, Place]]:
+def _expand_lists(
+    document: Located, place: SourceLocation, path: str = ""
+) -> Iterator[tuple[Located, SourceLocation]]:
     """Yield the document, or each item if it is a list, with its location.
 
     Lists have no name, so a named document is an object even if its kind is like ``AllowList``.
@@ -259,7 +269,7 @@ def _items(document: Located, place: Place, path: str = "") -> Iterator[tuple[Lo
             else "expected an object with apiVersion, kind and metadata"
         )
         raise evolve(place, path=path, line=document.line).error(message)
-    kind, items = _text(value.get("kind")), value.get("items")
+    kind, items = _string_of(value.get("kind")), value.get("items")
     base = kind.removesuffix("List")
     metadata = value.get("metadata")
     named = metadata is not None and isinstance(metadata.value, dict) and "name" in metadata.value
@@ -275,40 +285,42 @@ def _items(document: Located, place: Place, path: str = "") -> Iterator[tuple[Lo
                 {**{k: v for k, v in inherited.items() if v is not None}, **item.value}, item.line
             )
         at = f"{path}.items[{number}]".lstrip(".")
-        yield from _items(item, place, at)
+        yield from _expand_lists(item, place, at)
 
 
-def _text(given: Located | None) -> str:
+def _string_of(given: Located | None) -> str:
     return given.value if given is not None and isinstance(given.value, str) else ""
 
 
-def _qualified(item: Located) -> str:
+def _qualified_kind(item: Located) -> str:
     """Return the kind with its API group: ``Website.example.com``."""
-    group, slash, _ = _text(item.value.get("apiVersion")).rpartition("/")
-    kind = _text(item.value.get("kind"))
+    group, slash, _ = _string_of(item.value.get("apiVersion")).rpartition("/")
+    kind = _string_of(item.value.get("kind"))
     return f"{kind}.{group}" if slash and "." in group else kind
 
 
-def _definitions(found: Sequence[tuple[Located, Place]]) -> Defined:
+def _find_custom_kinds(found: Sequence[tuple[Located, SourceLocation]]) -> Defined:
     """Return the custom kinds that CRDs among the manifests define."""
     defined: dict[tuple[str, str], Kind] = {}
     row = KINDS[CustomResourceDefinition.kind]
     for item, place in found:
-        type_meta = (_text(item.value.get("apiVersion")), _text(item.value.get("kind")))
+        type_meta = (_string_of(item.value.get("apiVersion")), _string_of(item.value.get("kind")))
         if type_meta == (row.api_version, row.kind):
-            definition, _ = _read(row, item, place, {})
+            definition, _ = _read_object(row, item, place, {})
             defined.update(defined_kinds(definition))
     return defined
 
 
-def _row_of(item: Located, place: Place, defined: Defined) -> Kind | None:
+def _resolve_kind(item: Located, place: SourceLocation, defined: Defined) -> Kind | None:
     """Return the object's :class:`Kind`, or None if the model does not know the kind."""
     kind, api = item.value.get("kind"), item.value.get("apiVersion")
-    if not _text(kind):
+    if not _string_of(kind):
         raise place.error("the field kind is missing; expected one like Deployment")
-    if not _text(api):
-        raise place.error(f"{_text(kind)}: the field apiVersion is missing; expected one like v1")
-    name, api_version = _text(kind), _text(api)
+    if not _string_of(api):
+        raise place.error(
+            f"{_string_of(kind)}: the field apiVersion is missing; expected one like v1"
+        )
+    name, api_version = _string_of(kind), _string_of(api)
     row = find_kind(api_version, name, defined)
     if row is not None:
         if api_version in row.gone:
@@ -316,7 +328,7 @@ def _row_of(item: Located, place: Place, defined: Defined) -> Kind | None:
             raise at.error(f"no server has {name} in {api_version} any more; use {row.api_version}")
         return row
     versions = {v for each in KINDS.values() for v in (each.api_version, *each.served)}
-    if api_version in versions and name not in BUILT_IN:
+    if api_version in versions and name not in PODLESS_BUILTIN_KINDS:
         at = evolve(place, line=kind.line, path="kind")
         known = KINDS.get(name)
         if known is not None:
@@ -325,67 +337,75 @@ def _row_of(item: Located, place: Place, defined: Defined) -> Kind | None:
     return None
 
 
-def _read(
-    row: Kind, item: Located, place: Place, defined: Defined, excused: Excuse | None = None
-) -> tuple[Any, Place]:
+def _read_object(
+    row: Kind,
+    item: Located,
+    place: SourceLocation,
+    defined: Defined,
+    excused: ErrorFilter | None = None,
+) -> tuple[Any, SourceLocation]:
     """Decode, default and validate an object as the API server would. Also return its location."""
     metadata = item.value.get("metadata")
     name = ""
     if metadata is not None and isinstance(metadata.value, dict):
-        name = _text(metadata.value.get("name")) or _text(metadata.value.get("generateName"))
+        name = _string_of(metadata.value.get("name")) or _string_of(
+            metadata.value.get("generateName")
+        )
     place = evolve(place, path="", object=f"{row.kind} {name}".strip())
     for path, number in item.not_json():
         message = f"expected a number that JSON has, found {number.text}"
-        raise _complaint(Cause(path, INVALID, message), item, place)
+        raise _located_error(Cause(path, INVALID, message), item, place)
     data = item.plain()
-    struct = openapi.struct_of(_text(item.value["apiVersion"]), row.kind)
-    is_dumped = _says(item, ("metadata", "uid")) and _says(item, ("metadata", "resourceVersion"))
+    struct = openapi.struct_of(_string_of(item.value["apiVersion"]), row.kind)
+    is_dumped = _has_field(item, ("metadata", "uid")) and _has_field(
+        item, ("metadata", "resourceVersion")
+    )
     is_event = is_dumped and row.kind == "Event"  # may follow the other Event group's rules
     if struct is not None and not is_event:
         for cause in openapi.check(data, struct):
             if is_dumped and cause.reason == UNKNOWN and "did you mean" not in cause.message:
                 continue  # written by a different Kubernetes release
             if excused is None or not excused(cause):
-                raise _complaint(cause, item, place)
+                raise _located_error(cause, item, place)
     if metadata is None or metadata.value is None:
         raise evolve(place, path="metadata").error("the field is missing")
     try:
         obj = decode_object(data, defined)
     except Undecodable as error:
-        raise _complaint(Cause(error.path, error.reason, error.message), item, place) from None
+        raise _located_error(Cause(error.path, error.reason, error.message), item, place) from None
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
     if is_event:
         return obj, place
     for cause in causes_of(obj) if obj.metadata.uid else causes_of_sent(obj, data["apiVersion"]):
         if excused is None or not excused(cause):
-            raise _complaint(cause, item, place)
-    return _as_defined(obj, row, item, place), place
+            raise _located_error(cause, item, place)
+    return _apply_crd_schema(obj, row, item, place), place
 
 
-def _as_defined(obj: Any, row: Kind, item: Located, place: Place) -> Any:
+def _apply_crd_schema(obj: Any, row: Kind, item: Located, place: SourceLocation) -> Any:
     """Validate a custom resource against its CRD's schema and return it as it would be stored."""
     if row.schema is None:
         return obj
     for path in read(item.plain(), row.schema)[1]:
-        raise _complaint(Cause(path, UNKNOWN, "unknown field"), item, place)
+        raise _located_error(Cause(path, UNKNOWN, "unknown field"), item, place)
     obj = as_defined(obj, row)
     terms = Terms(row=row, admission=Admission(rules=None if obj.metadata.uid else cel_rules()))
     for cause in custom_causes(obj, None, terms):
         if not cause.message.startswith(NO_VALUE):  # may be a limit of our CEL evaluator
-            raise _complaint(cause, item, place)
+            raise _located_error(cause, item, place)
     return obj
 
 
-def _complaint(cause: Cause, item: Located, place: Place) -> BadInput:
+def _located_error(cause: Cause, item: Located, place: SourceLocation) -> BadInput:
     """Return a ``BadInput`` for a validation error, with the line of the offending field."""
     at = evolve(place, path=cause.field, line=item.line_of(cause.field))
     return at.error(cause.message)
 
 
-def check_names(objects: Sequence[Any], places: Sequence[Place]) -> None:
+def check_unique_names(objects: Sequence[Any], places: Sequence[SourceLocation]) -> None:
     """Raise ``BadInput`` if an object appears twice."""
-    seen: dict[tuple[str, str, str], Place] = {}
+    seen: dict[tuple[str, str, str], SourceLocation] = {}
     for obj, place in zip(objects, places, strict=True):
         meta = obj.metadata
         if not meta.name:

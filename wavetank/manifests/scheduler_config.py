@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from wavetank.manifests.source import documents, read_text
+from wavetank.manifests.located_yaml import parse_documents, read_text
 from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.pod import TopologySpreadConstraint
@@ -20,11 +20,11 @@ from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, Sc
 from wavetank.model.scheduler.plugin import POINTS
 from wavetank.model.scheduler.profile import CURRENT, profile_of
 from wavetank.support.errors import BadInput
-from wavetank.worlds import own_plugins
+from wavetank.worlds import custom_plugins
 
 KIND = "KubeSchedulerConfiguration"
 
-ARGUMENTS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
+PLUGIN_ARGUMENTS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
     "scoringStrategy.type": ("scoring_strategy", str),
     "scoringStrategy.resources": (
         "resources",
@@ -47,18 +47,18 @@ ARGUMENTS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
 }
 """For each plugin argument, the profile field that it sets and the function that parses it."""
 
-NOT_ROWS = ("PrioritySort", "DynamicResources")
+UNMODELLED_PLUGINS = ("PrioritySort", "DynamicResources")
 
 
 def read_scheduler_config(path: Path) -> SchedulerConfig:
     """Read the configuration from a file. Raises ``BadInput`` naming the invalid profile."""
-    parsed = [document.plain() for _, document in documents(read_text(path), str(path))]
+    parsed = [document.plain() for _, document in parse_documents(read_text(path), str(path))]
     if len(parsed) != 1 or not isinstance(parsed[0], dict) or parsed[0].get("kind") != KIND:
         raise BadInput(f"{path}: expected one object of the kind {KIND}")
-    return scheduler_config_of(parsed[0], str(path))
+    return parse_scheduler_config(parsed[0], str(path))
 
 
-def scheduler_config_of(whole: Any, path: str) -> SchedulerConfig:
+def parse_scheduler_config(whole: Any, path: str) -> SchedulerConfig:
     """Parse the configuration from JSON data. ``path`` names its source in error messages."""
     at = "profiles"
     if whole.get("extenders"):
@@ -68,8 +68,8 @@ def scheduler_config_of(whole: Any, path: str) -> SchedulerConfig:
         each: Any
         for number, each in enumerate(whole.get("profiles") or [{}]):
             at = f"profiles[{number}]"
-            profiles.append(_profile(each, whole.get("percentageOfNodesToScore", 0)))
-            profile_of(profiles[-1], own_plugins())
+            profiles.append(_parse_profile(each, whole.get("percentageOfNodesToScore", 0)))
+            profile_of(profiles[-1], custom_plugins())
         at = "podInitialBackoffSeconds, podMaxBackoffSeconds"
         backoff = whole.get("podInitialBackoffSeconds", 1), whole.get("podMaxBackoffSeconds", 10)
         return SchedulerConfig(tuple(profiles), *backoff)
@@ -81,7 +81,7 @@ def scheduler_config_of(whole: Any, path: str) -> SchedulerConfig:
         raise BadInput(f"{path}: {at}: not of the form that a {KIND} has") from None
 
 
-def _profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
+def _parse_profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
     fields: dict[str, Any] = {}
     for each in data.get("pluginConfig") or ():
         args = {
@@ -92,14 +92,14 @@ def _profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
             fields["ignored_resources"] = ignored
         if args.pop("defaultingType", "") == "List":
             args.setdefault("defaultConstraints", ())
-        for name, value in args.items() if each["name"] not in NOT_ROWS else ():
-            if name in ARGUMENTS:
-                fields[ARGUMENTS[name][0]] = ARGUMENTS[name][1](value)
+        for name, value in args.items() if each["name"] not in UNMODELLED_PLUGINS else ():
+            if name in PLUGIN_ARGUMENTS:
+                fields[PLUGIN_ARGUMENTS[name][0]] = PLUGIN_ARGUMENTS[name][1](value)
             elif value:
                 raise ValueError(
-                    f"{each['name']}: no argument {name!r}; known: {', '.join(ARGUMENTS)}"
+                    f"{each['name']}: no argument {name!r}; known: {', '.join(PLUGIN_ARGUMENTS)}"
                 )
-    disabled, weights = _plugins(data.get("plugins") or {})
+    disabled, weights = _parse_plugins(data.get("plugins") or {})
     return ProfileConfig(
         data.get("schedulerName", DEFAULT_SCHEDULER),
         disabled=disabled,
@@ -109,19 +109,19 @@ def _profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
     )
 
 
-def _plugins(data: Mapping[str, Any]) -> tuple[tuple[str, ...], dict[str, int]]:
+def _parse_plugins(data: Mapping[str, Any]) -> tuple[tuple[str, ...], dict[str, int]]:
     """Return the disabled plugins and the weights. Extension points override ``multiPoint``."""
-    known = [*CURRENT.plugins, *(each.name for each in own_plugins())]
+    known = [*CURRENT.plugins, *(each.name for each in custom_plugins())]
     disabled: set[str] = set()
     weights = {}
     for key in sorted(data.keys() - {"queueSort", "preScore"}, key=lambda key: key != "multiPoint"):
         points = POINTS if key == "multiPoint" else (re.sub("(?=[A-Z])", "_", key).lower(),)
         for name in (each["name"] for each in data[key].get("disabled") or ()):
-            names = known if name == "*" else {name}.difference(NOT_ROWS)
+            names = known if name == "*" else {name}.difference(UNMODELLED_PLUGINS)
             disabled |= {f"{point}/{each}" for point in points for each in names}
         for each in data[key].get("enabled") or ():
             name = each["name"]
             disabled -= {f"{point}/{name}" for point in points}
-            if name not in NOT_ROWS and ("score" in points or name not in known):
+            if name not in UNMODELLED_PLUGINS and ("score" in points or name not in known):
                 weights[name] = int(each.get("weight") or 1)
     return tuple(sorted(disabled)), weights

@@ -9,10 +9,10 @@ import pickle
 import signal
 import sys
 
-from wavetank.mutants.forks import send
-from wavetank.mutants.judges import judge
+from wavetank.mutants.forks import send_results
+from wavetank.mutants.oracles import run_oracle
 
 if __name__ == "__main__":
     for number in (signal.SIGINT, signal.SIGPIPE):  # exit silently together with the parent
         signal.signal(number, signal.SIG_DFL)
-    send(lambda: judge(pickle.load(sys.stdin.buffer)), int(sys.argv[1]))
+    send_results(lambda: run_oracle(pickle.load(sys.stdin.buffer)), int(sys.argv[1]))

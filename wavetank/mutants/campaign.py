@@ -20,17 +20,17 @@ from pathlib import Path
 from attrs import asdict, evolve, frozen
 
 import wavetank.model
-from wavetank.mutants.forks import received
-from wavetank.mutants.judges import Told
-from wavetank.mutants.looks import Case, Verdict
-from wavetank.mutants.mutations import Mutation, mutations_of
-from wavetank.support.code_digest import OF_HUNTS, code_digest
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.mutants.forks import receive_results
+from wavetank.mutants.mutations import Mutation, generate_mutations
+from wavetank.mutants.oracles import VerdictStream
+from wavetank.mutants.requests import MutantVerdict, MutationTestRequest
+from wavetank.support.code_digest import HUNT_PACKAGES, code_digest
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
-MODEL = Path(wavetank.model.__path__[0])
+MODEL_DIR = Path(wavetank.model.__path__[0])
 """The directory of the model's sources."""
 
-WORLDS = {
+MODELS_BY_PATH = {
     "model/raft/": ("raft", "etcd"),
     "model/network/": ("raft",),
     "model/etcd/": ("etcd",),
@@ -46,16 +46,16 @@ WORLDS = {
 }
 """The models in which to test the mutants of a file, by path prefix. The longest prefix wins."""
 
-ELSE = ("kube",)
+DEFAULT_MODELS = ("kube",)
 """The models in which to test the mutants of all other files."""
 
 
 @frozen
-class Looked:
+class MutantResult:
     """A mutant and its verdicts, by oracle name."""
 
     mutation: Mutation
-    verdicts: dict[str, Verdict]
+    verdicts: dict[str, MutantVerdict]
 
     @property
     def loads(self) -> bool:
@@ -79,12 +79,12 @@ class Looked:
         return any(verdict.ran for verdict in self.verdicts.values())
 
 
-def files_of_model(patterns: Sequence[str]) -> tuple[Path, ...]:
+def find_model_files(patterns: Sequence[str]) -> tuple[Path, ...]:
     """Return the ``model/...`` paths that match files, directories or globs; all if none is given.
 
     Raises ``BadInput`` for a pattern that matches nothing.
     """
-    all_files = [path.relative_to(MODEL.parent) for path in sorted(MODEL.rglob("*.py"))]
+    all_files = [path.relative_to(MODEL_DIR.parent) for path in sorted(MODEL_DIR.rglob("*.py"))]
     if not patterns:
         return tuple(all_files)
     found: dict[Path, None] = {}
@@ -94,21 +94,21 @@ def files_of_model(patterns: Sequence[str]) -> tuple[Path, ...]:
             path for path in all_files if wanted in (path, *path.parents) or path.match(pattern)
         ]
         if not matches:
-            close = nearest(pattern, [path.as_posix() for path in all_files])
+            close = did_you_mean(pattern, [path.as_posix() for path in all_files])
             raise BadInput(
-                f"--files {shortened(pattern)}: no file of the model{close}; "
+                f"--files {truncate_name(pattern)}: no file of the model{close}; "
                 "expected model/scheduler, say, or 'model/*/endpoints.py'"
             )
         found.update(dict.fromkeys(matches))
     return tuple(found)
 
 
-def drawn(files: Iterable[Path], sample: int | None, seed: int) -> tuple[Mutation, ...]:
+def sample_mutations(files: Iterable[Path], sample: int | None, seed: int) -> tuple[Mutation, ...]:
     """Return ``sample`` of the mutants of these files (all for None), sorted by location."""
     mutations = [
         mutation
         for file in files
-        for mutation in mutations_of(file.as_posix(), source_of(file.as_posix()))
+        for mutation in generate_mutations(file.as_posix(), read_model_source(file.as_posix()))
     ]
     chosen = sorted(mutations, key=lambda each: blake2b(f"{seed}{each.id}".encode()).digest())[
         :sample
@@ -116,25 +116,25 @@ def drawn(files: Iterable[Path], sample: int | None, seed: int) -> tuple[Mutatio
     return tuple(sorted(chosen, key=lambda each: (each.file, each.start, each.id)))
 
 
-def source_of(file: str) -> str:
+def read_model_source(file: str) -> str:
     """Return the text of the model file ``model/...``."""
-    return (MODEL.parent / file).read_text(encoding="utf-8")
+    return (MODEL_DIR.parent / file).read_text(encoding="utf-8")
 
 
-def diff_of(mutation: Mutation) -> str:
+def format_diff(mutation: Mutation) -> str:
     """Return a mutation as a unified diff."""
-    text = source_of(mutation.file)
+    text = read_model_source(mutation.file)
     sides = (text.splitlines(keepends=True), mutation.applied_to(text).splitlines(keepends=True))
     return "".join(unified_diff(*sides, mutation.file, mutation.kind, n=1))
 
 
-def worlds_for(mutation: Mutation) -> tuple[str, ...]:
+def models_for_mutation(mutation: Mutation) -> tuple[str, ...]:
     """Return the names of the models in which to test a mutant."""
-    prefixes = [each for each in WORLDS if mutation.file.startswith(each)]
-    return WORLDS[max(prefixes, key=len)] if prefixes else ELSE
+    prefixes = [each for each in MODELS_BY_PATH if mutation.file.startswith(each)]
+    return MODELS_BY_PATH[max(prefixes, key=len)] if prefixes else DEFAULT_MODELS
 
 
-def look(case: Case) -> Told:
+def run_oracle_in_subprocess(case: MutationTestRequest) -> VerdictStream:
     """Run an oracle in a new process, which has not imported the model yet."""
     reading, writing = os.pipe()
     command = [sys.executable, "-m", "wavetank.mutants", str(writing)]
@@ -145,16 +145,16 @@ def look(case: Case) -> Told:
         assert process.stdin is not None
         with process.stdin:
             pickle.dump(case, process.stdin)
-        yield from received(reading)
+        yield from receive_results(reading)
     if process.returncode:
         raise ChildProcessError(f"{case.judge}: the judge has ended with {process.returncode}")
 
 
-ROW = '{"id": "'
+RECORD_PREFIX = '{"id": "'
 """The prefix of every line in the verdict file, including a truncated one."""
 
 
-class Results:
+class VerdictCache:
     """Verdicts of earlier runs, in an append-only file of JSON lines.
 
     A line that was truncated when a run was killed is ignored. So is a line written by different
@@ -163,8 +163,8 @@ class Results:
     """
 
     def __init__(self, path: Path) -> None:
-        self.path, self.code = path, code_digest((*OF_HUNTS, "conform", "mutants"))
-        self.known: dict[tuple[str, str, str], tuple[float, int, Verdict]] = {}
+        self.path, self.code = path, code_digest((*HUNT_PACKAGES, "conform", "mutants"))
+        self.known: dict[tuple[str, str, str], tuple[float, int, MutantVerdict]] = {}
         self._digests: dict[tuple[Path, ...], str] = {}
         try:
             text = path.read_text(encoding="utf-8") if path.exists() else ""
@@ -175,16 +175,16 @@ class Results:
             try:
                 data = json.loads(line)
                 key = (data["id"], data["judge"], data.get("files", ""))
-                known = data["budget"], data["seed"], Verdict(**data["verdict"])
+                known = data["budget"], data["seed"], MutantVerdict(**data["verdict"])
                 if data.get("code") == self.code:
                     self.known[key] = known
             except (ValueError, LookupError, TypeError):
-                if not line.startswith(ROW) and not ROW.startswith(line):
+                if not line.startswith(RECORD_PREFIX) and not RECORD_PREFIX.startswith(line):
                     raise BadInput(
                         f"{path}:{number}: no verdict of `wavetank bench mutants`"
                     ) from None
 
-    def of(self, case: Case, mutation: Mutation) -> Verdict | None:
+    def of(self, case: MutationTestRequest, mutation: Mutation) -> MutantVerdict | None:
         """Return the cached verdict, or None if the oracle has to run.
 
         A killed mutant stays killed. A survivor is tested again with a larger budget or another
@@ -194,7 +194,7 @@ class Results:
         same = seconds >= case.seconds and seed == case.seed
         return verdict if verdict is not None and (same or verdict.noticed) else None
 
-    def keep(self, case: Case, mutation: Mutation, verdict: Verdict) -> None:
+    def keep(self, case: MutationTestRequest, mutation: Mutation, verdict: MutantVerdict) -> None:
         """Append a verdict to the file."""
         row = {"id": mutation.id, "judge": case.judge, "budget": case.seconds, "seed": case.seed}
         row |= {"file": mutation.file, "line": mutation.line, "verdict": asdict(verdict)}
@@ -206,7 +206,7 @@ class Results:
         self.is_cut_off = False
         self.known[key] = (case.seconds, case.seed, verdict)
 
-    def _key(self, case: Case, mutation: Mutation) -> tuple[str, str, str]:
+    def _key(self, case: MutationTestRequest, mutation: Mutation) -> tuple[str, str, str]:
         """Return the mutant's id, the oracle, and a digest of the files that the oracle uses."""
         read = {"recordings": case.recordings, "tests": case.tests or (Path("tests"),)}
         paths = read.get(case.judge, ())
@@ -217,15 +217,18 @@ class Results:
         return mutation.id, case.judge, self._digests[paths]
 
 
-def campaign(
-    case: Case, judges: Sequence[str], results: Results, until_noticed: bool = False
-) -> Iterator[Looked | str]:
+def run_campaign(
+    case: MutationTestRequest,
+    judges: Sequence[str],
+    results: VerdictCache,
+    until_noticed: bool = False,
+) -> Iterator[MutantResult | str]:
     """Test the mutants with each oracle in turn, yielding results and progress messages.
 
     A mutant is yielded again with each new verdict. With ``until_noticed``, the remaining oracles
     are skipped once one kills it.
     """
-    by_id = {each.id: Looked(each, {}) for each in case.mutations}
+    by_id = {each.id: MutantResult(each, {}) for each in case.mutations}
     for judge in judges:
         request, untested = evolve(case, judge=judge), []
         for each in by_id.values():
@@ -236,11 +239,11 @@ def campaign(
                 yield each
             else:
                 untested.append(each.mutation)
-        worlds = sorted({name for each in untested for name in worlds_for(each)})
+        worlds = sorted({name for each in untested for name in models_for_mutation(each)})
         request = evolve(
             request, mutations=tuple(untested), worlds=tuple(worlds) * (judge == "invariants")
         )
-        for message in look(request) if untested else ():
+        for message in run_oracle_in_subprocess(request) if untested else ():
             if isinstance(message, str):
                 yield message
                 continue

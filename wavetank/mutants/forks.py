@@ -10,11 +10,11 @@ from typing import TypeVar
 
 T = TypeVar("T")
 
-MEMORY = 4 << 30
+MEMORY_LIMIT_BYTES = 4 << 30
 """Data limit in bytes for a fork with a time limit, because a mutant may grow a list forever."""
 
 
-def forked(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Iterator[T]:
+def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Iterator[T]:
     """Run ``work`` in a fork, yield its items, and re-raise its exception.
 
     Raises ``ChildProcessError`` if the fork dies, which it does after ``seconds`` of CPU time.
@@ -27,22 +27,24 @@ def forked(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Ite
             os.close(reading)
             if seconds is not None:
                 resource.setrlimit(resource.RLIMIT_CPU, (int(seconds) + 1,) * 2)
-                resource.setrlimit(resource.RLIMIT_DATA, (MEMORY, MEMORY))
-            send(work, writing)
+                resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_LIMIT_BYTES, MEMORY_LIMIT_BYTES))
+            send_results(work, writing)
             code = 0
         finally:
             os._exit(code)
     os.close(writing)
     try:
-        yield from received(reading)
+        yield from receive_results(reading)
     finally:
         _, status = os.waitpid(child, 0)
     if status:
         raise ChildProcessError("it does not come to its end")
 
 
-def send(work: Callable[[], Iterable[object]], descriptor: int) -> None:
-    """Write the items that ``work`` yields, and its exception, for :func:`received` to read."""
+def send_results(work: Callable[[], Iterable[object]], descriptor: int) -> None:
+    """Write the items that ``work`` yields, and its exception, for :func:`receive_results` to
+    read.
+    """
     with open(descriptor, "wb") as pipe:
         try:
             for each in work():
@@ -52,8 +54,8 @@ def send(work: Callable[[], Iterable[object]], descriptor: int) -> None:
             pickle.dump(error, pipe)
 
 
-def received(descriptor: int) -> Iterator[T]:
-    """Yield the items that :func:`send` wrote, and re-raise an exception."""
+def receive_results(descriptor: int) -> Iterator[T]:
+    """Yield the items that :func:`send_results` wrote, and re-raise an exception."""
     with open(descriptor, "rb") as pipe:
         while pipe.peek(1):
             each = pickle.load(pipe)

@@ -28,13 +28,13 @@ COMPARISONS = {
 }
 """The replacement for each comparison operator. Longer operators are matched first."""
 
-SWAPPED = {"min": "max", "max": "min", "any": "all", "all": "any"}
+SWAPPED_FUNCTIONS = {"min": "max", "max": "min", "any": "all", "all": "any"}
 """Pairs of functions that are swapped for each other."""
 
-TEXTS = ("note", "message", "reason", "why")
+MESSAGE_ARGUMENTS = ("note", "message", "reason", "why")
 """Keyword arguments that only carry explanatory text."""
 
-LEAVES = (ast.Return, ast.Continue, ast.Break, ast.Raise)
+EXIT_STATEMENTS = (ast.Return, ast.Continue, ast.Break, ast.Raise)
 """Statements that end a guard clause."""
 
 
@@ -63,7 +63,7 @@ class Mutation:
         return text[: self.start] + self.instead + text[self.end :]
 
 
-class Text:
+class SourceText:
     """Source text, with conversion from syntax tree positions to character offsets."""
 
     def __init__(self, text: str) -> None:
@@ -93,10 +93,12 @@ _Edit = tuple[str, int, int, str]
 """A text edit: kind, start offset, end offset and replacement."""
 
 
-def mutations_of(file: str, text: str) -> tuple[Mutation, ...]:
+def generate_mutations(file: str, text: str) -> tuple[Mutation, ...]:
     """Return all mutants of a file, in source order."""
-    source = Text(text)
-    edits = sorted(set(_within(ast.parse(text), source)), key=lambda edit: (edit[1], edit))
+    source = SourceText(text)
+    edits = sorted(
+        set(_edits_in_subtree(ast.parse(text), source)), key=lambda edit: (edit[1], edit)
+    )
     seen: Counter[str] = Counter()
     mutations = []
     for kind, start, end, instead in edits:
@@ -109,21 +111,21 @@ def mutations_of(file: str, text: str) -> tuple[Mutation, ...]:
     return tuple(mutations)
 
 
-def _within(node: ast.AST, source: Text) -> Iterator[_Edit]:
+def _edits_in_subtree(node: ast.AST, source: SourceText) -> Iterator[_Edit]:
     """Yield the edits of a node and of all its descendants that affect behaviour."""
-    yield from _of(node, source)
+    yield from _edits_of_node(node, source)
     for name, value in ast.iter_fields(node):
         if name in ("annotation", "returns", "decorator_list", "type_params", "keywords"):
             continue
         for child in value if isinstance(value, list) else [value]:
-            if isinstance(child, ast.AST) and not _is_idle(child):
-                yield from _within(child, source)
+            if isinstance(child, ast.AST) and not _is_exempt(child):
+                yield from _edits_in_subtree(child, source)
     for keyword in getattr(node, "keywords", ()) if isinstance(node, ast.Call) else ():
-        if keyword.arg not in TEXTS:
-            yield from _within(keyword.value, source)
+        if keyword.arg not in MESSAGE_ARGUMENTS:
+            yield from _edits_in_subtree(keyword.value, source)
 
 
-def _is_idle(node: ast.AST) -> bool:
+def _is_exempt(node: ast.AST) -> bool:
     """Return whether a node only produces user-facing text or only serves the type checker.
 
     Before Python 3.12, positions inside f-strings are also wrong.
@@ -136,52 +138,60 @@ def _is_idle(node: ast.AST) -> bool:
     return isinstance(node, idle)
 
 
-def _of(node: ast.AST, source: Text) -> Iterator[_Edit]:
+def _edits_of_node(node: ast.AST, source: SourceText) -> Iterator[_Edit]:
     match node:
         case ast.Compare():
-            yield from _comparisons(node, source)
+            yield from _comparison_edits(node, source)
         case ast.BoolOp():
-            yield from _connected(node, source)
+            yield from _boolean_edits(node, source)
         case ast.If() | ast.IfExp() | ast.While():
-            yield from _condition(node.test, source)
-            if isinstance(node, ast.If) and not node.orelse and isinstance(node.body[-1], LEAVES):
+            yield from _negation_edits(node.test, source)
+            if (
+                isinstance(node, ast.If)
+                and not node.orelse
+                and isinstance(node.body[-1], EXIT_STATEMENTS)
+            ):
                 yield "a guard is gone", source.start(node.test), source.end(node.test), "False"
         case ast.comprehension():
             for test in node.ifs:
-                yield from _condition(test, source)
+                yield from _negation_edits(test, source)
                 yield "all are taken", source.start(test), source.end(test), "True"
         case ast.UnaryOp(op=ast.Not()):
-            yield "not is forgotten", *_span(node, source), _bracketed(node.operand, source)
+            yield "not is forgotten", *_span(node, source), _parenthesize(node.operand, source)
         case ast.BinOp(op=ast.Add() | ast.Sub()) if not _is_sequence(node):
             replacements = {"+": "-"} if isinstance(node.op, ast.Add) else {"-": "+"}
-            yield from _between(node.left, node.right, replacements, source)
+            yield from _operator_edits(node.left, node.right, replacements, source)
         case ast.Constant(value=bool(said)):
             yield "true and false", *_span(node, source), str(not said)
         case ast.Constant(value=int(said)):
             yield "one too many", *_span(node, source), str(said + 1)
-        case ast.Call(func=ast.Name(id=name)) if name in SWAPPED:
-            yield f"{name} or {SWAPPED[name]}", *_span(node.func, source), SWAPPED[name]
+        case ast.Call(func=ast.Name(id=name)) if name in SWAPPED_FUNCTIONS:
+            yield (
+                f"{name} or {SWAPPED_FUNCTIONS[name]}",
+                *_span(node.func, source),
+                SWAPPED_FUNCTIONS[name],
+            )
         case ast.Call(func=ast.Name(id="evolve")) if len(node.keywords) > 1:
             for keyword in node.keywords:
-                if keyword.arg and keyword.arg not in TEXTS:
-                    yield "a field is not set", *_with_comma(keyword, source), ""
+                if keyword.arg and keyword.arg not in MESSAGE_ARGUMENTS:
+                    yield "a field is not set", *_span_with_comma(keyword, source), ""
         case ast.Expr(value=ast.Call() | ast.Yield() | ast.YieldFrom()) | ast.AugAssign():
             yield "a statement is gone", *_span(node, source), "pass"
-        case ast.Assign(targets=[ast.Name(id=name)]) if _mentions(node.value, name):
+        case ast.Assign(targets=[ast.Name(id=name)]) if _uses_name(node.value, name):
             yield "a change is gone", *_span(node, source), "pass"
 
 
-def _span(node: ast.expr | ast.stmt, source: Text) -> tuple[int, int]:
+def _span(node: ast.expr | ast.stmt, source: SourceText) -> tuple[int, int]:
     return source.start(node), source.end(node)
 
 
-def _comparisons(node: ast.Compare, source: Text) -> Iterator[_Edit]:
+def _comparison_edits(node: ast.Compare, source: SourceText) -> Iterator[_Edit]:
     for left, right in zip([node.left, *node.comparators], node.comparators, strict=False):
-        yield from _between(left, right, COMPARISONS, source)
+        yield from _operator_edits(left, right, COMPARISONS, source)
 
 
-def _between(
-    left: ast.expr, right: ast.expr, replacements: dict[str, str], source: Text
+def _operator_edits(
+    left: ast.expr, right: ast.expr, replacements: dict[str, str], source: SourceText
 ) -> Iterator[_Edit]:
     """Replace the operator between two operands, which may be in parentheses."""
     begin, end = source.end(left), source.start(right)
@@ -194,29 +204,29 @@ def _between(
             return
 
 
-def _connected(node: ast.BoolOp, source: Text) -> Iterator[_Edit]:
+def _boolean_edits(node: ast.BoolOp, source: SourceText) -> Iterator[_Edit]:
     """Swap ``and`` with ``or``, and drop each operand in turn."""
     word, other = ("and", "or") if isinstance(node.op, ast.And) else ("or", "and")
-    operands = [_bracketed(value, source) for value in node.values]
+    operands = [_parenthesize(value, source) for value in node.values]
     yield f"{word} is {other}", *_span(node, source), f" {other} ".join(operands)
     for index in range(len(operands)):
         rest = operands[:index] + operands[index + 1 :]
         yield "a condition is forgotten", *_span(node, source), f" {word} ".join(rest)
 
 
-def _bracketed(node: ast.expr, source: Text) -> str:
+def _parenthesize(node: ast.expr, source: SourceText) -> str:
     """Return an operand's text, in parentheses if it binds more loosely than ``and`` or ``or``."""
     loose = (ast.BoolOp, ast.IfExp, ast.Lambda, ast.NamedExpr, ast.Yield, ast.YieldFrom)
     return f"({source.of(node)})" if isinstance(node, loose) else source.of(node)
 
 
-def _condition(test: ast.expr, source: Text) -> Iterator[_Edit]:
+def _negation_edits(test: ast.expr, source: SourceText) -> Iterator[_Edit]:
     """Negate a condition. Comparisons and ``not`` have their own mutations."""
     if not isinstance(test, ast.Compare | ast.UnaryOp | ast.Constant):
         yield "the opposite", *_span(test, source), f"(not ({source.of(test)}))"
 
 
-def _with_comma(keyword: ast.keyword, source: Text) -> tuple[int, int]:
+def _span_with_comma(keyword: ast.keyword, source: SourceText) -> tuple[int, int]:
     """Return the span of a keyword argument, including a trailing comma."""
     end = source.end(keyword)
     rest = source.text[end:]
@@ -233,5 +243,5 @@ def _is_sequence(node: ast.BinOp) -> bool:
     )
 
 
-def _mentions(node: ast.expr, name: str) -> bool:
+def _uses_name(node: ast.expr, name: str) -> bool:
     return any(isinstance(each, ast.Name) and each.id == name for each in ast.walk(node))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from wavetank.conform.suite import REGISTRY, load_suite, suite_for
-from wavetank.mutants.trials import Tried
+from wavetank.mutants.trials import TrialResults
 from wavetank.support.errors import BadInput
 
 # Loading every suite here imports the model once, before the mutation tester forks.
@@ -22,7 +22,7 @@ def recordings_in(path: Path) -> tuple[Path, ...]:
     return tuple(files)
 
 
-def asked(path: Path) -> Tried:
+def run_recorded_trials(path: Path) -> TrialResults:
     """Run each trial of a recording, and yield it with its result."""
     for trial in suite_for(path).trials(path):
         yield trial, trial()

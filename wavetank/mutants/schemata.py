@@ -17,12 +17,12 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.mutants.mutations import Mutation, Text
+from wavetank.mutants.mutations import Mutation, SourceText
 
 SWITCH = "_the_mistake"
 """The name in ``builtins`` that holds the id of the active mutant."""
 
-TRIES = 150
+MAX_FULL_COMPARISONS = 150
 """Number of times per run that both values of an expression are computed; after that, only every
 tenth time.
 """
@@ -46,13 +46,15 @@ class _Site:
     is_pure: bool = False
 
 
-def _sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterator[_Site]:
+def _find_sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterator[_Site]:
     """Yield the site of each mutation. Those in match patterns or outside functions have none."""
-    source = Text(text)
+    source = SourceText(text)
     iterators: dict[ast.AST, set[str]] = {}
     for mutation in mutations:
-        ancestors = _way_to(tree, mutation, source)
-        if not _is_in_a_body(ancestors) or any(isinstance(each, ast.pattern) for each in ancestors):
+        ancestors = _enclosing_nodes(tree, mutation, source)
+        if not _is_in_function_body(ancestors) or any(
+            isinstance(each, ast.pattern) for each in ancestors
+        ):
             continue
         while not isinstance(ancestors[-1], ast.stmt if mutation.instead == "pass" else ast.expr):
             ancestors.pop()
@@ -72,7 +74,7 @@ def _sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterat
             instead = text[source.start(node) : mutation.start] + mutation.instead
             instead += text[mutation.end : source.end(node)]
         if ancestors[1] not in iterators:
-            iterators[ancestors[1]] = set(_iterators_in(ancestors[1]))
+            iterators[ancestors[1]] = set(_iterator_names(ancestors[1]))
         both_texts = f"{source.of(node)} {instead}"
         yield _Site(
             mutation.id,
@@ -84,30 +86,30 @@ def _sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterat
         )
 
 
-def _way_to(node: ast.AST, mutation: Mutation, source: Text) -> list[Any]:
+def _enclosing_nodes(node: ast.AST, mutation: Mutation, source: SourceText) -> list[Any]:
     """Return the nodes from ``node`` down to the smallest one that contains the whole mutation."""
     for child in ast.iter_child_nodes(node):
         placed: Any = child
         if not hasattr(child, "lineno"):
-            if len(descendants := _way_to(child, mutation, source)) > 1:
+            if len(descendants := _enclosing_nodes(child, mutation, source)) > 1:
                 return [node, *descendants]
         elif (
             placed.lineno <= mutation.line <= placed.end_lineno
             and source.start(placed) <= mutation.start
             and mutation.end <= source.end(placed)
         ):
-            return [node, *_way_to(child, mutation, source)]
+            return [node, *_enclosing_nodes(child, mutation, source)]
     return [node]
 
 
-def _is_in_a_body(ancestors: list[Any]) -> bool:
+def _is_in_function_body(ancestors: list[Any]) -> bool:
     return any(
         isinstance(outer, ast.FunctionDef | ast.Lambda) and not isinstance(inner, ast.arguments)
         for outer, inner in zip(ancestors, ancestors[1:], strict=False)  # noqa: RUF007
     )
 
 
-def _iterators_in(definition: ast.AST) -> Iterator[str]:
+def _iterator_names(definition: ast.AST) -> Iterator[str]:
     """Yield the names of variables that may be consumed by reading them."""
     for node in ast.walk(definition):
         match node:
@@ -118,7 +120,7 @@ def _iterators_in(definition: ast.AST) -> Iterator[str]:
                 yield name
 
 
-def _filled(template: str, *holes: ast.expr) -> ast.expr:
+def _fill_template(template: str, *holes: ast.expr) -> ast.expr:
     """Parse an expression template, substituting ``holes`` for ``_0``, ``_1`` and so on."""
 
     class Filling(ast.NodeTransformer):
@@ -129,12 +131,12 @@ def _filled(template: str, *holes: ast.expr) -> ast.expr:
     return filled
 
 
-def _rewritten(
+def _rewrite_sites(
     mutations: Sequence[Mutation], text: str, wrap: Callable[[Any, list[_Site]], ast.AST]
 ) -> ast.Module:
     tree = ast.parse(text)
     at: dict[ast.AST, list[_Site]] = {}
-    for site in _sites(tree, text, mutations):
+    for site in _find_sites(tree, text, mutations):
         at.setdefault(site.node, []).append(site)
 
     class Wrapping(ast.NodeTransformer):
@@ -146,26 +148,26 @@ def _rewritten(
     return ast.fix_missing_locations(tree)
 
 
-def with_switches(mutations: Sequence[Mutation], text: str) -> ast.Module:
-    """Return the module with every mutant behind a switch that :func:`switch_on` selects."""
+def build_switchable_module(mutations: Sequence[Mutation], text: str) -> ast.Module:
+    """Return the module with every mutant behind a switch that :func:`activate_mutant` selects."""
 
     def wrap(node: Any, sites: list[_Site]) -> Any:
         for site in sites:
             if site.instead is None:
-                node = ast.If(_filled(f"{SWITCH} != {site.id!r}"), [node], [])
+                node = ast.If(_fill_template(f"{SWITCH} != {site.id!r}"), [node], [])
             else:
-                node = _filled(f"_0 if {SWITCH} == {site.id!r} else _1", site.instead, node)
+                node = _fill_template(f"_0 if {SWITCH} == {site.id!r} else _1", site.instead, node)
         return node
 
-    return _rewritten(mutations, text, wrap)
+    return _rewrite_sites(mutations, text, wrap)
 
 
-def switch_on(mistake: str) -> None:
+def activate_mutant(mistake: str) -> None:
     """Activate the mutant with this id, or none for ""."""
     setattr(builtins, SWITCH, mistake)
 
 
-class Probes:
+class InfectionProbes:
     """Detects which mutants would have infected the code that ran. ``placed`` has the probed
     ids.
     """
@@ -184,14 +186,14 @@ class Probes:
             ids = tuple(site.id for site in sites)
             self.placed.update(ids)
             if isinstance(node, ast.stmt):
-                return ast.If(_filled(f"not _reached({ids})"), [node], [])
+                return ast.If(_fill_template(f"not _reached({ids})"), [node], [])
             if not all(site.is_pure for site in sites):
-                return _filled(f"_reached({ids}) or _0", node)
+                return _fill_template(f"_reached({ids}) or _0", node)
             wrong = "".join(f"_{n} if _id == {id!r} else " for n, id in enumerate(ids, 1))
             template = f"_compared(_0, {ids}, {sites[0].is_test}, lambda _id: {wrong}None)"
-            return _filled(template, node, *(site.instead for site in sites if site.instead))
+            return _fill_template(template, node, *(site.instead for site in sites if site.instead))
 
-        return _rewritten(mutations, text, wrap)
+        return _rewrite_sites(mutations, text, wrap)
 
     def take(self) -> frozenset[str]:
         """Return the ids of the mutants that would have infected anything since the last call."""
@@ -211,7 +213,7 @@ class Probes:
             return right
         site = ids[0], bool(self._trying)
         tries = self._tries[site] = self._tries[site] + 1
-        if tries > TRIES and (self._trying or tries % 10):
+        if tries > MAX_FULL_COMPARISONS and (self._trying or tries % 10):
             return right
         for id in ids:
             if id not in self._infected:

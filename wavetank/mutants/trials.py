@@ -9,24 +9,24 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from wavetank.drivers.pool import Pool
-from wavetank.drivers.walks import walk
+from wavetank.drivers.pool import RunPool
+from wavetank.drivers.walks import generate_runs
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
-from wavetank.support.bundled_files import shipped
+from wavetank.support.bundled_files import resolve_bundled
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named, swarm_of, variants_of
 
 Trial = Callable[[], str]
 """A picklable callable that runs a check and returns a failure message, or ""."""
 
-Tried = Iterator[tuple[Trial, str]]
+TrialResults = Iterator[tuple[Trial, str]]
 """Trials with their failure messages, each yielded just after it has run."""
 
-ROUNDS = 8
+UNDISTURBED_ROUNDS = 8
 """Number of fair rounds in a fault-free run, before its calm phase."""
 
 DRAWN, BRIEFLY = 15, 0.4
@@ -37,7 +37,7 @@ seconds.
 CALM_EVERY = 8
 """One in this many runs ends with a calm phase."""
 
-PLAIN = ""
+DEFAULT_VARIANT = ""
 """The variant name that stands for the default configuration."""
 
 
@@ -48,21 +48,21 @@ def checker_of(world: str) -> Checker[Any]:
     return Checker.of(layer, invariants_for(layer))
 
 
-def _found(run: Run[Any]) -> str:
+def _format_finding(run: Run[Any]) -> str:
     return "".join(f"{each.invariant.name}: {each.evidence[0]}" for each in run.findings[:1])
 
 
-def _followed(world: str, config: Any, actions: tuple[Action, ...], calm: bool = True) -> str:
+def _follow_actions(world: str, config: Any, actions: tuple[Action, ...], calm: bool = True) -> str:
     """Run the actions that are enabled. If one is not, the calm phase runs even without
     ``calm``.
     """
     run = Run(layer_named(world), config, checker_of(world))
     if not run.findings and not run.follow(actions) and (calm or len(run.actions) < len(actions)):
         run.settle()
-    return _found(run)
+    return _format_finding(run)
 
 
-def _config(world: str, which: str | int) -> Any:
+def _resolve_config(world: str, which: str | int) -> Any:
     """Return the variant with this name, or the random configuration for this seed."""
     if isinstance(which, str):
         return variants_of(world)[which] if which else layer_named(world).config()
@@ -71,52 +71,52 @@ def _config(world: str, which: str | int) -> Any:
     return draw(Random(which))
 
 
-def _walked(world: str, which: str | int, actions: tuple[Action, ...], calm: bool) -> str:
-    return _followed(world, _config(world, which), actions, calm)
+def _replay_walk(world: str, which: str | int, actions: tuple[Action, ...], calm: bool) -> str:
+    return _follow_actions(world, _resolve_config(world, which), actions, calm)
 
 
-def _undisturbed(world: str, which: str | int) -> str:
+def _run_undisturbed(world: str, which: str | int) -> str:
     """Run fair rounds from the very start, because invariants are not checked during warm-up."""
-    config = _config(world, which)
+    config = _resolve_config(world, which)
     config = evolve(config, warm_up=0) if hasattr(config, "warm_up") else config
     run = Run(layer_named(world), config, checker_of(world))
-    for _ in range(ROUNDS):
+    for _ in range(UNDISTURBED_ROUNDS):
         if run.findings or run.follow(run.layer.calm(run.world)):
-            return _found(run)
+            return _format_finding(run)
     run.settle()
-    return _found(run)
+    return _format_finding(run)
 
 
-def walks(world: str, which: str | int, seed: int, seconds: float) -> Tried:
+def random_walk_trials(world: str, which: str | int, seed: int, seconds: float) -> TrialResults:
     """Yield the runs of a hunt in one configuration, for ``seconds`` of CPU time."""
     until, random = time.process_time() + seconds, Random(seed)
-    yield partial(_undisturbed, world, which), _undisturbed(world, which)
-    runs = walk(checker_of(world), _config(world, which), random, Pool(random))
+    yield partial(_run_undisturbed, world, which), _run_undisturbed(world, which)
+    runs = generate_runs(checker_of(world), _resolve_config(world, which), random, RunPool(random))
     for number, run in enumerate(runs):
-        trial = partial(_walked, world, which, tuple(run.actions), number % CALM_EVERY == 0)
+        trial = partial(_replay_walk, world, which, tuple(run.actions), number % CALM_EVERY == 0)
         if not run.findings and number % CALM_EVERY == 0:
             (run := Run.resume(run)).settle()
-        yield trial, _found(run)
+        yield trial, _format_finding(run)
         if time.process_time() > until:
             return
 
 
-def drawn_walks(world: str, seed: int, seconds: float) -> Tried:
+def random_config_trials(world: str, seed: int, seconds: float) -> TrialResults:
     """Yield the runs of short hunts in random configurations."""
     random = Random(seed)
     for _ in range(round(seconds * DRAWN / BRIEFLY) if swarm_of(world) else 0):
         which = random.getrandbits(32)
-        yield from walks(world, which, which, BRIEFLY)
+        yield from random_walk_trials(world, which, which, BRIEFLY)
 
 
-def _replayed(path: Path) -> str:
+def _replay_trace(path: Path) -> str:
     trace = read_trace(path)
-    return _followed(trace.layer, trace.config, trace.actions)
+    return _follow_actions(trace.layer, trace.config, trace.actions)
 
 
-def saved_ways(world: str) -> Tried:
+def saved_trace_trials(world: str) -> TrialResults:
     """Yield the saved counterexamples, replayed without their defects. Each reaches a rare
     state.
     """
-    for path in sorted(shipped(Path("traces")).glob(f"{world}-*.json")):
-        yield partial(_replayed, path), _replayed(path)
+    for path in sorted(resolve_bundled(Path("traces")).glob(f"{world}-*.json")):
+        yield partial(_replay_trace, path), _replay_trace(path)

@@ -11,14 +11,14 @@ from typing import Any
 from attrs import asdict, evolve, frozen
 
 from wavetank.model.api.json_text import json_object, json_text
-from wavetank.operators.errands import Errand
-from wavetank.serve.fate import Oddity
+from wavetank.operators.user_operations import UserOperation
+from wavetank.serve.fault_schedule import InjectedFault
 from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 
 
 @frozen
-class Plan:
+class OperatorPlan:
     """The inputs that determine an operator run.
 
     - ``seed``: seeds the operator's random generators.
@@ -27,24 +27,24 @@ class Plan:
     """
 
     seed: int
-    errands: tuple[Errand, ...]
-    oddities: tuple[Oddity, ...] = ()
+    errands: tuple[UserOperation, ...]
+    oddities: tuple[InjectedFault, ...] = ()
 
 
-def traced(trace: Trace, plan: Plan, operator: str) -> Trace:
+def attach_plan(trace: Trace, plan: OperatorPlan, operator: str) -> Trace:
     """Return the trace with the plan stored in it."""
     made_by = {**trace.made_by, "operator": operator, "plan": json_text(asdict(plan))}
     return evolve(trace, made_by=made_by, driver="operator", seed=plan.seed)
 
 
-def plan_of(trace: Trace, where: str) -> Plan:
+def plan_of(trace: Trace, where: str) -> OperatorPlan:
     """Return the plan stored in a trace. Raises ``BadInput`` if there is none."""
     data: Any = json_object(trace.made_by.get("plan", ""))
     try:
-        return Plan(
+        return OperatorPlan(
             int(data["seed"]),
-            tuple(Errand(**each) for each in data["errands"]),
-            tuple(Oddity(**each) for each in data["oddities"]),
+            tuple(UserOperation(**each) for each in data["errands"]),
+            tuple(InjectedFault(**each) for each in data["oddities"]),
         )
     except (TypeError, KeyError, ValueError):
         raise BadInput(

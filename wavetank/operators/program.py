@@ -17,13 +17,13 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.contracts.additions import place_of_error
-from wavetank.support.bundled_files import shipped
+from wavetank.contracts.extension_checks import error_location
+from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput
 
 
 @frozen
-class Program:
+class OperatorProgram:
     """An operator, given by the ``name`` of a Python file or module.
 
     It defines either kopf handlers or ``async def main()``.
@@ -34,7 +34,7 @@ class Program:
     @property
     def path(self) -> Path | None:
         """The operator's file, or None for a module."""
-        return shipped(Path(self.name)) if self.name.endswith(".py") else None
+        return resolve_bundled(Path(self.name)) if self.name.endswith(".py") else None
 
     def start(self) -> Coroutine[Any, Any, Any]:
         """Import the operator afresh and return its main coroutine. Raises ``BadInput``."""
@@ -74,17 +74,17 @@ class Program:
                 return importlib.import_module(self.name)
             if not path.is_file():
                 raise BadInput(f"{self.name}: no such file; expected a Python file or a module")
-            return _from_file(path)
+            return _import_file(path)
         except BadInput:
             raise
         except (Exception, SystemExit) as error:
-            location = place_of_error(error.__traceback__) or self.name
+            location = error_location(error.__traceback__) or self.name
             raise BadInput(
                 f"{location}: cannot be imported: {type(error).__name__}: {error}"
             ) from None
 
 
-def _from_file(path: Path) -> Any:
+def _import_file(path: Path) -> Any:
     """Import a file as a module. Its sibling modules are importable, and reloaded each time."""
     folder = str(path.parent.resolve())
     for name, module in tuple(sys.modules.items()):

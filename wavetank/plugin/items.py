@@ -17,13 +17,13 @@ import pytest
 from wavetank.defects.defect import Anomaly
 from wavetank.extensions import load_extensions
 from wavetank.hunts.hunt import HuntResult
-from wavetank.hunts.order import Order
-from wavetank.invariants.counted import counted
-from wavetank.report.words import replay_command, summary_line, tell
+from wavetank.hunts.request import HuntRequest
+from wavetank.invariants.plurals import format_count
+from wavetank.report.terminal import format_counterexample, format_hunt_summary, replay_command
 from wavetank.support.errors import BadInput
-from wavetank.support.interrupts import ended_as_interrupted
-from wavetank.traces.keep import keep
-from wavetank.traces.replay import Replay, defect_of, replay, replay_clean
+from wavetank.support.interrupts import sigterm_as_interrupt
+from wavetank.traces.replay import ReplayResult, defect_of, replay, replay_clean
+from wavetank.traces.saving import save_traces
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import NeedsExtensions, read_trace
 
@@ -34,7 +34,7 @@ class TraceDrift(pytest.PytestWarning):
     """
 
 
-class Surprise(Exception):
+class UnexpectedResult(Exception):
     """An unexpected result of a trace or a hunt. The message is the full report."""
 
 
@@ -84,25 +84,25 @@ class TraceItem(pytest.Item):
     def runtest(self) -> None:
         """Replay the trace and check the result."""
         if self.trace is None:
-            raise Surprise(str(self.error))
+            raise UnexpectedResult(str(self.error))
         trace, defect = self.trace, defect_of(self.trace)
         if self.clean:
             outcome = replay_clean(trace)
             if outcome is not None and outcome.outcome != "holds":
-                raise Surprise(_told(trace, outcome.why))
+                raise UnexpectedResult(_format_failure(trace, outcome.why))
             return
         outcome = replay(trace)
         if defect is None:
             if outcome.outcome in ("same", "other"):
-                raise Surprise(_told(trace, "the clean model still breaks it"))
+                raise UnexpectedResult(_format_failure(trace, "the clean model still breaks it"))
         elif outcome.outcome != "same":
-            raise Surprise(_changed(self.path, trace, outcome))
+            raise UnexpectedResult(_format_stale_trace(self.path, trace, outcome))
         if outcome.drifted is not None:
-            self.warn(TraceDrift(_drifted(self.path, outcome.drifted)))
+            self.warn(TraceDrift(_format_drift_warning(self.path, outcome.drifted)))
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """Return the counterexample steps without a Python traceback."""
-        if isinstance(excinfo.value, Surprise | BadInput):
+        if isinstance(excinfo.value, UnexpectedResult | BadInput):
             return str(excinfo.value)
         return super().repr_failure(excinfo, style)
 
@@ -111,11 +111,11 @@ class TraceItem(pytest.Item):
         return self.path, 0, f"{self.path.name}: {self.name.replace('_', ' ')}"
 
 
-def _told(trace: Trace, why: str) -> str:
-    return "\n".join([f"{trace.invariant}: {why}", *tell(trace)])
+def _format_failure(trace: Trace, why: str) -> str:
+    return "\n".join([f"{trace.invariant}: {why}", *format_counterexample(trace)])
 
 
-def _changed(path: Path, trace: Trace, outcome: Replay) -> str:
+def _format_stale_trace(path: Path, trace: Trace, outcome: ReplayResult) -> str:
     """Explain why a trace no longer violates its invariant, and how to update it."""
     with_it = f" with {trace.defect}" if trace.defect else ""
     lines = [f"{path.name}: {trace.invariant} should break{with_it}, and does not"]
@@ -129,7 +129,7 @@ def _changed(path: Path, trace: Trace, outcome: Replay) -> str:
     return "\n".join(lines)
 
 
-def _drifted(path: Path, step: int) -> str:
+def _format_drift_warning(path: Path, step: int) -> str:
     return (
         f"{path.name}: the model has changed: from step {step} on the states differ from the "
         f"saved ones; to save them again: wavetank replay {path} --rebase"
@@ -139,28 +139,34 @@ def _drifted(path: Path, step: int) -> str:
 class HuntItem(pytest.Item):
     """A hunt requested with the ``--tank-...`` options."""
 
-    def __init__(self, *, order: Order, folder: Path | None, **kwargs: Any) -> None:
+    def __init__(self, *, order: HuntRequest, folder: Path | None, **kwargs: Any) -> None:
         super().__init__(**kwargs)
         self.order, self.folder = order, folder
         self.result: HuntResult | None = None
 
     def runtest(self) -> None:
         """Run the hunt and fail on a counterexample. An interrupt ends the pytest session."""
-        with ended_as_interrupted():
+        with sigterm_as_interrupt():
             result = self.order.carry_out()
-        saved = [path for trace in result.traces if (path := kept(self, trace, self.folder))]
-        line = summary_line(result, saved)
+        saved = [
+            path
+            for trace in result.traces
+            if (path := save_counterexample(self, trace, self.folder))
+        ]
+        line = format_hunt_summary(result, saved)
         self.user_properties.append(("wavetank hunt", line))
         if result.interrupted:
             self.session.shouldstop = line
         if result.traces:
-            raise Surprise("\n".join(line for trace in result.traces for line in _headed(trace)))
+            raise UnexpectedResult(
+                "\n".join(line for trace in result.traces for line in _format_counterexample(trace))
+            )
         if result.interrupted or result.is_missed:
             pytest.skip(line)
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """Return the counterexamples without a Python traceback."""
-        if isinstance(excinfo.value, Surprise | BadInput):
+        if isinstance(excinfo.value, UnexpectedResult | BadInput):
             return str(excinfo.value)
         return super().repr_failure(excinfo, style)
 
@@ -169,16 +175,19 @@ class HuntItem(pytest.Item):
         return self.config.rootpath / "tank", 0, self.name
 
 
-def _headed(trace: Trace) -> list[str]:
-    return [f"{trace.invariant} breaks in {counted(len(trace.actions), 'step')}:", *tell(trace)]
+def _format_counterexample(trace: Trace) -> list[str]:
+    return [
+        f"{trace.invariant} breaks in {format_count(len(trace.actions), 'step')}:",
+        *format_counterexample(trace),
+    ]
 
 
-def kept(item: pytest.Item, trace: Trace, folder: Path | None) -> Path | None:
+def save_counterexample(item: pytest.Item, trace: Trace, folder: Path | None) -> Path | None:
     """Save a counterexample, list it in the terminal summary, and return its path or None.
 
     If the file cannot be written, the summary says so and the counterexample is still reported.
     """
-    result = keep((trace,), folder)
+    result = save_traces((trace,), folder)
     if result.complaint:
         item.user_properties.append(("wavetank hunt", result.complaint))
     for path in result.saved:

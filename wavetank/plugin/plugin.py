@@ -22,7 +22,6 @@ from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.plugin.trace_files import is_trace_file
 
 if TYPE_CHECKING:
-    from wavetank.hunts.order import Order
     from wavetank.plugin.items import TraceFile
     from wavetank.serve import Cluster
 
@@ -35,13 +34,13 @@ OPTIONS = {
     "seed": ("N", "seed of the hunts: the same seed, the same hunt (default 0)"),
     "save": ("DIR", "where counterexamples are saved (default traces; 'no' saves none)"),
 }
-HUNTING = ("world", "layer", "defect", "invariant", "budget")
+HUNT_OPTIONS = ("world", "layer", "defect", "invariant", "budget")
 """Options that start a hunt when given on the command line."""
 
 PROFILES = ("quick", "soak")
 """wavetank's Hypothesis profiles, for ``--hypothesis-profile``."""
 
-_ORDERS = pytest.StashKey[list["Order"]]()
+_HUNTS_KEY = pytest.StashKey[list["HuntRequest"]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -62,34 +61,34 @@ def pytest_configure(config: pytest.Config) -> None:
     Also register the requested Hypothesis profile before Hypothesis looks it up.
     """
     if config.getoption("--hypothesis-profile", None) in PROFILES:
-        from wavetank.plugin.profiles import register
+        from wavetank.plugin.profiles import register_profiles
 
-        register()
+        register_profiles()
     names = [*config.getini("tank_invariants"), *config.getoption("tank_invariants")]
-    hunts = any(config.getoption(f"tank_{name}") for name in HUNTING)
-    config.stash[_ORDERS] = []
+    hunts = any(config.getoption(f"tank_{name}") for name in HUNT_OPTIONS)
+    config.stash[_HUNTS_KEY] = []
     if not (names or hunts):
         return
     from wavetank.extensions import load_extensions
-    from wavetank.plugin.orders import orders
+    from wavetank.plugin.options import requested_hunts
     from wavetank.support.errors import BadInput
 
     try:
         load_extensions(names)
         if hunts:
-            config.stash[_ORDERS] = orders(config)
+            config.stash[_HUNTS_KEY] = requested_hunts(config)
     except BadInput as error:
         raise pytest.UsageError(str(error)) from None
 
 
-def _only_hunts(config: pytest.Config) -> bool:
+def _is_hunt_only(config: pytest.Config) -> bool:
     named = config.args_source is pytest.Config.ArgsSource.ARGS
-    return bool(config.stash[_ORDERS]) and not named
+    return bool(config.stash[_HUNTS_KEY]) and not named
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Skip collection when a hunt is requested and no paths are given."""
-    return True if _only_hunts(config) and collection_path != config.rootpath else None
+    return True if _is_hunt_only(config) and collection_path != config.rootpath else None
 
 
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> TraceFile | None:
@@ -109,10 +108,10 @@ def pytest_collection_modifyitems(
     session: pytest.Session, config: pytest.Config, items: list[pytest.Item]
 ) -> None:
     """Insert the requested hunts before all other tests."""
-    if not config.stash[_ORDERS]:
+    if not config.stash[_HUNTS_KEY]:
         return
     from wavetank.plugin.items import HuntItem
-    from wavetank.plugin.orders import folder_of
+    from wavetank.plugin.options import trace_folder_of
 
     hunts: list[pytest.Item] = [
         HuntItem.from_parent(
@@ -120,9 +119,9 @@ def pytest_collection_modifyitems(
             name=f"hunt[{order.name}]",
             nodeid=f"tank::hunt[{order.name}]",
             order=order,
-            folder=folder_of(config),
+            folder=trace_folder_of(config),
         )
-        for order in config.stash[_ORDERS]
+        for order in config.stash[_HUNTS_KEY]
     ]
     items[:0] = hunts
 
@@ -134,10 +133,10 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     The cluster starts with three empty nodes, or with the manifests given by
     ``@pytest.mark.parametrize("tank_cluster", [["k8s/"]], indirect=True)``.
     """
-    from wavetank.plugin.orders import folder_of
+    from wavetank.plugin.options import trace_folder_of
     from wavetank.serve import serving
 
-    with serving(*getattr(request, "param", ()), save=folder_of(request.config)) as cluster:
+    with serving(*getattr(request, "param", ()), save=trace_folder_of(request.config)) as cluster:
         yield cluster
         cluster.rest()
         violations = [f"{each.words}\n  saved: {each.path}" for each in cluster.broken]
@@ -152,9 +151,9 @@ def pytest_runtest_makereport(
     """Save a failed test's counterexamples, and report them in place of the Python traceback."""
     report: Any = yield
     if call.excinfo is not None and "wavetank.invariants.invariant" in sys.modules:
-        from wavetank.plugin.runs import tell_violations
+        from wavetank.plugin.violations import report_violations
 
-        tell_violations(item, call.excinfo.value, report)
+        report_violations(item, call.excinfo.value, report)
     return report
 
 

@@ -10,10 +10,14 @@ from __future__ import annotations
 
 from hypothesis import HealthCheck, settings
 
-SLOW = (HealthCheck.too_slow, HealthCheck.data_too_large, HealthCheck.filter_too_much)
+SUPPRESSED_HEALTH_CHECKS = (
+    HealthCheck.too_slow,
+    HealthCheck.data_too_large,
+    HealthCheck.filter_too_much,
+)
 
 
-def register() -> None:
+def register_profiles() -> None:
     """Register ``quick`` and ``soak``. Deadlines are off, since step duration is not under test."""
     settings.register_profile(
         "quick",
@@ -21,7 +25,7 @@ def register() -> None:
         stateful_step_count=40,
         deadline=None,
         print_blob=True,
-        suppress_health_check=SLOW,
+        suppress_health_check=SUPPRESSED_HEALTH_CHECKS,
     )
     settings.register_profile(
         "soak",
@@ -29,5 +33,5 @@ def register() -> None:
         stateful_step_count=200,
         deadline=None,
         print_blob=True,
-        suppress_health_check=SLOW,
+        suppress_health_check=SUPPRESSED_HEALTH_CHECKS,
     )

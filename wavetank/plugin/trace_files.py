@@ -38,6 +38,6 @@ def _has_trace_name(path: Path) -> bool:
     match = _SAVED_NAME.fullmatch(path.name)
     if match is None:
         return False
-    from wavetank.worlds import SHIPPED
+    from wavetank.worlds import BUILT_IN_WORLDS
 
-    return any(match["model"] == world.name for world in SHIPPED)
+    return any(match["model"] == world.name for world in BUILT_IN_WORLDS)

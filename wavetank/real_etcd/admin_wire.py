@@ -42,7 +42,7 @@ _RENAMED = {
 """Fields that have another name in the protobuf message, in all requests or in one."""
 
 
-def admin_message(request: Any) -> Any:
+def encode_admin_request(request: Any) -> Any:
     """Return the protobuf message for a request."""
     match request:
         case RoleGrantPermission(name, Permission(kind, key, end)):
@@ -68,7 +68,7 @@ def admin_message(request: Any) -> Any:
     )
 
 
-def admin_reply(message: Any) -> Reply:
+def decode_admin_reply(message: Any) -> Reply:
     """Convert a protobuf response to the model's reply."""
     revision = message.header.revision
     match message:

@@ -26,10 +26,10 @@ from wavetank.model.etcd.requests import (
 )
 from wavetank.model.etcd.watch_stream import WatchRequest, WatchResponse
 from wavetank.real_etcd.wire import (
-    reply_of,
-    request_message,
-    watch_message,
-    watch_response,
+    decode_reply,
+    decode_watch_response,
+    encode_request,
+    encode_watch_request,
 )
 
 _OPTIONS = [
@@ -42,11 +42,11 @@ TIMEOUT = 10.0
 """Default request timeout in seconds."""
 
 
-class ServerGone(Exception):
+class ServerUnavailable(Exception):
     """The server is unreachable. The message is gRPC's error detail."""
 
 
-class Watches:
+class WatchStreamClient:
     """A watch stream, read by a background thread."""
 
     def __init__(self, watch: Callable[..., Any]) -> None:
@@ -58,11 +58,11 @@ class Watches:
     def _listen(self) -> None:
         with suppress(grpc.RpcError):  # raised when the stream is closed
             for message in self._stream:
-                self._heard.put(watch_response(message))
+                self._heard.put(decode_watch_response(message))
 
     def say(self, request: WatchRequest) -> None:
         """Send a request. Its responses are returned by :meth:`hear`."""
-        self._said.put(watch_message(request))
+        self._said.put(encode_watch_request(request))
 
     def hear(self, timeout: float) -> WatchResponse | None:
         """Return the next response, or None if none arrives within ``timeout`` seconds."""
@@ -77,7 +77,7 @@ class Watches:
         self._stream.cancel()
 
 
-class Client:
+class EtcdClient:
     """One connection. ``token`` is the auth token from the latest ``Authenticate``, or ""."""
 
     def __init__(self, address: str, timeout: float = TIMEOUT) -> None:
@@ -100,11 +100,13 @@ class Client:
         return partial(self._calls[name], metadata=[("token", self.token)] if self.token else None)
 
     def ask(self, request: Request) -> tuple[Reply, str]:
-        """Send a request. Return the reply and its gRPC status code. Raises :class:`ServerGone`."""
+        """Send a request. Return the reply and its gRPC status code. Raises
+        :class:`ServerUnavailable`.
+        """
         if isinstance(request, Authenticate):
             self.token = ""
         call = partial(self._method(type(request).__name__), timeout=self.timeout)
-        encoded = request_message(request)
+        encoded = encode_request(request)
         try:
             message = (
                 next(call(iter([encoded])))
@@ -113,15 +115,15 @@ class Client:
             )
         except grpc.RpcError as error:
             if error.code() is grpc.StatusCode.UNAVAILABLE and error.details() not in GRPC_CODES:
-                raise ServerGone(str(error.details())) from None
+                raise ServerUnavailable(str(error.details())) from None
             return Refused(0, str(error.details())), error.code().name
         if isinstance(request, Authenticate):
             self.token = message.token
-        return reply_of(message), "OK"
+        return decode_reply(message), "OK"
 
-    def watches(self) -> Watches:
+    def watches(self) -> WatchStreamClient:
         """Open a new watch stream."""
-        return Watches(self._method("Watch"))
+        return WatchStreamClient(self._method("Watch"))
 
     def close(self) -> None:
         """Close the connection."""

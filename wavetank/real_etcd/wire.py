@@ -50,13 +50,13 @@ from wavetank.model.etcd.watch_stream import (
     WatchRequest,
     WatchResponse,
 )
-from wavetank.real_etcd.admin_wire import admin_message, admin_reply
+from wavetank.real_etcd.admin_wire import decode_admin_reply, encode_admin_request
 
 _RELATIONS = {"=": 0, ">": 1, "<": 2, "!=": 3}
 _TARGETS = {"version": 0, "create_revision": 1, "mod_revision": 2, "value": 3, "lease": 4}
 
 
-def request_message(request: Request) -> Any:
+def encode_request(request: Request) -> Any:
     """Return the protobuf message for a request."""
     match request:
         case Range():
@@ -92,9 +92,9 @@ def request_message(request: Request) -> Any:
             )
         case Txn():
             return pb.TxnRequest(
-                compare=[_compare(each) for each in request.compares],
-                success=[_operation(each) for each in request.success],
-                failure=[_operation(each) for each in request.failure],
+                compare=[_encode_compare(each) for each in request.compares],
+                success=[_encode_operation(each) for each in request.success],
+                failure=[_encode_operation(each) for each in request.failure],
             )
         case Compact():
             return pb.CompactionRequest(revision=request.revision, physical=True)
@@ -108,10 +108,10 @@ def request_message(request: Request) -> Any:
             return pb.LeaseKeepAliveRequest(ID=request.id)
         case LeaseLeases():
             return pb.LeaseLeasesRequest()
-    return admin_message(request)
+    return encode_admin_request(request)
 
 
-def _compare(compare: Compare) -> Any:
+def _encode_compare(compare: Compare) -> Any:
     value = compare.value.encode() if compare.target == "value" else compare.value
     return pb.Compare(
         key=compare.key.encode(),
@@ -130,25 +130,27 @@ _OPERATIONS: Mapping[type[Operation], str] = {
 }
 
 
-def _operation(operation: Operation) -> Any:
-    return pb.RequestOp(**{_OPERATIONS[type(operation)]: request_message(operation)})
+def _encode_operation(operation: Operation) -> Any:
+    return pb.RequestOp(**{_OPERATIONS[type(operation)]: encode_request(operation)})
 
 
-def reply_of(message: Any) -> Reply:
+def decode_reply(message: Any) -> Reply:
     """Convert a protobuf response to the model's reply."""
     revision = message.header.revision
     match message:
         case pb.RangeResponse():
-            kvs = tuple([key_value(kv) for kv in message.kvs])
+            kvs = tuple([decode_key_value(kv) for kv in message.kvs])
             return RangeReply(revision, kvs, message.count - len(kvs), message.more)
         case pb.PutResponse():
-            return PutReply(revision, _previous(message))
+            return PutReply(revision, _decode_prev_kv(message))
         case pb.DeleteRangeResponse():
-            gone = tuple([key_value(kv) for kv in message.prev_kvs])
+            gone = tuple([decode_key_value(kv) for kv in message.prev_kvs])
             return DeleteRangeReply(revision, message.deleted, gone)
         case pb.TxnResponse():
             inside = (getattr(each, each.WhichOneof("response")) for each in message.responses)
-            return TxnReply(revision, message.succeeded, tuple([reply_of(each) for each in inside]))
+            return TxnReply(
+                revision, message.succeeded, tuple([decode_reply(each) for each in inside])
+            )
         case pb.CompactionResponse():
             return CompactReply(revision)
         case pb.LeaseGrantResponse():
@@ -163,14 +165,14 @@ def reply_of(message: Any) -> Reply:
             return LeaseKeepAliveReply(revision, message.ID, message.TTL)
         case pb.LeaseLeasesResponse():
             return LeaseLeasesReply(revision, tuple(sorted([each.ID for each in message.leases])))
-    return admin_reply(message)
+    return decode_admin_reply(message)
 
 
 _FILTERS = {"put": 0, "delete": 1}
 _KINDS = ("put", "delete")
 
 
-def watch_message(request: WatchRequest) -> Any:
+def encode_watch_request(request: WatchRequest) -> Any:
     """Return the protobuf message for a request on a watch stream."""
     match request:
         case WatchCreate():
@@ -192,13 +194,13 @@ def watch_message(request: WatchRequest) -> Any:
             return pb.WatchRequest(progress_request=pb.WatchProgressRequest())
 
 
-def watch_response(message: Any) -> WatchResponse:
+def decode_watch_response(message: Any) -> WatchResponse:
     """Convert a watch response. Its header revision is dropped if it has events, which it does not
     describe.
     """
     events = tuple(
         [
-            WatchedEvent(_KINDS[event.type], key_value(event.kv), _previous(event))
+            WatchedEvent(_KINDS[event.type], decode_key_value(event.kv), _decode_prev_kv(event))
             for event in message.events
         ]
     )
@@ -214,11 +216,11 @@ def watch_response(message: Any) -> WatchResponse:
     )
 
 
-def _previous(message: Any) -> KeyValue | None:
-    return key_value(message.prev_kv) if message.HasField("prev_kv") else None
+def _decode_prev_kv(message: Any) -> KeyValue | None:
+    return decode_key_value(message.prev_kv) if message.HasField("prev_kv") else None
 
 
-def key_value(message: Any) -> KeyValue:
+def decode_key_value(message: Any) -> KeyValue:
     """Convert a protobuf key-value pair."""
     return KeyValue(
         message.key.decode(),

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from html import escape
 
-from wavetank.histories.jepsen import sentence
-from wavetank.invariants.histories.recorded import Operation
-from wavetank.report.target import MARK
+from wavetank.histories.jepsen import describe_operation
+from wavetank.invariants.histories.offline import Operation
+from wavetank.report.output_file import GENERATOR_TAG
 
-SHOWN_MOST = 200
+MAX_OPERATIONS_SHOWN = 200
 """Maximum number of operations drawn in addition to the conflicting ones."""
 
 _STYLE = """
@@ -28,7 +28,7 @@ body { font: 14px system-ui, sans-serif; margin: 2em; color: #222; background: #
 """
 
 
-def window(operations: Sequence[Operation], against: Sequence[Operation]) -> str:
+def render_conflict(operations: Sequence[Operation], against: Sequence[Operation]) -> str:
     """Render the conflicting operations ``against``, with concurrent operations on the same key."""
     first = min(each.called for each in against)
     last = max(each.returned or 0 for each in against)
@@ -44,18 +44,20 @@ def window(operations: Sequence[Operation], against: Sequence[Operation]) -> str
     caption = (
         f"Lines {first} to {last}: the red answers cannot all be right. Dashed: no answer came."
     )
-    return f"<p>{caption}</p>" + _lanes([*against, *concurrent[-SHOWN_MOST:]], marked, {})
+    return f"<p>{caption}</p>" + _render_lanes(
+        [*against, *concurrent[-MAX_OPERATIONS_SHOWN:]], marked, {}
+    )
 
 
-def witness(order: Sequence[Operation]) -> str:
+def render_linearization(order: Sequence[Operation]) -> str:
     """Render the first operations of a valid linearization, numbered."""
-    shown = order[:SHOWN_MOST]
+    shown = order[:MAX_OPERATIONS_SHOWN]
     numbers = {each: f"{number}. " for number, each in enumerate(shown, 1)}
     caption = f"An order that explains every answer, key by key: {len(shown)} of {len(order)}."
-    return f"<p>{caption}</p>" + _lanes(shown, {}, numbers)
+    return f"<p>{caption}</p>" + _render_lanes(shown, {}, numbers)
 
 
-def _lanes(
+def _render_lanes(
     operations: Sequence[Operation],
     marked: Mapping[Operation, str],
     numbers: Mapping[Operation, str],
@@ -71,17 +73,17 @@ def _lanes(
         end = column[each.returned or times[-1]] + 1
         place = f"grid-row:{clients.index(each.client) + 1};grid-column:{column[each.called]}/{end}"
         kind = marked.get(each, "" if each.returned else "unanswered")
-        words = escape(numbers.get(each, "") + sentence(each).partition(": ")[2])
+        words = escape(numbers.get(each, "") + describe_operation(each).partition(": ")[2])
         cells.append(
             f'<span class="{kind}" style="{place}" title="line {each.called}">{words}</span>'
         )
     return f'<div class="lanes">{"".join(cells)}</div>'
 
 
-def page(sections: Iterable[tuple[str, str]]) -> str:
+def render_history_page(sections: Iterable[tuple[str, str]]) -> str:
     """Render the page from (heading, HTML) sections."""
     body = "\n".join(f"<h2>{escape(heading)}</h2>{drawing}" for heading, drawing in sections)
     return (
-        f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{MARK}'
+        f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{GENERATOR_TAG}'
         f"<title>Histories</title><style>{_STYLE}</style>\n{body}</html>\n"
     )

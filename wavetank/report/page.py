@@ -13,20 +13,20 @@ from pathlib import Path
 from string import Template
 from typing import Any
 
-from wavetank.report.story_data import story_data
-from wavetank.report.target import write_to
+from wavetank.report.output_file import write_atomically
+from wavetank.report.page_data import build_page_data
 from wavetank.traces.trace import Trace
 
 
-def page(trace: Trace) -> str:
+def render_page(trace: Trace) -> str:
     """Return the complete HTML page for a trace."""
-    data = story_data(trace)
+    data = build_page_data(trace)
     defect = f" with {trace.defect}" if trace.defect else ""
-    return Template(_part("page.html")).substitute(
+    return Template(_read_asset("page.html")).substitute(
         title=escape(f"{trace.invariant} · {trace.layer}{defect}"),
-        style=_part("page.css"),
-        script=_script(),
-        data=_embedded(data),
+        style=_read_asset("page.css"),
+        script=_bundle_scripts(),
+        data=_embed_json(data),
     )
 
 
@@ -35,24 +35,24 @@ def write_page(trace: Trace, path: Path) -> None:
 
     Raises ``BadInput`` if the path cannot be written.
     """
-    write_to(path, page(trace))
+    write_atomically(path, render_page(trace))
 
 
 SCRIPTS = ("page.js", "chart.js", "steps.js")
 """The scripts in load order: trace data, chart drawing, user interaction."""
 
 
-def _script() -> str:
+def _bundle_scripts() -> str:
     """Concatenate the scripts inside one function scope."""
-    parts = "\n".join(_part(name).removeprefix('"use strict";\n') for name in SCRIPTS)
+    parts = "\n".join(_read_asset(name).removeprefix('"use strict";\n') for name in SCRIPTS)
     return f'(() => {{\n"use strict";\n{parts}}})();'
 
 
-def _part(name: str) -> str:
+def _read_asset(name: str) -> str:
     return (files("wavetank.report") / name).read_text(encoding="utf-8")
 
 
-def _embedded(data: dict[str, Any]) -> str:
+def _embed_json(data: dict[str, Any]) -> str:
     """Encode JSON for a ``script`` element, escaping ``<`` and line separators that could end
     it.
     """

@@ -12,13 +12,13 @@ from collections.abc import Iterable, Sequence
 
 from wavetank.views.scene import Fact, Lane
 
-MANY = 6
+MAX_LANES_UNFILTERED = 6
 """Up to this many lanes are all drawn, in their own order. With more, idle lanes are omitted."""
 
-LISTED_MAX = 6
+MAX_LISTED = 6
 """Maximum length of a list shown in full. A longer one would push later lines out of view."""
 
-LISTED_SOME = 3
+LISTED_SAMPLE_SIZE = 3
 """The number of names shown from a longer list."""
 
 
@@ -44,9 +44,11 @@ class Relevance:
         """Return the fact's text. A long list becomes a count and a sample, relevant names
         first.
         """
-        if len(fact.listed) <= LISTED_MAX:
+        if len(fact.listed) <= MAX_LISTED:
             return fact.text
-        first = sorted(fact.listed, key=lambda name: not self._names_object(name))[:LISTED_SOME]
+        first = sorted(fact.listed, key=lambda name: not self._names_object(name))[
+            :LISTED_SAMPLE_SIZE
+        ]
         return f"{len(fact.listed):,}, among them {', '.join(first)}"
 
     def of_lane(self, lane: Lane) -> bool:
@@ -54,14 +56,14 @@ class Relevance:
         return any(self._names(name) for name in (lane.title, *lane.names))
 
 
-def drawn_first(lanes: Sequence[Lane], named: Iterable[str], acted: Sequence[str]) -> list[int]:
+def order_lanes(lanes: Sequence[Lane], named: Iterable[str], acted: Sequence[str]) -> list[int]:
     """Return the indexes of the lanes in drawing order.
 
     - ``named``: IDs of the lanes that the evidence names.
     - ``acted``: IDs of the lanes involved in each step, in step order.
     """
     own_order = list(range(len(lanes)))
-    if len(lanes) <= MANY:
+    if len(lanes) <= MAX_LANES_UNFILTERED:
         return own_order
     named = set(named)
     last = {identity: number for number, identity in enumerate(acted)}

@@ -8,7 +8,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -18,7 +18,7 @@ from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.views.objects import brief_name
 
-PLAINER = {
+FIELD_LABELS = {
     "edits": "objects that users may apply",
     "images": "images that users may roll out",
     "scales": "replicas that users may ask for",
@@ -37,22 +37,22 @@ PLAINER = {
 }
 """Display labels for fields whose names are unclear to a reader who does not know the model."""
 
-LISTED_MAX = 40
+MAX_LISTED = 40
 """Maximum number of objects listed by name."""
 
 
-def settings(config: Any) -> Iterator[tuple[str, str]]:
+def describe_config(config: Any) -> Iterator[tuple[str, str]]:
     """Yield (label, value) for every setting in a configuration, non-default values first."""
     defaults: list[tuple[str, str]] = []
     for f in attrs.fields(type(config)):
         value = getattr(config, f.name)
-        name = PLAINER.get(f.name, f.name.replace("_", " "))
+        name = FIELD_LABELS.get(f.name, f.name.replace("_", " "))
         if attrs.has(type(value)):
-            defaults.extend((f"{name}: {label}", text) for label, text in settings(value))
+            defaults.extend((f"{name}: {label}", text) for label, text in describe_config(value))
         elif _is_default(f, value):
-            defaults.append((name, f"{_words(value)} (the default)"))
+            defaults.append((name, f"{_format_value(value)} (the default)"))
         else:
-            yield name, _words(value)
+            yield name, _format_value(value)
     yield from defaults
 
 
@@ -60,7 +60,7 @@ def _is_default(f: attrs.Attribute[Any], value: Any) -> bool:
     return f.default is not attrs.NOTHING and bool(f.default == value)
 
 
-def _words(value: Any) -> str:
+def _format_value(value: Any) -> str:
     if value is None:
         return "no limit"
     if isinstance(value, bool):
@@ -73,25 +73,25 @@ def _words(value: Any) -> str:
         parts = [f"{key} {each}" for key, each in value.items() if each]
         return ", ".join(parts) or "none"
     if isinstance(value, tuple):
-        return _listed(value)
+        return _format_list(value)
     return f"{value:,}" if isinstance(value, int) else str(value)
 
 
-def _listed(values: tuple[Any, ...]) -> str:
-    parts = [_one(each) for each in values[:LISTED_MAX]]
-    if len(values) > LISTED_MAX:
-        parts.append(f"and {counted(len(values) - LISTED_MAX, 'other')}")
+def _format_list(values: tuple[Any, ...]) -> str:
+    parts = [_format_item(each) for each in values[:MAX_LISTED]]
+    if len(values) > MAX_LISTED:
+        parts.append(f"and {format_count(len(values) - MAX_LISTED, 'other')}")
     return "; ".join(parts) or "none"
 
 
-def _one(value: Any) -> str:
+def _format_item(value: Any) -> str:
     if not hasattr(value, "metadata"):
-        return _words(value)
-    summary = ", ".join(word for word in _asked(value) if word)
+        return _format_value(value)
+    summary = ", ".join(word for word in _summarize_spec(value) if word)
     return brief_name(value) + (f" ({summary})" if summary else "")
 
 
-def _asked(obj: Any) -> Iterator[str]:
+def _summarize_spec(obj: Any) -> Iterator[str]:
     """Yield the main points of an object's desired state, as opposed to its observed state."""
     match obj:
         case Node():
@@ -99,7 +99,7 @@ def _asked(obj: Any) -> Iterator[str]:
             yield from (f"{name} {format_amount(name, n)}" for name, n in allocatable.items())
             yield from (f"taint {taint.key}:{taint.effect}" for taint in obj.spec.taints)
         case Deployment() | ReplicaSet():
-            yield counted(obj.spec.replicas, "replica")
+            yield format_count(obj.spec.replicas, "replica")
             yield ", ".join(each.image for each in obj.spec.template.spec.containers)
         case Pod():
             yield ", ".join(each.image for each in obj.spec.containers)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, Generic, TypeVar
 
-from wavetank.invariants.checker import Checker, Readings
+from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
@@ -13,11 +13,11 @@ from wavetank.runs.run import Run
 W = TypeVar("W")
 
 
-class Enough(Exception):
+class ShrinkTimeout(Exception):
     """Raised when the time limit for shrinking has passed."""
 
 
-def _least_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
+def _minimal_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
     """Return the smallest checker that reproduces the violation.
 
     It checks only ``invariant``, unless that fails only while the calm phase waits for the other
@@ -35,7 +35,7 @@ def _least_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
     )
 
 
-class Attempts(Generic[W]):
+class ShrinkAttempts(Generic[W]):
     """Shrinker state: the ``best`` run that violates ``invariant``, and the ``count`` of runs
     tried.
 
@@ -54,15 +54,15 @@ class Attempts(Generic[W]):
         self.calm = invariant.kind is Kind.EVENTUALLY
         self.count = 0
         self._on_progress, self._enough = on_progress, enough
-        self._checker = _least_checker(run, invariant)
+        self._checker = _minimal_checker(run, invariant)
         self._start = Run(run.layer, run.config, self._checker)
-        self._along: list[tuple[W, Readings]] = []
+        self._along: list[tuple[W, CheckerState]] = []
         self._failed: set[tuple[Action, ...]] = set()
 
     def before(self, position: int) -> Run[W]:
-        """Return the best run up to the action at ``position``. Raises :class:`Enough`."""
+        """Return the best run up to the action at ``position``. Raises :class:`ShrinkTimeout`."""
         if self._enough():
-            raise Enough
+            raise ShrinkTimeout
         run = Run.resume(self._start)
         known = min(position, len(self._along))
         if known:
@@ -88,7 +88,7 @@ class Attempts(Generic[W]):
     def breaks_in(self, config: Any, actions: Sequence[Action]) -> Run[W] | None:
         """Run ``actions`` in another configuration; return the run if it violates the invariant."""
         if self._enough():
-            raise Enough
+            raise ShrinkTimeout
         run = Run(self.layer, config, self._checker)
         return run if self._ends_broken(run, actions) else None
 

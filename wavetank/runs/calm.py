@@ -20,25 +20,25 @@ from typing import Generic, TypeVar
 
 from attrs import define, frozen
 
-from wavetank.invariants.asking import Finding
-from wavetank.invariants.checker import Checker, Readings
+from wavetank.invariants.checker import Checker, CheckerState
+from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action
-from wavetank.runs.failure import (
-    BROKEN_OFF,
-    InvariantThrows,
-    began,
-    blame_invariant,
-    ended,
-    failure,
-    went_on,
+from wavetank.runs.step_failures import (
+    STEP_ERRORS,
+    InvariantRaised,
+    begin_step,
+    end_step,
+    finding_for_error,
+    raise_invariant_error,
+    record_progress,
 )
 
 W = TypeVar("W")
 
 
 @frozen
-class CalmVerdict(Generic[W]):
+class CalmResult(Generic[W]):
     """The result of a calm phase.
 
     - ``verdict``: ``reached``, ``livelock``, ``not_reached``, or ``violated`` if another kind of
@@ -60,21 +60,21 @@ class CalmVerdict(Generic[W]):
     certain: bool = True
 
 
-def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[W]:
+def run_calm_phase(checker: Checker[W], readings: CheckerState, world: W) -> CalmResult[W]:
     """Run fair rounds until every ``eventually`` invariant holds stably or exceeds its bound."""
     layer = checker.layer
-    streaks = {inv.name: _Stay(inv) for inv in checker.invariants if inv.kind is Kind.EVENTUALLY}
+    streaks = {inv.name: _Streak(inv) for inv in checker.invariants if inv.kind is Kind.EVENTUALLY}
     bounds = checker.bounds(world)
     actions: list[Action] = []
     ends: list[int] = []
-    shapes: dict[Hashable, tuple[int, W, Readings]] = {}
+    shapes: dict[Hashable, tuple[int, W, CheckerState]] = {}
     rounds = 0
     is_final_check = False
     while streaks:
-        missing = _look(checker, world, readings, streaks)
+        missing = _update_streaks(checker, world, readings, streaks)
         if rounds and not streaks and not is_final_check:
             is_final_check = True
-            missing = _look_again(checker, world, readings, streaks)
+            missing = _recheck_all(checker, world, readings, streaks)
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(world).items()}
                 shapes = {}
@@ -83,15 +83,15 @@ def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[
         if shape in shapes:
             first, earlier_world, earlier_readings = shapes[shape]
             cycle = rounds - first
-            unstable = _unsettled(streaks, cycle)
+            unstable = _find_unstable(streaks, cycle)
             waiting = [each.invariant for each in unstable or streaks.values()]
-            is_same = know_the_same(waiting, earlier_readings, readings)
+            is_same = has_equal_ghosts(waiting, earlier_readings, readings)
             if (
                 is_same
                 or overdue
                 or all(bounds[inv.name] + inv.lasting < rounds for inv in waiting)
             ):
-                return CalmVerdict(
+                return CalmResult(
                     "livelock" if unstable else "reached",
                     unstable,
                     rounds,
@@ -103,38 +103,38 @@ def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[
                 )
         shapes[shape] = rounds, world, readings
         if overdue:
-            return CalmVerdict("not_reached", overdue, rounds, tuple(actions), world, tuple(ends))
+            return CalmResult("not_reached", overdue, rounds, tuple(actions), world, tuple(ends))
         for action in layer.calm(world):
             if layer.why_not(world, action) is not None:
                 continue
             actions.append(action)
-            began(action)
+            begin_step(action)
             findings: tuple[Finding, ...] = ()
             try:
                 for small, transition in layer.transitions(world, action):
-                    went_on()
+                    record_progress()
                     try:
                         readings, findings = checker.read(readings, world, small, transition)
-                    except BROKEN_OFF as error:
-                        blame_invariant(error)
+                    except STEP_ERRORS as error:
+                        raise_invariant_error(error)
                     world = transition.world
                     if findings:
                         break
-            except InvariantThrows:
+            except InvariantRaised:
                 raise
-            except BROKEN_OFF as error:
-                findings = (failure(action, error),)
+            except STEP_ERRORS as error:
+                findings = (finding_for_error(action, error),)
             finally:
-                ended()
+                end_step()
             if findings:
                 ends.append(len(actions))
-                return CalmVerdict("violated", findings, rounds, tuple(actions), world, tuple(ends))
+                return CalmResult("violated", findings, rounds, tuple(actions), world, tuple(ends))
         rounds += 1
         ends.append(len(actions))
-    return CalmVerdict("reached", (), rounds, tuple(actions), world, tuple(ends))
+    return CalmResult("reached", (), rounds, tuple(actions), world, tuple(ends))
 
 
-def know_the_same(invariants: Iterable[Invariant], one: Readings, two: Readings) -> bool:
+def has_equal_ghosts(invariants: Iterable[Invariant], one: CheckerState, two: CheckerState) -> bool:
     """Return whether the invariants' ghost variables are equal in both readings.
 
     A ghost variable that is still changing may yet satisfy an invariant.
@@ -144,7 +144,7 @@ def know_the_same(invariants: Iterable[Invariant], one: Readings, two: Readings)
 
 
 @define
-class _Stay:
+class _Streak:
     """The number of consecutive ``rounds`` for which an invariant has held with the same ``value``.
 
     ``ended`` is the evidence from when the previous streak ended. ``moved`` is set if it ended
@@ -158,8 +158,8 @@ class _Stay:
     moved: bool = False
 
 
-def _look(
-    checker: Checker[W], world: W, readings: Readings, streaks: dict[str, _Stay]
+def _update_streaks(
+    checker: Checker[W], world: W, readings: CheckerState, streaks: dict[str, _Streak]
 ) -> tuple[Finding, ...]:
     """Update the streaks and return findings for the pending invariants that do not hold.
 
@@ -175,7 +175,7 @@ def _look(
             missing.append(Finding(reached.invariant, reached.missing))
             streak.rounds, streak.ended, streak.moved = 0, reached.missing, False
         elif streak.rounds and streak.value != reached.value:
-            streak.rounds, streak.ended = 1, (_moved(streak.value, reached.value),)
+            streak.rounds, streak.ended = 1, (_format_value_change(streak.value, reached.value),)
             streak.moved = True
         else:
             streak.rounds += 1
@@ -185,8 +185,8 @@ def _look(
     return tuple(missing)
 
 
-def _look_again(
-    checker: Checker[W], world: W, readings: Readings, streaks: dict[str, _Stay]
+def _recheck_all(
+    checker: Checker[W], world: W, readings: CheckerState, streaks: dict[str, _Streak]
 ) -> tuple[Finding, ...]:
     """Recheck all invariants once the last one is reached, and wait again for any that fail.
 
@@ -195,16 +195,16 @@ def _look_again(
     """
     failing = [each for each in checker.reached(world, readings) if each.missing]
     streaks.update(
-        {each.invariant.name: _Stay(each.invariant, ended=each.missing) for each in failing}
+        {each.invariant.name: _Streak(each.invariant, ended=each.missing) for each in failing}
     )
     return tuple(Finding(each.invariant, each.missing) for each in failing)
 
 
-def _moved(before: Hashable, now: Hashable) -> str:
+def _format_value_change(before: Hashable, now: Hashable) -> str:
     return f"it was reached, then changed from {before} to {now}"
 
 
-def _unsettled(streaks: dict[str, _Stay], cycle: int) -> tuple[Finding, ...]:
+def _find_unstable(streaks: dict[str, _Streak], cycle: int) -> tuple[Finding, ...]:
     """Return findings for the invariants that did not hold with one value throughout the cycle.
 
     An invariant that holds now may have failed in the equivalent state at the start of the cycle,

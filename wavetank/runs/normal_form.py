@@ -23,20 +23,20 @@ from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.renaming import renamed
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action, Layer
-from wavetank.runs.attempts import Attempts
-from wavetank.runs.failure import InvariantThrows
-from wavetank.runs.run import Run, refusal
+from wavetank.runs.attempts import ShrinkAttempts
+from wavetank.runs.run import Run, why_not_enabled
+from wavetank.runs.step_failures import InvariantRaised
 
-COUNTED = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers": 1}
+COUNT_FIELDS = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers": 1}
 """Configuration fields that count participants, each with its minimum."""
 
-LISTED = ("edits", "static_pods", "objects", "spare_nodes", "nodes")
+LIST_FIELDS = ("edits", "static_pods", "objects", "spare_nodes", "nodes")
 """Configuration fields that list participants."""
 
-EXCHANGED = ("client", "key")
+INTERCHANGEABLE_FIELDS = ("client", "key")
 """Action fields whose values are interchangeable names."""
 
-PLAINER_MOST = 6
+MAX_REPLACEMENTS = 6
 """Maximum number of actions of other kinds that are tried in place of one action."""
 
 
@@ -44,19 +44,19 @@ def _fields(value: Any) -> dict[str, Any]:
     return attrs.asdict(value, recurse=False)
 
 
-def _rank(layer: Layer[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
+def _sort_key(layer: Layer[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
     """Return the sort key for a list of actions: each action's rule index, then its fields."""
     places = {row.action: place for place, row in enumerate(layer.rules)}
     return [(places[type(action)], repr(action)) for action in actions]
 
 
-def improves(attempts: Attempts[Any], actions: Sequence[Action]) -> bool:
+def try_smaller_actions(attempts: ShrinkAttempts[Any], actions: Sequence[Action]) -> bool:
     """Return whether ``actions`` sort before the best run and also violate the invariant.
 
     If so, they become the best run.
     """
     best = attempts.best.actions
-    if _rank(attempts.layer, actions) >= _rank(attempts.layer, best):
+    if _sort_key(attempts.layer, actions) >= _sort_key(attempts.layer, best):
         return False
     run = attempts.breaks(actions)
     if run is None or (run.actions != actions and len(run.actions) >= len(best)):
@@ -65,12 +65,12 @@ def improves(attempts: Attempts[Any], actions: Sequence[Action]) -> bool:
     return True
 
 
-def put_in_order(attempts: Attempts[Any]) -> None:
+def sort_actions(attempts: ShrinkAttempts[Any]) -> None:
     """Move to each position the first action, in rule order, that can be moved there."""
     layer, position = attempts.layer, 0
     while position < len(attempts.best.actions) - 1:
         actions, world = attempts.best.actions, attempts.before(position).world
-        ranks = _rank(layer, actions)
+        ranks = _sort_key(layer, actions)
         for index in sorted(range(position, len(actions)), key=ranks.__getitem__):
             moved = [
                 *actions[:position],
@@ -79,13 +79,14 @@ def put_in_order(attempts: Attempts[Any]) -> None:
                 *actions[index + 1 :],
             ]
             if index == position or (
-                refusal(layer, world, actions[index]) is None and improves(attempts, moved)
+                why_not_enabled(layer, world, actions[index]) is None
+                and try_smaller_actions(attempts, moved)
             ):
                 break
         position += 1
 
 
-def use_plainer_kinds(attempts: Attempts[Any]) -> None:
+def use_simpler_kinds(attempts: ShrinkAttempts[Any]) -> None:
     """Replace actions with earlier kinds by the same actor, such as writing one key instead of
     all.
     """
@@ -93,29 +94,33 @@ def use_plainer_kinds(attempts: Attempts[Any]) -> None:
     while not attempts.calm and position < len(actions := attempts.best.actions):
         action, world = actions[position], attempts.before(position).world
         actor_fields = list(_fields(action).items())[:2]
-        earlier = layer.rules[: _rank(layer, [action])[0][0]] if actor_fields else ()
+        earlier = layer.rules[: _sort_key(layer, [action])[0][0]] if actor_fields else ()
         similar_rules = (
-            row for row in earlier if actor_fields[0][0] in attrs.fields_dict(row.action)
-        )  # type: ignore[arg-type]
+            row
+            for row in earlier
+            if actor_fields[0][0] in attrs.fields_dict(row.action)  # type: ignore[arg-type]
+        )
         candidates = (
             candidate
             for row in similar_rules
             for candidate in row.enabled(world)
             if list(_fields(candidate).items())[: len(actor_fields)] == actor_fields
         )
-        for candidate in islice(candidates, PLAINER_MOST):
-            if improves(attempts, [*actions[:position], candidate, *actions[position + 1 :]]):
+        for candidate in islice(candidates, MAX_REPLACEMENTS):
+            if try_smaller_actions(
+                attempts, [*actions[:position], candidate, *actions[position + 1 :]]
+            ):
                 break
         position += 1
 
 
-def rename(attempts: Attempts[Any]) -> None:
+def canonicalize_names(attempts: ShrinkAttempts[Any]) -> None:
     """Swap pairs of members, clients, keys or nodes so that the lower one appears first.
 
     Also try letting the lower member, client or key play both roles.
     """
-    for swap in list(_swaps(attempts.best)):
-        improves(attempts, [swap(action) for action in attempts.best.actions])
+    for swap in list(_generate_renamings(attempts.best)):
+        try_smaller_actions(attempts, [swap(action) for action in attempts.best.actions])
 
 
 def members_in(action: Action) -> set[int]:
@@ -130,23 +135,23 @@ def members_in(action: Action) -> set[int]:
     return found
 
 
-def _swaps(run: Run[Any]) -> Iterator[Callable[[Any], Action]]:
+def _generate_renamings(run: Run[Any]) -> Iterator[Callable[[Any], Action]]:
     highest = max((i for action in run.actions for i in members_in(action)), default=0)
     for low, high in combinations(range(1, highest + 1), 2):
-        yield from map(_of_members, ({low: high, high: low}, {high: low}))
-    for field in EXCHANGED:
+        yield from map(_member_renaming, ({low: high, high: low}, {high: low}))
+    for field in INTERCHANGEABLE_FIELDS:
         action = next((each for each in run.actions if field in _fields(each)), None)
         row = action and run.layer.rule_of(action)
         values = row.domains(run.world)[list(_fields(action)).index(field)] if row else ()
         for low, high in combinations(values, 2):
             yield from (
-                _of_field(field, mapping) for mapping in ({low: high, high: low}, {high: low})
+                _field_renaming(field, mapping) for mapping in ({low: high, high: low}, {high: low})
             )
     text = repr(run.actions)
     names = [node.metadata.name for node in _nodes_of(run.config)]
     named = [name for name in names if name in text]
     for first, second in combinations(dict.fromkeys((*names[: len(named)], *named)), 2):
-        yield _of_names({first: second, second: first})
+        yield _node_renaming({first: second, second: first})
 
 
 def _nodes_of(config: Any) -> tuple[Any, ...]:
@@ -154,11 +159,11 @@ def _nodes_of(config: Any) -> tuple[Any, ...]:
     return tuple(n for n in nodes if hasattr(n, "metadata")) if isinstance(nodes, tuple) else ()
 
 
-def _of_members(mapping: dict[int, int]) -> Callable[[Any], Action]:
+def _member_renaming(mapping: dict[int, int]) -> Callable[[Any], Action]:
     return lambda action: renamed(action, {MemberId: lambda i: mapping.get(i, i)})
 
 
-def _of_field(field: str, mapping: dict[Any, Any]) -> Callable[[Any], Action]:
+def _field_renaming(field: str, mapping: dict[Any, Any]) -> Callable[[Any], Action]:
     return lambda action: (
         attrs.evolve(action, **{field: mapping[getattr(action, field)]})
         if getattr(action, field, None) in mapping
@@ -166,7 +171,7 @@ def _of_field(field: str, mapping: dict[Any, Any]) -> Callable[[Any], Action]:
     )
 
 
-def _of_names(mapping: dict[str, str]) -> Callable[[Any], Action]:
+def _node_renaming(mapping: dict[str, str]) -> Callable[[Any], Action]:
     """Return a function that renames nodes, also within longer names such as ``kubelet-n1/Pod``."""
     word = re.compile(rf"\b({'|'.join(map(re.escape, mapping))})\b")
     return lambda action: type(action)(
@@ -177,7 +182,7 @@ def _of_names(mapping: dict[str, str]) -> Callable[[Any], Action]:
     )
 
 
-def drop_bystanders(attempts: Attempts[Any], *, each_needed: bool = False) -> None:
+def minimize_config(attempts: ShrinkAttempts[Any], *, each_needed: bool = False) -> None:
     """Remove from the configuration whatever the actions do not need to give the same evidence.
 
     A liveness violation must still be caused by the actions: without nodes, for example, nothing
@@ -188,15 +193,15 @@ def drop_bystanders(attempts: Attempts[Any], *, each_needed: bool = False) -> No
         return
     rows = map(attempts.layer.rule_of, attempts.best.actions)
     fault_counts = Counter(row.fault for row in rows if row is not None and row.fault)
-    _lessen(
+    _reduce_config(
         attempts.best.config,
         attempts.layer.config(),
         fault_counts,
-        lambda c: _does(attempts, c, each_needed),
+        lambda c: _try_config(attempts, c, each_needed),
     )
 
 
-def drop_members(attempts: Attempts[Any]) -> None:
+def drop_members(attempts: ShrinkAttempts[Any]) -> None:
     """Remove Raft members while the evidence stays the same. This may make some actions
     redundant.
     """
@@ -205,21 +210,25 @@ def drop_members(attempts: Attempts[Any]) -> None:
     if attempts.calm or not isinstance(group, RaftConfig) or group.members == 1:
         return
     smaller: Any = attrs.evolve(group, members=group.members - 1)
-    with suppress(ValueError, LookupError, InvariantThrows):  # invalid configuration or member
+    with suppress(ValueError, LookupError, InvariantRaised):  # invalid configuration or member
         smaller = smaller if group is best.config else attrs.evolve(best.config, raft=smaller)
         run = attempts.breaks_in(smaller, best.actions)
-        if run is not None and run.actions and _gist(run) == _gist(best):
+        if run is not None and run.actions and _failure_signature(run) == _failure_signature(best):
             attempts.keep(run)
             drop_members(attempts)
 
 
-def _does(attempts: Attempts[Any], config: Any, each_needed: bool) -> bool:
+def _try_config(attempts: ShrinkAttempts[Any], config: Any, each_needed: bool) -> bool:
     """Return whether ``config`` gives the same counterexample, and if so adopt it for the best
     run.
     """
     best = attempts.best
     run = attempts.breaks_in(config, best.actions)
-    if run is None or run.actions != best.actions or _gist(run) != _gist(best):
+    if (
+        run is None
+        or run.actions != best.actions
+        or _failure_signature(run) != _failure_signature(best)
+    ):
         return False
     if attempts.calm and attempts.breaks_in(config, ()) is not None:
         return False
@@ -230,17 +239,17 @@ def _does(attempts: Attempts[Any], config: Any, each_needed: bool) -> bool:
     return True
 
 
-def _gist(run: Run[Any]) -> tuple[str, str]:
+def _failure_signature(run: Run[Any]) -> tuple[str, str]:
     """Return the verdict and the evidence without numbers, as revisions and UIDs may shift."""
-    return "" if run.calm is None else run.calm.verdict, unnumbered(run.findings[0].evidence)
+    return "" if run.calm is None else run.calm.verdict, strip_numbers(run.findings[0].evidence)
 
 
-def unnumbered(evidence: Sequence[str]) -> str:
+def strip_numbers(evidence: Sequence[str]) -> str:
     """Return the first sentence of the evidence with its numbers removed."""
     return re.sub(r"\d+( \d+)*", "", "".join(evidence[:1]))
 
 
-def _lessen(
+def _reduce_config(
     config: Any, defaults: Any, fault_counts: Counter[str], accepts: Callable[[Any], bool]
 ) -> None:
     """Reduce a configuration field by field, recursively. ``accepts`` tests and adopts a
@@ -253,27 +262,29 @@ def _lessen(
             smaller = attrs.evolve(config, **{name: value})
             if smaller == config or not accepts(smaller):
                 return False
-        except (ValueError, LookupError, InvariantThrows):  # invalid configuration or member
+        except (ValueError, LookupError, InvariantRaised):  # invalid configuration or member
             return False
         config = smaller
         return True
 
     fields = _fields(config)
-    for name in dict.fromkeys(each for each in (*COUNTED, *LISTED, *fields) if each in fields):
+    for name in dict.fromkeys(
+        each for each in (*COUNT_FIELDS, *LIST_FIELDS, *fields) if each in fields
+    ):
         value, default = fields[name], getattr(defaults, name)
-        if name in COUNTED and type(value) is int:
-            any(map(takes, range(COUNTED[name], value)))
-        elif name in LISTED and type(value) is tuple:
-            _fewer(value, takes)
+        if name in COUNT_FIELDS and type(value) is int:
+            any(map(takes, range(COUNT_FIELDS[name], value)))
+        elif name in LIST_FIELDS and type(value) is tuple:
+            _reduce_tuple(value, takes)
         elif name == "faults" and isinstance(value, FrozenMap):
             takes(FrozenMap({fault: fault_counts[fault] for fault in value if fault_counts[fault]}))
         elif hasattr(value, "faults") and attrs.has(type(value)) and type(default) is type(value):
-            _lessen(value, default, fault_counts, takes)
+            _reduce_config(value, default, fault_counts, takes)
         elif default is None or isinstance(value, int | Enum):
             takes(default)
 
 
-def _fewer(items: tuple[Any, ...], accepts: Callable[[tuple[Any, ...]], bool]) -> None:
+def _reduce_tuple(items: tuple[Any, ...], accepts: Callable[[tuple[Any, ...]], bool]) -> None:
     size = len(items)
     while size:
         for end in range(len(items), 0, -size):

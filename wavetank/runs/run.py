@@ -11,40 +11,40 @@ from typing import Any, Generic, TypeVar
 
 from attrs import fields, frozen
 
-from wavetank.invariants.asking import Finding
-from wavetank.invariants.checker import Checker, Readings
+from wavetank.invariants.checker import Checker, CheckerState
+from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.digest import digester
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Rule, Transition
-from wavetank.runs.calm import CalmVerdict
-from wavetank.runs.failure import (
-    BROKEN_OFF,
-    InvariantThrows,
-    began,
-    blame_invariant,
-    ended,
-    failure,
-    stepping,
-    went_on,
+from wavetank.runs.calm import CalmResult
+from wavetank.runs.fair_loops import check_loop_or_calm
+from wavetank.runs.step_failures import (
+    STEP_ERRORS,
+    InvariantRaised,
+    begin_step,
+    end_step,
+    finding_for_error,
+    raise_invariant_error,
+    record_progress,
+    running_step,
 )
-from wavetank.runs.loops import go_round
 
 W = TypeVar("W")
 
 
 @frozen
-class _Begin(Action):
+class _InitialCheck(Action):
     """Placeholder action for the hang watchdog while the initial state is checked."""
 
 
-def first_readings(checker: Checker[W], world: W) -> tuple[Readings, tuple[Finding, ...]]:
-    """Check the initial state. Raises :class:`InvariantThrows` if an invariant raises or hangs."""
+def check_initial_state(checker: Checker[W], world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
+    """Check the initial state. Raises :class:`InvariantRaised` if an invariant raises or hangs."""
     try:
-        with stepping(_Begin()):
+        with running_step(_InitialCheck()):
             return checker.start(world)
-    except BROKEN_OFF as error:
-        blame_invariant(error)
+    except STEP_ERRORS as error:
+        raise_invariant_error(error)
 
 
 class Run(Generic[W]):
@@ -86,10 +86,10 @@ class Run(Generic[W]):
             self.config = evolve(config, warm_up=0)
             self.world = layer.start(self.config)
         self.actions: list[Action] = []
-        self.readings: Readings
+        self.readings: CheckerState
         self.findings: tuple[Finding, ...]
-        self.readings, self.findings = first_readings(checker, self.world)
-        self.calm: CalmVerdict[W] | None = None
+        self.readings, self.findings = check_initial_state(checker, self.world)
+        self.calm: CalmResult[W] | None = None
         self.inherited = 0
         self.observed: tuple[Observation, ...] = ()
         while rounds and not self.findings:
@@ -122,7 +122,7 @@ class Run(Generic[W]):
         violation. A step that raises also produces a finding.
         """
         self.actions.append(action)
-        began(action)
+        begin_step(action)
         try:
             if isinstance(row, Rule):
                 self._read(action, row.step(self.world, action))
@@ -131,18 +131,18 @@ class Run(Generic[W]):
                 for small, transition in steps:
                     if self._read(small, transition):
                         break
-        except InvariantThrows:
+        except InvariantRaised:
             raise
-        except BROKEN_OFF as error:
-            self.findings = (failure(action, error),)
+        except STEP_ERRORS as error:
+            self.findings = (finding_for_error(action, error),)
         finally:
-            ended()
+            end_step()
         return self.findings
 
     def _read(self, action: Action, transition: Transition[W]) -> tuple[Finding, ...]:
         """Check the invariants on one small step, and advance to its state."""
         before, previous_ghosts = self.world, self.readings.ghosts
-        went_on()
+        record_progress()
         try:
             self.readings, self.findings = self.checker.read(
                 self.readings, before, action, transition
@@ -152,12 +152,12 @@ class Run(Generic[W]):
                 self.readings = self.checker.reach(
                     self.readings, self.world, before, previous_ghosts
                 )
-        except BROKEN_OFF as error:
-            blame_invariant(error)
+        except STEP_ERRORS as error:
+            raise_invariant_error(error)
         return self.findings
 
     def doorsteps(
-        self, world: W, readings: Readings
+        self, world: W, readings: CheckerState
     ) -> Iterator[tuple[Run[W], tuple[Invariant, ...]]]:
         """Yield each point at which the last action reached new coverage targets.
 
@@ -179,7 +179,7 @@ class Run(Generic[W]):
 
     def try_step(self, action: Action) -> bool:
         """Take the step if it is enabled, and return whether it was."""
-        if refusal(self.layer, self.world, action) is not None:
+        if why_not_enabled(self.layer, self.world, action) is not None:
             return False
         self.step(action)
         return True
@@ -197,7 +197,7 @@ class Run(Generic[W]):
         If another kind of invariant is violated, the fair steps up to that point are appended to
         the run, which becomes an ordinary counterexample. ``loop`` is a fair loop to try first.
         """
-        calm = go_round(self.checker, self.readings, self.world, loop)
+        calm = check_loop_or_calm(self.checker, self.readings, self.world, loop)
         self.findings = calm.findings
         if calm.verdict == "violated":
             self.actions.extend(calm.actions)
@@ -207,7 +207,7 @@ class Run(Generic[W]):
         return self.findings
 
 
-def refusal(layer: Layer[Any], world: Any, action: Action) -> str | None:
+def why_not_enabled(layer: Layer[Any], world: Any, action: Action) -> str | None:
     """Return the reason why the action is not enabled, or None if it is.
 
     A trace file can name members and objects that never existed, and a shrunk run can name a node
@@ -216,12 +216,12 @@ def refusal(layer: Layer[Any], world: Any, action: Action) -> str | None:
     try:
         return layer.why_not(world, action)
     except Exception:
-        if (unknown := unknown_value(layer, world, action)) is None:
+        if (unknown := describe_unknown_value(layer, world, action)) is None:
             raise
         return unknown
 
 
-def unknown_value(layer: Layer[Any], world: Any, action: Action) -> str | None:
+def describe_unknown_value(layer: Layer[Any], world: Any, action: Action) -> str | None:
     rule = layer.rule_of(action)
     names = [f.name for f in fields(type(action))]  # type: ignore[arg-type]
     for name, domain in zip(names, () if rule is None else rule.domains(world), strict=False):
@@ -232,26 +232,26 @@ def unknown_value(layer: Layer[Any], world: Any, action: Action) -> str | None:
     return None
 
 
-def after_all_of(layer: Layer[Any], world: Any, action: Action) -> Any:
+def state_after(layer: Layer[Any], world: Any, action: Action) -> Any:
     """Return the state after the complete action, even if an invariant is violated partway.
 
     Traces store the digest of this state. A step that raises leaves the state unchanged, and so
     does a schedule that yields a disabled action.
     """
     try:
-        with stepping(action):
+        with running_step(action):
             return layer.step(world, action).world
-    except BROKEN_OFF as error:
+    except STEP_ERRORS as error:
         if isinstance(error, NotEnabled) and error.action is action:
             raise
         return world
 
 
-def digests_along(layer: Layer[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
+def state_digests(layer: Layer[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
     """Return the digest of the initial state, and of the state after each action."""
     world, digest = layer.start(config), digester()
     digests = [digest(world)]
     for action in actions:
-        world = after_all_of(layer, world, action)
+        world = state_after(layer, world, action)
         digests.append(digest(world))
     return tuple(digests)

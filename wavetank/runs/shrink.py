@@ -22,33 +22,33 @@ import attrs
 from attrs import frozen
 
 from wavetank.model.world import Action, Layer, Schedule
-from wavetank.runs.attempts import Attempts, Enough
+from wavetank.runs.attempts import ShrinkAttempts, ShrinkTimeout
 from wavetank.runs.normal_form import (
-    drop_bystanders,
+    canonicalize_names,
     drop_members,
-    improves,
     members_in,
-    put_in_order,
-    rename,
-    use_plainer_kinds,
+    minimize_config,
+    sort_actions,
+    try_smaller_actions,
+    use_simpler_kinds,
 )
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
 
-SHUFFLES = 60
-SHUFFLED_MOST = 24
+SHUFFLE_ATTEMPTS = 60
+MAX_SHUFFLED_LENGTH = 24
 """Number of reorderings tried for a run, and the maximum length of a run that is reordered."""
 
-RETOLD_MOST = 6
+MAX_REWRITTEN_LENGTH = 6
 """Maximum length of a run for which entirely different actions are tried."""
 
-SIMPLER_MAX = 24
+MAX_SIMPLER_ACTIONS = 24
 """Maximum number of simpler versions tried for one action."""
 
 
 @frozen
-class Shrunk(Generic[W]):
+class ShrinkResult(Generic[W]):
     """The shortest ``run`` found, and the number of ``runs`` tried.
 
     ``interrupted`` means that Ctrl-C stopped shrinking early, and ``out_of_time`` that the time
@@ -68,7 +68,7 @@ def shrink(
     enough: Callable[[], bool] = lambda: False,
     *,
     canonical: bool = False,
-) -> Shrunk[W]:
+) -> ShrinkResult[W]:
     """Shrink the run until removing any single action no longer violates ``invariant``.
 
     - ``invariant``: the name of the finding to preserve, by default the first. Only that invariant
@@ -81,7 +81,7 @@ def shrink(
     """
     found = [finding.invariant for finding in run.findings]
     preserved = next((inv for inv in found if inv.name == invariant), found[0])
-    attempts = Attempts(run, preserved, on_progress, enough)
+    attempts = ShrinkAttempts(run, preserved, on_progress, enough)
     try:
         replayed = attempts.breaks(run.actions)
         if replayed is not None:
@@ -90,28 +90,30 @@ def shrink(
                 attempts.shortens(
                     run.actions[-1:]
                 )  # a failing step often fails from the initial state too
-            _repeat(attempts, _delete_chunks, _simplify)
+            _repeat_passes(attempts, _delete_chunks, _simplify)
             if canonical:
-                _repeat(
+                _repeat_passes(
                     attempts,
                     _use_schedules,
-                    _cut_detours,
-                    _retell,
-                    use_plainer_kinds,
-                    rename,
-                    put_in_order,
+                    _remove_detours,
+                    _merge_actions,
+                    use_simpler_kinds,
+                    canonicalize_names,
+                    sort_actions,
                     drop_members,
                     _delete_chunks,
                     _simplify,
                 )
-                _without_bystanders(attempts)
-    except (KeyboardInterrupt, Enough) as end:
+                _minimize_config_safely(attempts)
+    except (KeyboardInterrupt, ShrinkTimeout) as end:
         interrupted = isinstance(end, KeyboardInterrupt)
-        return Shrunk(attempts.best, attempts.count, interrupted, out_of_time=not interrupted)
-    return Shrunk(attempts.best, attempts.count)
+        return ShrinkResult(attempts.best, attempts.count, interrupted, out_of_time=not interrupted)
+    return ShrinkResult(attempts.best, attempts.count)
 
 
-def _repeat(attempts: Attempts[W], *passes: Callable[[Attempts[W]], None]) -> None:
+def _repeat_passes(
+    attempts: ShrinkAttempts[W], *passes: Callable[[ShrinkAttempts[W]], None]
+) -> None:
     """Apply the passes in turn until they produce nothing new."""
     seen: list[list[Action]] = []
     while attempts.best.actions not in seen:
@@ -120,22 +122,22 @@ def _repeat(attempts: Attempts[W], *passes: Callable[[Attempts[W]], None]) -> No
             each(attempts)
 
 
-def _without_bystanders(attempts: Attempts[W]) -> None:
+def _minimize_config_safely(attempts: ShrinkAttempts[W]) -> None:
     """Minimize the configuration, rejecting one in which an action becomes unnecessary.
 
     Such a configuration would show a different counterexample.
     """
     original = attempts.best
-    drop_bystanders(attempts)
+    minimize_config(attempts)
     actions = attempts.best.actions
     if any(
         attempts.breaks(actions[:index] + actions[index + 1 :]) for index in range(len(actions))
     ):
         attempts.keep(original)
-        drop_bystanders(attempts, each_needed=True)
+        minimize_config(attempts, each_needed=True)
 
 
-def _delete_chunks(attempts: Attempts[W]) -> None:
+def _delete_chunks(attempts: ShrinkAttempts[W]) -> None:
     size = max(len(attempts.best.actions) // 2, 1)
     while size:
         position = len(attempts.best.actions)
@@ -148,7 +150,7 @@ def _delete_chunks(attempts: Attempts[W]) -> None:
         size //= 2
 
 
-def _cut_detours(attempts: Attempts[W]) -> None:
+def _remove_detours(attempts: ShrinkAttempts[W]) -> None:
     """Try removing a whole member, a kind of action or repeated actions, and then other orders."""
     actions = attempts.best.actions
     labels = {action: {type(action).kind(), *map(str, members_in(action))} for action in actions}
@@ -159,13 +161,13 @@ def _cut_detours(attempts: Attempts[W]) -> None:
     if attempts.calm:
         return
     random = Random(0)
-    for _ in range(SHUFFLES):
+    for _ in range(SHUFFLE_ATTEMPTS):
         actions = attempts.best.actions
-        if len(set(actions)) == len(actions) or len(actions) > SHUFFLED_MOST:
+        if len(set(actions)) == len(actions) or len(actions) > MAX_SHUFFLED_LENGTH:
             return
         world = attempts.best.world
         alternatives = [
-            (*_of_earlier_kinds(attempts.layer, world, a)[:1], a)
+            (*_actions_of_earlier_kinds(attempts.layer, world, a)[:1], a)
             if _is_fault(attempts, a)
             else (a,)
             for a in actions
@@ -185,29 +187,38 @@ def _cut_detours(attempts: Attempts[W]) -> None:
             _delete_chunks(attempts)
 
 
-def _retell(attempts: Attempts[W]) -> None:
+def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
     """Replace several actions on the last action's actor with one, such as a watch disconnect."""
     layer, actions = attempts.layer, attempts.best.actions
     actor = attrs.astuple(actions[-1])[:1] if actions else ()  # type: ignore[arg-type]
-    if attempts.calm or len(actions) > RETOLD_MOST or not actor or not isinstance(actor[0], str):
+    if (
+        attempts.calm
+        or len(actions) > MAX_REWRITTEN_LENGTH
+        or not actor
+        or not isinstance(actor[0], str)
+    ):
         return
-    last, *_ = *_of_earlier_kinds(layer, attempts.best.world, actions[-1]), actions[-1]
+    last, *_ = *_actions_of_earlier_kinds(layer, attempts.best.world, actions[-1]), actions[-1]
     for start in reversed(range(len(actions))):
         enabled = layer.enabled(attempts.before(start).world)
-        for candidate in islice((each for each in enabled if actor[0] in repr(each)), SIMPLER_MAX):
-            if start == len(actions) - 1 and improves(attempts, [*actions[:start], candidate]):
+        for candidate in islice(
+            (each for each in enabled if actor[0] in repr(each)), MAX_SIMPLER_ACTIONS
+        ):
+            if start == len(actions) - 1 and try_smaller_actions(
+                attempts, [*actions[:start], candidate]
+            ):
                 return
             is_longer = start < len(actions) - 2
             if is_longer and attempts.shortens([*actions[:start], candidate, last]):
                 return
 
 
-def _is_fault(attempts: Attempts[W], action: Action) -> bool:
+def _is_fault(attempts: ShrinkAttempts[W], action: Action) -> bool:
     row = attempts.layer.rule_of(action)
     return row is not None and row.fault is not None
 
 
-def _use_schedules(attempts: Attempts[W]) -> None:
+def _use_schedules(attempts: ShrinkAttempts[W]) -> None:
     """Replace runs of small steps with a schedule that has no fields, such as Raft replication."""
     layer = attempts.layer
     for row in layer.rules:
@@ -225,10 +236,10 @@ def _use_schedules(attempts: Attempts[W]) -> None:
                 if end > position + 1:
                     attempts.shortens([*actions[:position], compound, *actions[end:]])
             position += 1
-        _say_instead(attempts, compound)
+        _substitute_schedule(attempts, compound)
 
 
-def _say_instead(attempts: Attempts[W], compound: Action) -> None:
+def _substitute_schedule(attempts: ShrinkAttempts[W], compound: Action) -> None:
     """If the run already uses ``compound``, try it in place of each other kind of action."""
     for kind in dict.fromkeys(map(type, attempts.best.actions)):
         actions = attempts.best.actions
@@ -238,11 +249,11 @@ def _say_instead(attempts: Attempts[W], compound: Action) -> None:
                 attempts.keep(run)
 
 
-def _simplify(attempts: Attempts[W]) -> None:
+def _simplify(attempts: ShrinkAttempts[W]) -> None:
     """Replace actions with earlier ones from their domains if the invariant is still violated."""
     position = 0
     while position < len(actions := attempts.best.actions):
-        for simpler in _simpler(attempts, position):
+        for simpler in _simpler_actions(attempts, position):
             run = attempts.breaks([*actions[:position], simpler, *actions[position + 1 :]])
             if run is not None and len(run.actions) <= len(actions):
                 attempts.keep(run)
@@ -250,23 +261,23 @@ def _simplify(attempts: Attempts[W]) -> None:
         position += 1
 
 
-def _simpler(attempts: Attempts[W], position: int) -> list[Action]:
+def _simpler_actions(attempts: ShrinkAttempts[W], position: int) -> list[Action]:
     """Return simpler versions of an action: of an earlier kind, or with earlier field values."""
     action = attempts.best.actions[position]
     rule = attempts.layer.rule_of(action)
     if rule is None:
         return []
     world = attempts.before(position).world
-    found = _of_earlier_kinds(attempts.layer, world, action)
+    found = _actions_of_earlier_kinds(attempts.layer, world, action)
     for values in product(*rule.domains(world)):
         candidate: Action = rule.action(*values)
-        if candidate == action or len(found) == SIMPLER_MAX:
+        if candidate == action or len(found) == MAX_SIMPLER_ACTIONS:
             break
         found.append(candidate)
     return [each for each in found if attempts.layer.why_not(world, each) is None]
 
 
-def _of_earlier_kinds(layer: Layer[Any], world: Any, action: Action) -> list[Action]:
+def _actions_of_earlier_kinds(layer: Layer[Any], world: Any, action: Action) -> list[Action]:
     """Return actions of earlier kinds whose fields this action has (``TimeOut`` for ``Tick``).
 
     One field name can have different meanings (an etcd ``server`` or an API server), so the value

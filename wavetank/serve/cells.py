@@ -12,7 +12,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.api.times import parse_time
-from wavetank.serve.ages import age, duration
+from wavetank.serve.ages import format_age, format_duration
 
 Data = Mapping[str, Any]
 Cell = Callable[[Any, int], Any]
@@ -31,7 +31,7 @@ class Column:
     description: str = ""
 
 
-def at(data: Any, path: str, otherwise: Any = None) -> Any:
+def get_path(data: Any, path: str, otherwise: Any = None) -> Any:
     """Return the value at a dotted path such as ``spec.replicas``, or ``otherwise`` if it is
     unset.
     """
@@ -40,19 +40,19 @@ def at(data: Any, path: str, otherwise: Any = None) -> Any:
     return otherwise if data is None else data
 
 
-def said(name: str, path: str, otherwise: Any = NONE, *, wide: bool = False) -> Column:
-    return Column(name, lambda data, now: str(at(data, path, otherwise) or otherwise), wide)
+def text_column(name: str, path: str, otherwise: Any = NONE, *, wide: bool = False) -> Column:
+    return Column(name, lambda data, now: str(get_path(data, path, otherwise) or otherwise), wide)
 
 
-def count(name: str, path: str) -> Column:
-    return Column(name, lambda data, now: at(data, path, 0), type="integer")
+def count_column(name: str, path: str) -> Column:
+    return Column(name, lambda data, now: get_path(data, path, 0), type="integer")
 
 
-NAME = Column("Name", lambda data, now: at(data, "metadata.name", ""), format="name")
-AGE = Column("Age", lambda data, now: age(at(data, "metadata.creationTimestamp"), now))
+NAME = Column("Name", lambda data, now: get_path(data, "metadata.name", ""), format="name")
+AGE = Column("Age", lambda data, now: format_age(get_path(data, "metadata.creationTimestamp"), now))
 
 
-def selector(said: Any) -> str:
+def format_selector(said: Any) -> str:
     """Format a label selector: ``app=web,tier in (a,b)``."""
     if not said:
         return NONE
@@ -72,12 +72,12 @@ def selector(said: Any) -> str:
     return ",".join(words) or NONE
 
 
-def containers(path: str, *, selected_by: str = "") -> tuple[Column, ...]:
+def container_columns(path: str, *, selected_by: str = "") -> tuple[Column, ...]:
     """Return the Containers, Images and (with ``selected_by``) Selector columns of ``-o wide``."""
 
     def each(field: str) -> Cell:
         return lambda data, now: ",".join(
-            str(one.get(field, "")) for one in at(data, f"{path}.containers", ())
+            str(one.get(field, "")) for one in get_path(data, f"{path}.containers", ())
         )
 
     found = (
@@ -86,17 +86,19 @@ def containers(path: str, *, selected_by: str = "") -> tuple[Column, ...]:
     )
     if not selected_by:
         return found
-    by = Column("Selector", lambda data, now: selector(at(data, selected_by)), wide=True)
+    by = Column(
+        "Selector", lambda data, now: format_selector(get_path(data, selected_by)), wide=True
+    )
     return (*found, by)
 
 
 def external_ip(data: Data, now: int) -> str:
-    ingress = at(data, "status.loadBalancer.ingress", ())
+    ingress = get_path(data, "status.loadBalancer.ingress", ())
     given = [each.get("ip") or each.get("hostname", "") for each in ingress]
-    given += at(data, "spec.externalIPs", ())
-    kind = at(data, "spec.type", "ClusterIP")
+    given += get_path(data, "spec.externalIPs", ())
+    kind = get_path(data, "spec.type", "ClusterIP")
     if kind == "ExternalName":
-        return str(at(data, "spec.externalName", ""))
+        return str(get_path(data, "spec.externalName", ""))
     return ",".join(given) or ("<pending>" if kind == "LoadBalancer" else NONE)
 
 
@@ -105,78 +107,78 @@ def ports(data: Data, now: int) -> str:
         ",".join(
             f"{each['port']}{':' + str(each['nodePort']) if each.get('nodePort') else ''}"
             f"/{each.get('protocol', 'TCP')}"
-            for each in at(data, "spec.ports", ())
+            for each in get_path(data, "spec.ports", ())
         )
         or NONE
     )
 
 
 def node_state(data: Data, now: int) -> str:
-    found = next((c for c in at(data, "status.conditions", ()) if c["type"] == "Ready"), None)
-    ready = {"True": "Ready", "False": "NotReady"}.get(at(found, "status", ""), "Unknown")
+    found = next((c for c in get_path(data, "status.conditions", ()) if c["type"] == "Ready"), None)
+    ready = {"True": "Ready", "False": "NotReady"}.get(get_path(found, "status", ""), "Unknown")
     if found is not None and ready == "Unknown":
         ready = "NotReady"
-    return ready + (",SchedulingDisabled" if at(data, "spec.unschedulable") else "")
+    return ready + (",SchedulingDisabled" if get_path(data, "spec.unschedulable") else "")
 
 
 _ROLE = "node-role.kubernetes.io/"
 
 
 def roles(data: Data, now: int) -> str:
-    labels = at(data, "metadata.labels", {})
+    labels = get_path(data, "metadata.labels", {})
     return ",".join(sorted(k.removeprefix(_ROLE) for k in labels if k.startswith(_ROLE))) or NONE
 
 
-def address(kind: str) -> Cell:
+def node_address_cell(kind: str) -> Cell:
     return lambda data, now: next(
-        (a["address"] for a in at(data, "status.addresses", ()) if a["type"] == kind), NONE
+        (a["address"] for a in get_path(data, "status.addresses", ()) if a["type"] == kind), NONE
     )
 
 
 def job_state(data: Data, now: int) -> str:
-    said = {c["type"] for c in at(data, "status.conditions", ()) if c.get("status") == "True"}
+    said = {c["type"] for c in get_path(data, "status.conditions", ()) if c.get("status") == "True"}
     for kind in ("Complete", "Failed", "Suspended", "FailureTarget", "SuccessCriteriaMet"):
         if kind in said:
             return kind
-    return "Terminating" if at(data, "metadata.deletionTimestamp") else "Running"
+    return "Terminating" if get_path(data, "metadata.deletionTimestamp") else "Running"
 
 
 def job_duration(data: Data, now: int) -> str:
-    start, end = at(data, "status.startTime"), at(data, "status.completionTime")
+    start, end = get_path(data, "status.startTime"), get_path(data, "status.completionTime")
     if start is None:
         return ""
     ended = now if end is None else parse_time(end) or now
-    return duration(ended - (parse_time(start) or now))
+    return format_duration(ended - (parse_time(start) or now))
 
 
-def length(path: str) -> Cell:
+def length_cell(path: str) -> Cell:
     """Return a cell that counts the items at one or more space-separated paths."""
-    return lambda data, now: sum(len(at(data, each, ())) for each in path.split())
+    return lambda data, now: sum(len(get_path(data, each, ())) for each in path.split())
 
 
-def joined(path: str, inner: str = "") -> Cell:
+def joined_cell(path: str, inner: str = "") -> Cell:
     """Return a cell that joins a list with commas. ``inner`` selects a field of each item."""
 
     def cell(data: Data, now: int) -> str:
-        found = [at(each, inner, "") if inner else each for each in at(data, path, ())]
+        found = [get_path(each, inner, "") if inner else each for each in get_path(data, path, ())]
         return ",".join(str(each) for each in found if each != "") or NONE
 
     return cell
 
 
 def endpoints(data: Data, now: int) -> str:
-    found = [address for each in at(data, "endpoints", ()) for address in each["addresses"]]
+    found = [address for each in get_path(data, "endpoints", ()) for address in each["addresses"]]
     return _first_three(found) or UNSET
 
 
 def subsets(data: Data, now: int) -> str:
     found = [
         f"{address['ip']}:{port['port']}" if port else address["ip"]
-        for subset in at(data, "subsets", ())
-        for port in at(subset, "ports", (None,))
-        for address in at(subset, "addresses", ())
+        for subset in get_path(data, "subsets", ())
+        for port in get_path(subset, "ports", (None,))
+        for address in get_path(subset, "addresses", ())
     ]
-    return _first_three(found) if at(data, "subsets") else NONE
+    return _first_three(found) if get_path(data, "subsets") else NONE
 
 
 def _first_three(found: list[str]) -> str:
@@ -186,29 +188,31 @@ def _first_three(found: list[str]) -> str:
 _MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX"}
 
 
-def access(path: str) -> Cell:
-    return lambda data, now: ",".join(_MODES.get(each, "RWOP") for each in at(data, path, ()))
+def access_modes_cell(path: str) -> Cell:
+    return lambda data, now: ",".join(_MODES.get(each, "RWOP") for each in get_path(data, path, ()))
 
 
-def reference(path: str) -> Cell:
-    return lambda data, now: f"{at(data, path + '.kind', '')}/{at(data, path + '.name', '')}"
+def reference_cell(path: str) -> Cell:
+    return lambda data, now: (
+        f"{get_path(data, path + '.kind', '')}/{get_path(data, path + '.name', '')}"
+    )
 
 
-def claim(data: Data, now: int) -> str:
-    found = at(data, "spec.claimRef")
+def bound_claim(data: Data, now: int) -> str:
+    found = get_path(data, "spec.claimRef")
     return f"{found.get('namespace', '')}/{found.get('name', '')}" if found else ""
 
 
-def quota(of: str) -> Cell:
+def quota_cell(of: str) -> Cell:
     """Return a cell with used/hard amounts (``cpu: 1/2``), for limits or for all other
     resources.
     """
 
     def cell(data: Data, now: int) -> str:
-        used = at(data, "status.used", {})
+        used = get_path(data, "status.used", {})
         return ", ".join(
             f"{key}: {used.get(key, 0)}/{value}"
-            for key, value in sorted(at(data, "status.hard", {}).items())
+            for key, value in sorted(get_path(data, "status.hard", {}).items())
             if key.startswith("limits.") == (of == "limits")
         )
 
@@ -217,24 +221,25 @@ def quota(of: str) -> Cell:
 
 def last_seen(data: Data, now: int) -> str:
     for path in ("series.lastObservedTime", "lastTimestamp", "eventTime"):
-        if at(data, path):
-            return age(at(data, path), now)
+        if get_path(data, path):
+            return format_age(get_path(data, path), now)
     return "<unknown>"
 
 
-def involved(data: Data, now: int) -> str:
-    return f"{at(data, 'involvedObject.kind', '').lower()}/{at(data, 'involvedObject.name', '')}"
+def involved_object(data: Data, now: int) -> str:
+    kind = get_path(data, "involvedObject.kind", "").lower()
+    return f"{kind}/{get_path(data, 'involvedObject.name', '')}"
 
 
-def targets(data: Data, now: int) -> str:
+def hpa_targets(data: Data, now: int) -> str:
     """Format an autoscaler's current and target metrics: ``cpu: 43%/80%``."""
     parts = []
-    current_metrics = at(data, "status.currentMetrics", ())
-    for index, metric in enumerate(at(data, "spec.metrics", ())):
+    current_metrics = get_path(data, "status.currentMetrics", ())
+    for index, metric in enumerate(get_path(data, "spec.metrics", ())):
         kind = metric["type"][:1].lower() + metric["type"][1:]
         source = metric.get(kind) or {}
         current = (
-            at(current_metrics[index], f"{kind}.current", {})
+            get_path(current_metrics[index], f"{kind}.current", {})
             if index < len(current_metrics)
             else {}
         )
@@ -249,19 +254,19 @@ def targets(data: Data, now: int) -> str:
     return ", ".join(parts) or NONE
 
 
-def subjects(kind: str) -> Column:
+def subjects_column(kind: str) -> Column:
     def cell(data: Data, now: int) -> str:
-        found = (each for each in at(data, "subjects", ()) if each["kind"] == kind)
+        found = (each for each in get_path(data, "subjects", ()) if each["kind"] == kind)
         return ", ".join(
-            f"{at(each, 'namespace', '')}/{each['name']}".lstrip("/") for each in found
+            f"{get_path(each, 'namespace', '')}/{each['name']}".lstrip("/") for each in found
         )
 
     return Column(f"{kind}s", cell, wide=True)
 
 
 def controller(data: Data, now: int) -> str:
-    for each in at(data, "metadata.ownerReferences", ()):
+    for each in get_path(data, "metadata.ownerReferences", ()):
         if each.get("controller"):
-            kind = f"{each['kind'].lower()}.{at(each, 'apiVersion', '').rpartition('/')[0]}"
+            kind = f"{each['kind'].lower()}.{get_path(each, 'apiVersion', '').rpartition('/')[0]}"
             return f"{kind.rstrip('.')}/{each['name']}"
     return NONE

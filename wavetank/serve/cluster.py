@@ -25,34 +25,34 @@ from wavetank.model.api.times import format_time
 from wavetank.model.cluster.clients import Call, watches_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.report.target import write_to
-from wavetank.serve.again import requests_of
-from wavetank.serve.door import HOST, Door
-from wavetank.serve.fate import Fate
-from wavetank.serve.faults import Chosen
-from wavetank.serve.pace import Pace
-from wavetank.serve.session import LAGS, Broken, Session
+from wavetank.report.output_file import write_atomically
+from wavetank.serve.fault_schedule import FaultSchedule
+from wavetank.serve.faults import FaultOptions
+from wavetank.serve.recorded_session import requests_of
+from wavetank.serve.server import HOST, SessionServer
+from wavetank.serve.session import SPARE_SERVER_LAGS, Session, SessionViolation
+from wavetank.serve.time_mode import TimeMode
 from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import dump_trace, read_trace
 
-NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
+DEFAULT_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
 """The namespaces that every cluster has."""
 
-FAULTS_MOST = 10_000
+MAX_FAULTS = 10_000
 
 
 def with_namespaces(config: KubeConfig) -> KubeConfig:
     """Return the configuration with the default namespaces and those that its objects use."""
     existing = {obj.metadata.name for obj in config.objects if obj.kind == Namespace.kind}
     used = {obj.metadata.namespace for obj in config.objects if obj.metadata.namespace}
-    missing = sorted({*NAMESPACES, *used} - existing)
+    missing = sorted({*DEFAULT_NAMESPACES, *used} - existing)
     added = tuple(Namespace(ObjectMeta(name, "")) for name in missing)
     return evolve(config, objects=(*added, *config.objects))
 
 
 def with_faults(config: KubeConfig, spare: int) -> KubeConfig:
     """Return the configuration with effectively unlimited faults and ``spare`` API servers."""
-    budgets = FrozenMap(dict.fromkeys(config.faults, FAULTS_MOST))
+    budgets = FrozenMap(dict.fromkeys(config.faults, MAX_FAULTS))
     return evolve(config, faults=budgets, spare_api_servers=spare)
 
 
@@ -61,7 +61,7 @@ def empty_cluster() -> KubeConfig:
     return with_namespaces(KubeConfig(objects=()))
 
 
-def config_of(paths: Sequence[str]) -> KubeConfig:
+def load_cluster_config(paths: Sequence[str]) -> KubeConfig:
     """Load a cluster from manifests, or an empty one if there are none. Raises ``BadInput``."""
     if not paths:
         return empty_cluster()
@@ -70,7 +70,7 @@ def config_of(paths: Sequence[str]) -> KubeConfig:
     return with_namespaces(world_of(paths).config)
 
 
-def kubeconfig(url: str) -> dict[str, Any]:
+def build_kubeconfig(url: str) -> dict[str, Any]:
     """Return a kubeconfig that points at ``url``."""
     return {
         "apiVersion": "v1",
@@ -95,18 +95,22 @@ class Cluster:
     - ``environment``: environment variables that point kubectl and other clients at it.
     """
 
-    def __init__(self, door: Door, loop: asyncio.AbstractEventLoop, url: str, folder: Path) -> None:
+    def __init__(
+        self, door: SessionServer, loop: asyncio.AbstractEventLoop, url: str, folder: Path
+    ) -> None:
         self._door, self._loop = door, loop
         self.url = url
         self.kubeconfig = folder / "kubeconfig"
-        self.kubeconfig.write_text(json.dumps(kubeconfig(url), indent=2) + "\n", encoding="utf-8")
+        self.kubeconfig.write_text(
+            json.dumps(build_kubeconfig(url), indent=2) + "\n", encoding="utf-8"
+        )
         self.environment = {
             "KUBECONFIG": str(self.kubeconfig),
             "KUBECACHEDIR": str(folder / "cache"),
         }
 
     @property
-    def broken(self) -> tuple[Broken, ...]:
+    def broken(self) -> tuple[SessionViolation, ...]:
         """The invariant violations so far, with their traces."""
         return tuple(self._door.session.broken)
 
@@ -132,7 +136,7 @@ class Cluster:
         """
         if path.exists():
             read_trace(path)
-        write_to(path, dump_trace(self._door.session.trace()))
+        write_atomically(path, dump_trace(self._door.session.trace()))
 
     def settle(self) -> None:
         """Run the controllers, the scheduler and the kubelets until they are idle."""
@@ -173,10 +177,10 @@ def serving(
     config: KubeConfig | None = None,
     world: str = "kube",
     time: str = "quiet",
-    faults: int | Chosen | None = None,
+    faults: int | FaultOptions | None = None,
     port: int = 0,
     save: Path | None = None,
-    on_broken: Callable[[Broken], None] = lambda broken: None,
+    on_broken: Callable[[SessionViolation], None] = lambda broken: None,
 ) -> Iterator[Cluster]:
     """Serve a cluster for the duration of a ``with`` block.
 
@@ -189,15 +193,15 @@ def serving(
 
     Raises ``BadInput`` for invalid arguments.
     """
-    pace = Pace.parse(time)
-    config = config or config_of(paths)
+    pace = TimeMode.parse(time)
+    config = config or load_cluster_config(paths)
     if pace.is_real and not config.begins:
         config = evolve(config, begins=format_time(int(now())))
-    chosen = faults if isinstance(faults, Chosen) else Chosen(faults)
+    chosen = faults if isinstance(faults, FaultOptions) else FaultOptions(faults)
     fate = chosen.fate(is_replicated=world == "full")
     if fate is not None:
-        config = with_faults(config, spare=0 if world == "full" else len(LAGS))
-    session = _session_over(world)(
+        config = with_faults(config, spare=0 if world == "full" else len(SPARE_SERVER_LAGS))
+    session = _session_class(world)(
         config,
         folder=save,
         on_broken=on_broken,
@@ -209,7 +213,9 @@ def serving(
     thread.start()
     try:
         with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
-            door = asyncio.run_coroutine_threadsafe(_door(session, pace, fate), loop).result()
+            door = asyncio.run_coroutine_threadsafe(
+                _create_server(session, pace, fate), loop
+            ).result()
             try:
                 number = asyncio.run_coroutine_threadsafe(door.start(port), loop).result()
             except OSError as error:
@@ -224,7 +230,7 @@ def serving(
         loop.close()
 
 
-def _session_over(world: str) -> type[Session]:
+def _session_class(world: str) -> type[Session]:
     """Return the session class for a single etcd store (``kube``) or a Raft group (``full``)."""
     if world == "kube":
         return Session
@@ -233,5 +239,7 @@ def _session_over(world: str) -> type[Session]:
     return ReplicatedSession
 
 
-async def _door(session: Session, pace: Pace, fate: Fate | None) -> Door:
-    return Door(session, pace, fate)
+async def _create_server(
+    session: Session, pace: TimeMode, fate: FaultSchedule | None
+) -> SessionServer:
+    return SessionServer(session, pace, fate)

@@ -9,103 +9,107 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from wavetank.serve.ages import age
+from wavetank.serve.ages import format_age
 from wavetank.serve.cells import (
     AGE,
     NAME,
     NONE,
     Column,
     Data,
-    access,
-    address,
-    at,
-    claim,
-    containers,
+    access_modes_cell,
+    bound_claim,
+    container_columns,
     controller,
-    count,
+    count_column,
     endpoints,
     external_ip,
-    involved,
+    format_selector,
+    get_path,
+    hpa_targets,
+    involved_object,
     job_duration,
     job_state,
-    joined,
+    joined_cell,
     last_seen,
-    length,
+    length_cell,
+    node_address_cell,
     node_state,
     ports,
-    quota,
-    reference,
+    quota_cell,
+    reference_cell,
     roles,
-    said,
-    selector,
-    subjects,
+    subjects_column,
     subsets,
-    targets,
+    text_column,
 )
-from wavetank.serve.json_path import first_at
-from wavetank.serve.pod_words import ready_of, restarts_of, state_of
+from wavetank.serve.json_path import first_match
+from wavetank.serve.pod_cells import format_pod_ready, format_pod_restarts, format_pod_status
 
-_CREATED = said("Created At", "metadata.creationTimestamp", "")
+_CREATED = text_column("Created At", "metadata.creationTimestamp", "")
 _REPLICAS = Column(
     "Ready",
-    lambda data, now: f"{at(data, 'status.readyReplicas', 0)}/{at(data, 'spec.replicas', 0)}",
+    lambda data, now: (
+        f"{get_path(data, 'status.readyReplicas', 0)}/{get_path(data, 'spec.replicas', 0)}"
+    ),
 )
 
 
-_ROLE = Column("Role", lambda data, now: f"{at(data, 'roleRef.kind')}/{at(data, 'roleRef.name')}")
+_ROLE = Column(
+    "Role", lambda data, now: f"{get_path(data, 'roleRef.kind')}/{get_path(data, 'roleRef.name')}"
+)
 """The role that a binding grants."""
 
 
-_SUBJECTS = tuple(map(subjects, ("User", "Group", "ServiceAccount")))
-_ATTRIBUTES = said("VolumeAttributesClass", "spec.volumeAttributesClassName", "<unset>")
-_MODE = said("VolumeMode", "spec.volumeMode", wide=True)
-_OF_WEBHOOKS = (NAME, Column("Webhooks", length("webhooks"), type="integer"), AGE)
+_SUBJECTS = tuple(map(subjects_column, ("User", "Group", "ServiceAccount")))
+_ATTRIBUTES = text_column("VolumeAttributesClass", "spec.volumeAttributesClassName", "<unset>")
+_MODE = text_column("VolumeMode", "spec.volumeMode", wide=True)
+_WEBHOOK_COLUMNS = (NAME, Column("Webhooks", length_cell("webhooks"), type="integer"), AGE)
 
 COLUMNS: Mapping[str, tuple[Column, ...]] = {
     "Pod": (
         NAME,
-        Column("Ready", lambda data, now: ready_of(data)),
-        Column("Status", lambda data, now: state_of(data)),
-        Column("Restarts", restarts_of),
+        Column("Ready", lambda data, now: format_pod_ready(data)),
+        Column("Status", lambda data, now: format_pod_status(data)),
+        Column("Restarts", format_pod_restarts),
         AGE,
-        said("IP", "status.podIP", wide=True),
-        said("Node", "spec.nodeName", wide=True),
-        said("Nominated Node", "status.nominatedNodeName", wide=True),
+        text_column("IP", "status.podIP", wide=True),
+        text_column("Node", "spec.nodeName", wide=True),
+        text_column("Nominated Node", "status.nominatedNodeName", wide=True),
         Column("Readiness Gates", lambda data, now: NONE, wide=True),
     ),
     "Deployment": (
         NAME,
         _REPLICAS,
-        count("Up-to-date", "status.updatedReplicas"),
-        count("Available", "status.availableReplicas"),
+        count_column("Up-to-date", "status.updatedReplicas"),
+        count_column("Available", "status.availableReplicas"),
         AGE,
-        *containers("spec.template.spec", selected_by="spec.selector"),
+        *container_columns("spec.template.spec", selected_by="spec.selector"),
     ),
     **dict.fromkeys(
         ("ReplicaSet", "ReplicationController"),
         (
             NAME,
-            count("Desired", "spec.replicas"),
-            count("Current", "status.replicas"),
-            count("Ready", "status.readyReplicas"),
+            count_column("Desired", "spec.replicas"),
+            count_column("Current", "status.replicas"),
+            count_column("Ready", "status.readyReplicas"),
             AGE,
-            *containers("spec.template.spec", selected_by="spec.selector"),
+            *container_columns("spec.template.spec", selected_by="spec.selector"),
         ),
     ),
-    "StatefulSet": (NAME, _REPLICAS, AGE, *containers("spec.template.spec")),
+    "StatefulSet": (NAME, _REPLICAS, AGE, *container_columns("spec.template.spec")),
     "DaemonSet": (
         NAME,
-        count("Desired", "status.desiredNumberScheduled"),
-        count("Current", "status.currentNumberScheduled"),
-        count("Ready", "status.numberReady"),
-        count("Up-to-date", "status.updatedNumberScheduled"),
-        count("Available", "status.numberAvailable"),
+        count_column("Desired", "status.desiredNumberScheduled"),
+        count_column("Current", "status.currentNumberScheduled"),
+        count_column("Ready", "status.numberReady"),
+        count_column("Up-to-date", "status.updatedNumberScheduled"),
+        count_column("Available", "status.numberAvailable"),
         Column(
             "Node Selector",
-            lambda data, now: selector(at(data, "spec.template.spec.nodeSelector")),
+            lambda data, now: format_selector(get_path(data, "spec.template.spec.nodeSelector")),
         ),
         AGE,
-        *containers("spec.template.spec", selected_by="spec.selector"),
+        *container_columns("spec.template.spec", selected_by="spec.selector"),
     ),
     "Job": (
         NAME,
@@ -113,57 +117,62 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         Column(
             "Completions",
             lambda data, now: (
-                f"{at(data, 'status.succeeded', 0)}/{at(data, 'spec.completions', 1)}"
+                f"{get_path(data, 'status.succeeded', 0)}/{get_path(data, 'spec.completions', 1)}"
             ),
         ),
         Column("Duration", job_duration),
         AGE,
-        *containers("spec.template.spec", selected_by="spec.selector"),
+        *container_columns("spec.template.spec", selected_by="spec.selector"),
     ),
     "CronJob": (
         NAME,
-        said("Schedule", "spec.schedule", ""),
-        said("Timezone", "spec.timeZone"),
-        Column("Suspend", lambda data, now: str(at(data, "spec.suspend", False))),
-        Column("Active", length("status.active"), type="integer"),
+        text_column("Schedule", "spec.schedule", ""),
+        text_column("Timezone", "spec.timeZone"),
+        Column("Suspend", lambda data, now: str(get_path(data, "spec.suspend", False))),
+        Column("Active", length_cell("status.active"), type="integer"),
         Column(
             "Last Schedule",
             lambda data, now: (
-                age(at(data, "status.lastScheduleTime"), now)
-                if at(data, "status.lastScheduleTime")
+                format_age(get_path(data, "status.lastScheduleTime"), now)
+                if get_path(data, "status.lastScheduleTime")
                 else NONE
             ),
         ),
         AGE,
-        *containers(
+        *container_columns(
             "spec.jobTemplate.spec.template.spec", selected_by="spec.jobTemplate.spec.selector"
         ),
     ),
     "Service": (
         NAME,
-        said("Type", "spec.type", "ClusterIP"),
-        said("Cluster-IP", "spec.clusterIP"),
+        text_column("Type", "spec.type", "ClusterIP"),
+        text_column("Cluster-IP", "spec.clusterIP"),
         Column("External-IP", external_ip),
         Column("Port(s)", ports),
         AGE,
-        Column("Selector", lambda data, now: selector(at(data, "spec.selector")), wide=True),
+        Column(
+            "Selector",
+            lambda data, now: format_selector(get_path(data, "spec.selector")),
+            wide=True,
+        ),
     ),
     "Endpoints": (NAME, Column("Endpoints", subsets), AGE),
     "EndpointSlice": (
         NAME,
-        said("AddressType", "addressType", ""),
-        Column("Ports", joined("ports", "port")),
+        text_column("AddressType", "addressType", ""),
+        Column("Ports", joined_cell("ports", "port")),
         Column("Endpoints", endpoints),
         AGE,
     ),
     "Ingress": (
         NAME,
-        said("Class", "spec.ingressClassName"),
+        text_column("Class", "spec.ingressClassName"),
         Column(
-            "Hosts", lambda data, now: joined("spec.rules", "host")(data, now).replace(NONE, "*")
+            "Hosts",
+            lambda data, now: joined_cell("spec.rules", "host")(data, now).replace(NONE, "*"),
         ),
         Column("Address", lambda data, now: external_ip(data, now).replace(NONE, "")),
-        Column("Ports", lambda data, now: "80, 443" if at(data, "spec.tls") else "80"),
+        Column("Ports", lambda data, now: "80, 443" if get_path(data, "spec.tls") else "80"),
         AGE,
     ),
     "Node": (
@@ -171,96 +180,98 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         Column("Status", node_state),
         Column("Roles", roles),
         AGE,
-        said("Version", "status.nodeInfo.kubeletVersion", "<unknown>"),
-        Column("Internal-IP", address("InternalIP"), wide=True),
-        Column("External-IP", address("ExternalIP"), wide=True),
-        said("OS-Image", "status.nodeInfo.osImage", "<unknown>", wide=True),
-        said("Kernel-Version", "status.nodeInfo.kernelVersion", "<unknown>", wide=True),
-        said(
+        text_column("Version", "status.nodeInfo.kubeletVersion", "<unknown>"),
+        Column("Internal-IP", node_address_cell("InternalIP"), wide=True),
+        Column("External-IP", node_address_cell("ExternalIP"), wide=True),
+        text_column("OS-Image", "status.nodeInfo.osImage", "<unknown>", wide=True),
+        text_column("Kernel-Version", "status.nodeInfo.kernelVersion", "<unknown>", wide=True),
+        text_column(
             "Container-Runtime", "status.nodeInfo.containerRuntimeVersion", "<unknown>", wide=True
         ),
     ),
-    "Namespace": (NAME, said("Status", "status.phase", ""), AGE),
-    "ConfigMap": (NAME, Column("Data", length("data binaryData"), type="integer"), AGE),
+    "Namespace": (NAME, text_column("Status", "status.phase", ""), AGE),
+    "ConfigMap": (NAME, Column("Data", length_cell("data binaryData"), type="integer"), AGE),
     "Secret": (
         NAME,
-        said("Type", "type", ""),
-        Column("Data", length("data"), type="integer"),
+        text_column("Type", "type", ""),
+        Column("Data", length_cell("data"), type="integer"),
         AGE,
     ),
-    "Lease": (NAME, said("Holder", "spec.holderIdentity", ""), AGE),
+    "Lease": (NAME, text_column("Holder", "spec.holderIdentity", ""), AGE),
     "PodDisruptionBudget": (
         NAME,
-        said("Min Available", "spec.minAvailable", "N/A"),
-        said("Max Unavailable", "spec.maxUnavailable", "N/A"),
-        count("Allowed Disruptions", "status.disruptionsAllowed"),
+        text_column("Min Available", "spec.minAvailable", "N/A"),
+        text_column("Max Unavailable", "spec.maxUnavailable", "N/A"),
+        count_column("Allowed Disruptions", "status.disruptionsAllowed"),
         AGE,
     ),
     "HorizontalPodAutoscaler": (
         NAME,
-        Column("Reference", reference("spec.scaleTargetRef")),
-        Column("Targets", targets),
-        Column("MinPods", lambda data, now: str(at(data, "spec.minReplicas", 1))),
-        count("MaxPods", "spec.maxReplicas"),
-        count("Replicas", "status.currentReplicas"),
+        Column("Reference", reference_cell("spec.scaleTargetRef")),
+        Column("Targets", hpa_targets),
+        Column("MinPods", lambda data, now: str(get_path(data, "spec.minReplicas", 1))),
+        count_column("MaxPods", "spec.maxReplicas"),
+        count_column("Replicas", "status.currentReplicas"),
         AGE,
     ),
     "PersistentVolume": (
         NAME,
-        said("Capacity", "spec.capacity.storage", ""),
-        Column("Access Modes", access("spec.accessModes")),
-        said("Reclaim Policy", "spec.persistentVolumeReclaimPolicy", ""),
-        said("Status", "status.phase", ""),
-        Column("Claim", claim),
-        said("StorageClass", "spec.storageClassName", ""),
+        text_column("Capacity", "spec.capacity.storage", ""),
+        Column("Access Modes", access_modes_cell("spec.accessModes")),
+        text_column("Reclaim Policy", "spec.persistentVolumeReclaimPolicy", ""),
+        text_column("Status", "status.phase", ""),
+        Column("Claim", bound_claim),
+        text_column("StorageClass", "spec.storageClassName", ""),
         _ATTRIBUTES,
-        said("Reason", "status.reason", ""),
+        text_column("Reason", "status.reason", ""),
         AGE,
         _MODE,
     ),
     "PersistentVolumeClaim": (
         NAME,
-        said("Status", "status.phase", ""),
-        said("Volume", "spec.volumeName", ""),
-        said("Capacity", "status.capacity.storage", ""),
-        Column("Access Modes", access("status.accessModes")),
-        said("StorageClass", "spec.storageClassName", ""),
+        text_column("Status", "status.phase", ""),
+        text_column("Volume", "spec.volumeName", ""),
+        text_column("Capacity", "status.capacity.storage", ""),
+        Column("Access Modes", access_modes_cell("status.accessModes")),
+        text_column("StorageClass", "spec.storageClassName", ""),
         _ATTRIBUTES,
         AGE,
         _MODE,
     ),
     "StorageClass": (
         NAME,
-        said("Provisioner", "provisioner", ""),
-        said("ReclaimPolicy", "reclaimPolicy", "Delete"),
-        said("VolumeBindingMode", "volumeBindingMode", "Immediate"),
+        text_column("Provisioner", "provisioner", ""),
+        text_column("ReclaimPolicy", "reclaimPolicy", "Delete"),
+        text_column("VolumeBindingMode", "volumeBindingMode", "Immediate"),
         Column(
             "AllowVolumeExpansion",
-            lambda data, now: str(at(data, "allowVolumeExpansion", False)).lower(),
+            lambda data, now: str(get_path(data, "allowVolumeExpansion", False)).lower(),
         ),
         AGE,
     ),
     "ResourceQuota": (
         NAME,
-        Column("Request", quota("requests")),
-        Column("Limit", quota("limits")),
+        Column("Request", quota_cell("requests")),
+        Column("Limit", quota_cell("limits")),
         AGE,
     ),
     "LimitRange": (NAME, _CREATED),
     "CustomResourceDefinition": (NAME, _CREATED),
     "PriorityClass": (
         NAME,
-        count("Value", "value"),
-        Column("Global-Default", lambda data, now: str(at(data, "globalDefault", False)).lower()),
+        count_column("Value", "value"),
+        Column(
+            "Global-Default", lambda data, now: str(get_path(data, "globalDefault", False)).lower()
+        ),
         AGE,
-        said("PreemptionPolicy", "preemptionPolicy", "PreemptLowerPriority"),
+        text_column("PreemptionPolicy", "preemptionPolicy", "PreemptLowerPriority"),
     ),
     "CSINode": (
         NAME,
-        Column("Drivers", lambda data, now: len(at(data, "spec.drivers") or ())),
+        Column("Drivers", lambda data, now: len(get_path(data, "spec.drivers") or ())),
         AGE,
     ),
-    "RuntimeClass": (NAME, said("Handler", "handler", ""), AGE),
+    "RuntimeClass": (NAME, text_column("Handler", "handler", ""), AGE),
     "Role": (NAME, _CREATED),
     "ClusterRole": (NAME, _CREATED),
     "RoleBinding": (NAME, _ROLE, AGE, *_SUBJECTS),
@@ -268,61 +279,67 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
     "ControllerRevision": (
         NAME,
         Column("Controller", controller),
-        count("Revision", "revision"),
+        count_column("Revision", "revision"),
         AGE,
     ),
-    "MutatingWebhookConfiguration": _OF_WEBHOOKS,
-    "ValidatingWebhookConfiguration": _OF_WEBHOOKS,
+    "MutatingWebhookConfiguration": _WEBHOOK_COLUMNS,
+    "ValidatingWebhookConfiguration": _WEBHOOK_COLUMNS,
     "NetworkPolicy": (
         NAME,
-        Column("Pod-Selector", lambda data, now: selector(at(data, "spec.podSelector"))),
+        Column(
+            "Pod-Selector", lambda data, now: format_selector(get_path(data, "spec.podSelector"))
+        ),
         AGE,
     ),
     "IngressClass": (
         NAME,
-        said("Controller", "spec.controller", ""),
-        said("Parameters", "spec.parameters.name"),
+        text_column("Controller", "spec.controller", ""),
+        text_column("Parameters", "spec.parameters.name"),
         AGE,
     ),
     "Event": (
         Column("Last Seen", last_seen),
-        said("Type", "type", ""),
-        said("Reason", "reason", ""),
-        Column("Object", involved),
-        said("Subobject", "involvedObject.fieldPath", "", wide=True),
+        text_column("Type", "type", ""),
+        text_column("Reason", "reason", ""),
+        Column("Object", involved_object),
+        text_column("Subobject", "involvedObject.fieldPath", "", wide=True),
         Column(
             "Source",
-            lambda data, now: at(data, "source.component") or at(data, "reportingComponent", ""),
+            lambda data, now: (
+                get_path(data, "source.component") or get_path(data, "reportingComponent", "")
+            ),
             wide=True,
         ),
-        Column("Message", lambda data, now: str(at(data, "message", "")).strip()),
+        Column("Message", lambda data, now: str(get_path(data, "message", "")).strip()),
         Column(
             "First Seen",
-            lambda data, now: age(at(data, "firstTimestamp") or at(data, "eventTime"), now),
+            lambda data, now: format_age(
+                get_path(data, "firstTimestamp") or get_path(data, "eventTime"), now
+            ),
             wide=True,
         ),
-        Column("Count", lambda data, now: at(data, "count", 1), wide=True, type="integer"),
+        Column("Count", lambda data, now: get_path(data, "count", 1), wide=True, type="integer"),
         Column("Name", NAME.cell, wide=True, format="name"),
     ),
 }
 
-OTHERWISE = (NAME, AGE)
+DEFAULT_COLUMNS = (NAME, AGE)
 
 
 def columns_of(kind: str, defined: Iterable[Data] = ()) -> tuple[Column, ...]:
     """Return a kind's columns. ``defined`` is a CRD's ``additionalPrinterColumns``."""
-    own = tuple(_defined(each) for each in defined)
-    return (NAME, *own) if own else COLUMNS.get(kind, OTHERWISE)
+    own = tuple(_printer_column(each) for each in defined)
+    return (NAME, *own) if own else COLUMNS.get(kind, DEFAULT_COLUMNS)
 
 
-def _defined(entry: Data) -> Column:
+def _printer_column(entry: Data) -> Column:
     """Build a column from one ``additionalPrinterColumns`` entry."""
     path, kind = str(entry.get("jsonPath", "")), str(entry.get("type", "string"))
 
     def cell(data: Data, now: int) -> Any:
-        value = first_at(data, path)
+        value = first_match(data, path)
         if kind == "date":
-            return age(value, now)
+            return format_age(value, now)
         return value if kind != "string" or value is None else str(value)
 
     return Column(

@@ -12,30 +12,36 @@ from collections.abc import Callable
 from time import monotonic
 from typing import Protocol
 
-from wavetank.serve.handler import Answer, Incoming, Stream, refuse
-from wavetank.serve.wire import Refused, Requests, begun, chunk, written
+from wavetank.serve.handler import IncomingRequest, ServerResponse, WatchStream, error_response
+from wavetank.serve.wire import (
+    BadRequestError,
+    RequestParser,
+    encode_chunk,
+    encode_response,
+    encode_stream_head,
+)
 
-SLOW_S = 20.0
+READ_TIMEOUT_S = 20.0
 """Seconds within which a request must be complete once it has started."""
-IDLE_S = 300.0
+IDLE_TIMEOUT_S = 300.0
 """Seconds that a connection may wait for the next request, or for the client to read."""
-FINISH_S = 1.0
+LINGER_S = 1.0
 """Seconds that a rejected client has to stop sending."""
 
 
-class Server(Protocol):
+class ConnectionHandler(Protocol):
     """The callbacks through which a connection reaches the server."""
 
-    def joined(self, connection: Connection) -> Answer | None:
+    def joined(self, connection: Connection) -> ServerResponse | None:
         """Register a new connection. Return an error response if there are too many."""
 
-    def answer(self, request: Incoming) -> Answer | Stream:
+    def answer(self, request: IncomingRequest) -> ServerResponse | WatchStream:
         """Handle a request and return a response or a watch stream."""
 
-    def follow_up(self, request: Incoming) -> None:
+    def follow_up(self, request: IncomingRequest) -> None:
         """Run the work that follows from a request, after the response."""
 
-    def watches(self, connection: Connection, stream: Stream) -> None:
+    def watches(self, connection: Connection, stream: WatchStream) -> None:
         """Register a watch that was opened on this connection."""
 
     def reads_again(self) -> None:
@@ -52,10 +58,10 @@ class Connection(asyncio.Protocol):
     - ``is_held``: whether writing is paused because the client has not read earlier data.
     """
 
-    def __init__(self, server: Server) -> None:
-        self.stream: Stream | None = None
+    def __init__(self, server: ConnectionHandler) -> None:
+        self.stream: WatchStream | None = None
         self.is_held = False
-        self._server, self._requests = server, Requests()
+        self._server, self._requests = server, RequestParser()
         self._transport: asyncio.Transport
         self._since = monotonic()
         self._is_refused = self._has_ended = self._waits = False
@@ -117,7 +123,7 @@ class Connection(asyncio.Protocol):
             return
         try:
             request = self._requests.next()
-        except Refused as refused:
+        except BadRequestError as refused:
             self.refuse(refused.answer)
             return
         if request is not None:
@@ -127,11 +133,11 @@ class Connection(asyncio.Protocol):
         elif word := self._requests.word():
             self._transport.write(word)
 
-    def _answer(self, request: Incoming) -> None:
+    def _answer(self, request: IncomingRequest) -> None:
         answer, keeps = self._server.answer(request), self._requests.keeps
-        if isinstance(answer, Stream):
+        if isinstance(answer, WatchStream):
             self.stream = answer
-            self._transport.write(begun(is_chunked=self._requests.is_chunked))
+            self._transport.write(encode_stream_head(is_chunked=self._requests.is_chunked))
             self._server.watches(self, answer)
             if self._has_ended:
                 self._transport.close()
@@ -144,21 +150,21 @@ class Connection(asyncio.Protocol):
             self._say(request, answer, keeps)
         self._server.follow_up(request)
 
-    def _say(self, request: Incoming, answer: Answer, keeps: bool) -> None:
+    def _say(self, request: IncomingRequest, answer: ServerResponse, keeps: bool) -> None:
         """Write a response, then schedule the next request or close the connection."""
         self._waits = False
         if self._transport.is_closing():
             return
         is_head = request.method == "HEAD"
-        self._transport.write(written(answer, keeps=keeps, is_head=is_head))
+        self._transport.write(encode_response(answer, keeps=keeps, is_head=is_head))
         if not keeps:
             self._transport.close()
         elif self._requests.is_begun or self._has_ended:
             asyncio.get_running_loop().call_soon(self._go_on)
 
-    def refuse(self, answer: Answer) -> None:
+    def refuse(self, answer: ServerResponse) -> None:
         """Send a final error. Linger, since a client that is still sending cannot read it yet."""
-        self._transport.write(written(answer, keeps=False))
+        self._transport.write(encode_response(answer, keeps=False))
         self._is_refused, self._since = True, monotonic()
         if self._has_ended:
             self._transport.close()
@@ -169,7 +175,7 @@ class Connection(asyncio.Protocol):
 
     def tell(self, content: bytes) -> None:
         """Write encoded watch events."""
-        self._transport.write(chunk(content, is_chunked=self._requests.is_chunked))
+        self._transport.write(encode_chunk(content, is_chunked=self._requests.is_chunked))
 
     def finish(self) -> None:
         """End the watch response and close the connection."""
@@ -187,14 +193,14 @@ class Connection(asyncio.Protocol):
         """Close the connection if one of its timeouts has expired."""
         elapsed = now - self._since
         if self._is_refused:
-            self._end_after(FINISH_S, elapsed, self._transport.abort)
+            self._end_after(LINGER_S, elapsed, self._transport.abort)
         elif self.is_held:
-            self._end_after(IDLE_S, elapsed, self._transport.abort)
+            self._end_after(IDLE_TIMEOUT_S, elapsed, self._transport.abort)
         elif self.stream is None and self._requests.is_begun:
-            slow = refuse(408, "the request came too slowly", "Timeout")
-            self._end_after(SLOW_S, elapsed, lambda: self.refuse(slow))
+            slow = error_response(408, "the request came too slowly", "Timeout")
+            self._end_after(READ_TIMEOUT_S, elapsed, lambda: self.refuse(slow))
         elif self.stream is None:
-            self._end_after(IDLE_S, elapsed, self._transport.close)
+            self._end_after(IDLE_TIMEOUT_S, elapsed, self._transport.close)
 
     def _end_after(self, seconds: float, passed: float, end: Callable[[], None]) -> None:
         if passed > seconds:

@@ -20,7 +20,7 @@ BINDINGS = "bindings"
 """The resource to which older schedulers post pod bindings. It is not a stored kind."""
 
 VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
-IN_ALL = (
+CATEGORY_ALL = (
     "pods",
     "replicationcontrollers",
     "services",
@@ -44,7 +44,7 @@ _SUBRESOURCES: Mapping[str, tuple[str, str, str, tuple[str, ...]]] = {
 
 
 @frozen
-class Asked:
+class ReviewResource:
     """A review resource such as SelfSubjectAccessReview: posted and answered, but never stored.
 
     ``group``, ``version``, ``plural`` and ``kind`` identify it. ``status`` is the fixed status that
@@ -63,7 +63,7 @@ class Asked:
         return f"{self.group}/{self.version}"
 
 
-_MAY = {"allowed": True, "reason": "everybody may do everything here"}
+_ALLOWED_STATUS = {"allowed": True, "reason": "everybody may do everything here"}
 _ALL = {"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]}
 _RULES = {
     "resourceRules": [_ALL],
@@ -71,11 +71,17 @@ _RULES = {
     "incomplete": False,
 }
 _AUTHORIZATION, _AUTHENTICATION = "authorization.k8s.io", "authentication.k8s.io"
-QUESTIONS = (
-    Asked(_AUTHORIZATION, "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview", _MAY),
-    Asked(_AUTHORIZATION, "v1", "subjectaccessreviews", "SubjectAccessReview", _MAY),
-    Asked(_AUTHORIZATION, "v1", "selfsubjectrulesreviews", "SelfSubjectRulesReview", _RULES),
-    Asked(
+REVIEW_RESOURCES = (
+    ReviewResource(
+        _AUTHORIZATION, "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview", _ALLOWED_STATUS
+    ),
+    ReviewResource(
+        _AUTHORIZATION, "v1", "subjectaccessreviews", "SubjectAccessReview", _ALLOWED_STATUS
+    ),
+    ReviewResource(
+        _AUTHORIZATION, "v1", "selfsubjectrulesreviews", "SelfSubjectRulesReview", _RULES
+    ),
+    ReviewResource(
         _AUTHENTICATION,
         "v1",
         "selfsubjectreviews",
@@ -85,7 +91,7 @@ QUESTIONS = (
 )
 
 
-def rows_with(definitions: Iterable[CustomResourceDefinition]) -> tuple[Kind, ...]:
+def served_kinds(definitions: Iterable[CustomResourceDefinition]) -> tuple[Kind, ...]:
     """Return the built-in kinds and those that ``definitions`` add, in every served version."""
     custom = (row for each in definitions for _, row in defined_kinds(each))
     others = (row.in_version(version) for row in ROWS for version in row.served)
@@ -102,21 +108,25 @@ def _verbs(row: Kind) -> list[str]:
 
 
 def _categories(row: Kind) -> dict[str, list[str]]:
-    return {"categories": ["all"]} if row.plural in IN_ALL and row.cls is not CustomResource else {}
+    return (
+        {"categories": ["all"]}
+        if row.plural in CATEGORY_ALL and row.cls is not CustomResource
+        else {}
+    )
 
 
-def _short(row: Kind) -> dict[str, list[str]]:
+def _short_names(row: Kind) -> dict[str, list[str]]:
     return {"shortNames": list(row.short_names)} if row.short_names else {}
 
 
-def _below(row: Kind) -> Iterator[tuple[str, str, str, str, tuple[str, ...]]]:
+def _subresources_of(row: Kind) -> Iterator[tuple[str, str, str, str, tuple[str, ...]]]:
     """Yield the name, group, version, kind and verbs of each subresource."""
     for name in row.subresources:
         own = (row.group, row.version, row.kind, ("get", "patch", "update"))
         yield (name, *_SUBRESOURCES.get(name, own))
 
 
-def resources(rows: Iterable[Kind], api_version: str) -> dict[str, Any] | None:
+def build_resource_list(rows: Iterable[Kind], api_version: str) -> dict[str, Any] | None:
     """Return the APIResourceList for a group version (``/apis/apps/v1``), or None if it is
     empty.
     """
@@ -127,14 +137,14 @@ def resources(rows: Iterable[Kind], api_version: str) -> dict[str, Any] | None:
         scope = {"namespaced": row.namespaced}
         entries.append(
             {"name": row.plural, "singularName": row.singular, **scope, "kind": row.kind}
-            | {"verbs": _verbs(row), **_short(row), **_categories(row)}
+            | {"verbs": _verbs(row), **_short_names(row), **_categories(row)}
         )
-        for name, group, version, kind, verbs in _below(row):
+        for name, group, version, kind, verbs in _subresources_of(row):
             entry = {"name": f"{row.plural}/{name}", "singularName": "", **scope, "kind": kind}
             if (group, version) != (row.group, row.version):
                 entry |= {"group": group, "version": version}
             entries.append(entry | {"verbs": list(verbs)})
-    for review in QUESTIONS:
+    for review in REVIEW_RESOURCES:
         if review.api_version == api_version:
             entry = {
                 "name": review.plural,
@@ -153,48 +163,57 @@ def resources(rows: Iterable[Kind], api_version: str) -> dict[str, Any] | None:
     return head | {"resources": entries}
 
 
-def _groups(rows: Iterable[Kind]) -> dict[str, list[str]]:
+def _versions_by_group(rows: Iterable[Kind]) -> dict[str, list[str]]:
     """Return the versions of each group except the core group, in the order of ``rows``."""
     versions: dict[str, list[str]] = {}
     served = [(row.group, row.version) for row in rows]
-    for group, version in (*served, *((review.group, review.version) for review in QUESTIONS)):
+    for group, version in (
+        *served,
+        *((review.group, review.version) for review in REVIEW_RESOURCES),
+    ):
         if group and version not in versions.setdefault(group, []):
             versions[group].append(version)
     return versions
 
 
-def _group(name: str, versions: list[str]) -> dict[str, Any]:
+def _group_entry(name: str, versions: list[str]) -> dict[str, Any]:
     entries = [{"groupVersion": f"{name}/{each}", "version": each} for each in versions]
     return {"name": name, "versions": entries, "preferredVersion": entries[0]}
 
 
-def core_versions() -> dict[str, Any]:
+def build_core_versions() -> dict[str, Any]:
     """Return the APIVersions document for ``/api``."""
     return {"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": []}
 
 
-def groups(rows: Iterable[Kind]) -> dict[str, Any]:
+def build_group_list(rows: Iterable[Kind]) -> dict[str, Any]:
     """Return the APIGroupList document for ``/apis``."""
-    found = [_group(name, versions) for name, versions in _groups(rows).items()]
+    found = [_group_entry(name, versions) for name, versions in _versions_by_group(rows).items()]
     return {"kind": "APIGroupList", "apiVersion": "v1", "groups": found}
 
 
-def group(rows: Iterable[Kind], name: str) -> dict[str, Any] | None:
+def build_group(rows: Iterable[Kind], name: str) -> dict[str, Any] | None:
     """Return the APIGroup document (``/apis/apps``), or None if the group does not exist."""
-    versions = _groups(rows).get(name)
+    versions = _versions_by_group(rows).get(name)
     if versions is None:
         return None
-    return {"kind": "APIGroup", "apiVersion": "v1", **_group(name, versions)}
+    return {"kind": "APIGroup", "apiVersion": "v1", **_group_entry(name, versions)}
 
 
-def aggregated(rows: tuple[Kind, ...], version: str, *, core: bool) -> dict[str, Any]:
+def build_aggregated_discovery(
+    rows: tuple[Kind, ...], version: str, *, core: bool
+) -> dict[str, Any]:
     """Return aggregated discovery for the core group if ``core`` is set, else for all others."""
-    named = {"": ["v1"]} if core else _groups(rows)
+    named = {"": ["v1"]} if core else _versions_by_group(rows)
     items = [
         {
             "metadata": {"name": name} if name else {},
             "versions": [
-                {"version": each, "resources": _described(rows, name, each), "freshness": "Current"}
+                {
+                    "version": each,
+                    "resources": _aggregated_resources(rows, name, each),
+                    "freshness": "Current",
+                }
                 for each in versions
             ],
         }
@@ -204,7 +223,7 @@ def aggregated(rows: tuple[Kind, ...], version: str, *, core: bool) -> dict[str,
     return head | {"metadata": {}, "items": items}
 
 
-def _described(rows: Iterable[Kind], group: str, version: str) -> list[dict[str, Any]]:
+def _aggregated_resources(rows: Iterable[Kind], group: str, version: str) -> list[dict[str, Any]]:
     entries = []
     for row in rows:
         if (row.group, row.version) != (group, version):
@@ -215,7 +234,7 @@ def _described(rows: Iterable[Kind], group: str, version: str) -> list[dict[str,
                 "responseKind": _resource(sub_group, sub_version, kind),
                 "verbs": list(verbs),
             }
-            for name, sub_group, sub_version, kind, verbs in _below(row)
+            for name, sub_group, sub_version, kind, verbs in _subresources_of(row)
         ]
         entries.append(
             {
@@ -224,7 +243,7 @@ def _described(rows: Iterable[Kind], group: str, version: str) -> list[dict[str,
                 "scope": "Namespaced" if row.namespaced else "Cluster",
                 "singularResource": row.singular,
                 "verbs": _verbs(row),
-                **_short(row),
+                **_short_names(row),
                 **_categories(row),
                 **({"subresources": subresources} if subresources else {}),
             }
@@ -239,7 +258,7 @@ def _described(rows: Iterable[Kind], group: str, version: str) -> list[dict[str,
                 "verbs": ["create"],
             }
         )
-    for review in QUESTIONS:
+    for review in REVIEW_RESOURCES:
         if (review.group, review.version) == (group, version):
             entries.append(
                 {

@@ -1,8 +1,8 @@
 """Injects the faults that a session's clients experience into the simulated cluster.
 
-:class:`Fate` decides which faults occur; this module applies them. Each fault is a session action,
-so a replay includes it: a request tagged with its fault or its API server, a crash, or a restart.
-Durations are in simulated seconds.
+:class:`FaultSchedule` decides which faults occur; this module applies them. Each fault is a session
+action, so a replay includes it: a request tagged with its fault or its API server, a crash, or a
+restart. Durations are in simulated seconds.
 """
 
 from __future__ import annotations
@@ -20,19 +20,29 @@ from wavetank.model.cluster.work import Restart
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.world import Action
-from wavetank.serve.fate import CONTROLLERS, LEADER, READS, WATCH, WAYS, WRITES, Fate, Oddity, Way
-from wavetank.serve.session import LAGS, Session
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.serve.fault_schedule import (
+    CONTROLLERS,
+    FAULT_TYPES,
+    LEADER_LOSS,
+    READS,
+    WATCH,
+    WRITES,
+    FaultSchedule,
+    FaultType,
+    InjectedFault,
+)
+from wavetank.serve.session import SPARE_SERVER_LAGS, Session
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
-OF_OPERATORS = ("killed", "elsewhere")
+OPERATOR_ONLY_FAULTS = ("killed", "elsewhere")
 """Fault types that apply only to an operator whose process wavetank controls."""
 
-_LIKELY = {READS: 8, WRITES: 8, WATCH: 8, CONTROLLERS: 32}
-_MENDED_S = 120
+_SERVE_ONE_IN = {READS: 8, WRITES: 8, WATCH: 8, CONTROLLERS: 32}
+_RECOVERY_DELAY_S = 120
 """Seconds after which a crashed component is restarted."""
 
 
-def shape_of(method: str, target: str) -> str:
+def request_shape(method: str, target: str) -> str:
     """Return a request's method and path without its variable parts: ``GET /api/v1/pods?watch``."""
     path, _, text = target.partition("?")
     query = query_of(text) if method == "GET" else {}
@@ -42,7 +52,7 @@ def shape_of(method: str, target: str) -> str:
     return f"{method} {path}{'?' if parameters else ''}{'&'.join(parameters)}"
 
 
-def senseless(shape: str) -> Iterator[str]:
+def inapplicable_faults(shape: str) -> Iterator[str]:
     """Yield the fault types that cannot apply to requests of this shape."""
     if not shape.startswith(("PUT", "PATCH")):
         yield "conflict"
@@ -54,21 +64,21 @@ def senseless(shape: str) -> Iterator[str]:
         yield "stale"  # other reads return etcd's state, whichever API server handles them
 
 
-def altered(call: Call, odd: Oddity | None) -> Call:
+def apply_fault(call: Call, odd: InjectedFault | None) -> Call:
     """Return the request with the fault applied."""
     if odd is None:
         return call
     if odd.what == "stale":
-        return evolve(call, server=server_behind(odd.seconds))
+        return evolve(call, server=lagging_server(odd.seconds))
     return evolve(call, fault=odd.what) if odd.what in (*FAULTS, SLOW, UNSTREAMED) else call
 
 
-def server_behind(seconds: float) -> str:
+def lagging_server(seconds: float) -> str:
     """Return the name of the API server that lags by ``seconds``."""
-    return f"api-{2 + LAGS.index(int(seconds))}"
+    return f"api-{2 + SPARE_SERVER_LAGS.index(int(seconds))}"
 
 
-def disturb(session: Session, what: str) -> tuple[Action, ...]:
+def crash_component(session: Session, what: str) -> tuple[Action, ...]:
     """Crash a node, the garbage collector or the API server. Return the actions that restore it."""
     plane = session.plane
     steps: dict[str, tuple[tuple[Action, ...], tuple[Action, ...]]] = {
@@ -77,7 +87,7 @@ def disturb(session: Session, what: str) -> tuple[Action, ...]:
             tuple(Restart(kubelet_of(node)) for node in plane.nodes[:1]),
         ),
         "collector": ((Crash(GARBAGE_COLLECTOR.name),), (Restart(GARBAGE_COLLECTOR.name),)),
-        "server": (tuple(_restarts(plane)), ()),
+        "server": (tuple(_server_restart_actions(plane)), ()),
     }
     crashes, recovery = steps[what]
     if what == "server":
@@ -88,7 +98,7 @@ def disturb(session: Session, what: str) -> tuple[Action, ...]:
     return recovery
 
 
-def _restarts(plane: ControlPlane) -> Iterator[Action]:
+def _server_restart_actions(plane: ControlPlane) -> Iterator[Action]:
     """Yield the actions that crash and restart the API server that all clients use."""
     name = next(iter(plane.servers))
     yield CrashServer(name)
@@ -96,7 +106,7 @@ def _restarts(plane: ControlPlane) -> Iterator[Action]:
 
 
 @define
-class Faults:
+class FaultInjector:
     """The fault injector of a served session.
 
     - ``session``, ``fate``: the session and its fault schedule.
@@ -105,27 +115,27 @@ class Faults:
     """
 
     session: Session
-    fate: Fate
+    fate: FaultSchedule
     late: float = 0
     mends: list[tuple[int, Action]] = field(factory=list)
     _held: dict[str, float] = field(factory=dict)
-    _next: dict[str, Oddity | None] = field(factory=dict)
+    _next: dict[str, InjectedFault | None] = field(factory=dict)
 
     def alter(self, call: Call) -> Call:
         """Return a client's request as it reaches the API server, with any fault applied."""
         sort = READS if call.method == "GET" else WRITES
-        shape = shape_of(call.method, call.path)
-        fault = self.fate.of(sort, f"{call.client} {shape}", tuple(senseless(shape)))
+        shape = request_shape(call.method, call.path)
+        fault = self.fate.of(sort, f"{call.client} {shape}", tuple(inapplicable_faults(shape)))
         self.late = fault.seconds if fault is not None and fault.what == SLOW else 0
-        self.session.loses_leader = fault is not None and fault.what == LEADER.what
-        return altered(call, fault)
+        self.session.loses_leader = fault is not None and fault.what == LEADER_LOSS.what
+        return apply_fault(call, fault)
 
     def turn(self) -> None:
         """Possibly crash a component just before the controllers run."""
         fault = self.fate.of(CONTROLLERS, "", ("late",))
         if fault is not None:
-            until = self.session.now + _MENDED_S
-            self.mends += [(until, action) for action in disturb(self.session, fault.what)]
+            until = self.session.now + _RECOVERY_DELAY_S
+            self.mends += [(until, action) for action in crash_component(self.session, fault.what)]
 
     def mend(self) -> None:
         """Run the recovery actions that are due."""
@@ -154,7 +164,7 @@ class Faults:
 
 
 @frozen
-class Chosen:
+class FaultOptions:
     """The user's fault injection options.
 
     - ``seed``: the seed for random faults, or None for no random faults.
@@ -163,10 +173,10 @@ class Chosen:
     """
 
     seed: int | None = None
-    given: tuple[Oddity, ...] = ()
+    given: tuple[InjectedFault, ...] = ()
     without: Collection[str] = ()
 
-    def fate(self, *, is_replicated: bool = False) -> Fate | None:
+    def fate(self, *, is_replicated: bool = False) -> FaultSchedule | None:
         """Return the fault schedule for these options, or None if no faults are requested.
 
         ``is_replicated`` says whether etcd has a leader. Raises ``BadInput`` if a leader fault is
@@ -174,58 +184,58 @@ class Chosen:
         """
         if self.seed is None and not self.given:
             return None
-        without = (*OF_OPERATORS, *self.without)
+        without = (*OPERATOR_ONLY_FAULTS, *self.without)
         if not is_replicated:
-            if any(each.what == LEADER.what for each in self.given):
+            if any(each.what == LEADER_LOSS.what for each in self.given):
                 raise BadInput(
                     "--fault leader: etcd is one store here, and has none; add --world full"
                 )
-            without = (*without, LEADER.what)
-        return Fate(
+            without = (*without, LEADER_LOSS.what)
+        return FaultSchedule(
             self.seed or 0,
             None if self.seed is not None and not self.given else self.given,
             without=without,
-            one_in=_LIKELY,
+            one_in=_SERVE_ONE_IN,
             most=float("inf"),
         )
 
 
-def _ways(*sorts: str) -> dict[str, tuple[str, Way]]:
+def _fault_types_by_name(*sorts: str) -> dict[str, tuple[str, FaultType]]:
     """Return the available fault types by name. If a name repeats, the earliest category wins."""
     return {
         way.what: (sort, way)
         for sort in reversed(sorts)
-        for way in WAYS[sort]
-        if way.what not in OF_OPERATORS and (sort, way.what) != (CONTROLLERS, "late")
+        for way in FAULT_TYPES[sort]
+        if way.what not in OPERATOR_ONLY_FAULTS and (sort, way.what) != (CONTROLLERS, "late")
     }
 
 
-def checked_names(names: Iterable[str]) -> tuple[str, ...]:
+def validate_fault_names(names: Iterable[str]) -> tuple[str, ...]:
     """Return the names as a tuple. Raises ``BadInput`` for an unknown fault type."""
-    known = _ways(WRITES, READS, WATCH, CONTROLLERS)
+    known = _fault_types_by_name(WRITES, READS, WATCH, CONTROLLERS)
     for name in names:
         if name not in known:
-            raise BadInput(_unknown("--without", name, known))
+            raise BadInput(_unknown_fault_message("--without", name, known))
     return tuple(names)
 
 
-def _unknown(option: str, name: str, known: Iterable[str]) -> str:
-    name = shortened(name)
+def _unknown_fault_message(option: str, name: str, known: Iterable[str]) -> str:
+    name = truncate_name(name)
     choices = ", ".join(sorted(known))
-    return f"{option} {name}: unknown fault{nearest(name, known)}; there are: {choices}"
+    return f"{option} {name}: unknown fault{did_you_mean(name, known)}; there are: {choices}"
 
 
-def parse_fault(text: str) -> Oddity:
+def parse_fault(text: str) -> InjectedFault:
     """Parse a fault such as ``lost@2:POST */pods`` (the second match). Raises ``BadInput``."""
     head, _, shape = text.partition(":")
     name, _, number = head.partition("@")
     sorts = (READS, WRITES) if "GET" in shape else (WRITES, READS)
-    fault_types = _ways(*sorts, WATCH, CONTROLLERS)
+    fault_types = _fault_types_by_name(*sorts, WATCH, CONTROLLERS)
     if name not in fault_types:
-        raise BadInput(_unknown("--fault", name, fault_types))
+        raise BadInput(_unknown_fault_message("--fault", name, fault_types))
     if number and not (number.isdecimal() and 0 < int(number) < 10**9):
-        raise BadInput(f"--fault {shortened(text)}: expected a number from 1 on after the @")
+        raise BadInput(f"--fault {truncate_name(text)}: expected a number from 1 on after the @")
     sort, fault_type = fault_types[name]
-    return Oddity(
+    return InjectedFault(
         sort, f"*{shape}*" if shape else "*", int(number or 1), name, fault_type.seconds[0]
     )

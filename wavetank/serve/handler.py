@@ -32,15 +32,15 @@ from wavetank.model.same import Same
 from wavetank.serve import discovery, openapi
 from wavetank.serve.cells import Column
 from wavetank.serve.columns import columns_of
-from wavetank.serve.negotiation import DISCOVERY, JSON, Form, form_of
-from wavetank.serve.protobuf import Unreadable, json_of
+from wavetank.serve.negotiation import DISCOVERY, JSON, ResponseFormat, negotiate_format
+from wavetank.serve.protobuf import ProtobufDecodeError, decode_protobuf
 from wavetank.serve.session import Session
-from wavetank.serve.tables import metadata_alone, table
+from wavetank.serve.tables import to_partial_metadata, to_table
 from wavetank.support.errors import BadInput
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
-HEALTH = ("/healthz", "/livez", "/readyz")
-UNSERVED = {
+HEALTH_PATHS = ("/healthz", "/livez", "/readyz")
+UNSUPPORTED_SUBRESOURCES = {
     "log": "containers of the model write no logs",
     "exec": "nothing can be run in a container of the model",
     "attach": "nothing can be run in a container of the model",
@@ -50,12 +50,12 @@ UNSERVED = {
 }
 
 
-WITH_PARTS = ("pods", "nodes", "services", "serviceaccounts")
+RESOURCES_WITH_UNSUPPORTED_PARTS = ("pods", "nodes", "services", "serviceaccounts")
 """Core resources that have subresources which the model does not support."""
 
 
 @frozen
-class Incoming:
+class IncomingRequest:
     """An HTTP request as received.
 
     ``target`` is the path and query. ``headers`` is keyed by lower-case name.
@@ -68,7 +68,7 @@ class Incoming:
 
 
 @frozen
-class Answer:
+class ServerResponse:
     """An HTTP response: its ``code``, ``content``, ``content_type`` and extra ``headers``.
 
     ``late`` is the number of seconds by which it is delayed.
@@ -82,7 +82,7 @@ class Answer:
 
 
 @frozen
-class Stream:
+class WatchStream:
     """An open watch.
 
     - ``watch``: its name in the session.
@@ -92,106 +92,115 @@ class Stream:
     """
 
     watch: str
-    form: Form
+    form: ResponseFormat
     include: str = ""
     seconds: int = 0
 
 
-def refuse(code: int, message: str, reason: str | None = None) -> Answer:
+def error_response(code: int, message: str, reason: str | None = None) -> ServerResponse:
     """Return an error response with a Status body."""
-    return _said(failure(code, message, reason))
+    return _from_model_response(failure(code, message, reason))
 
 
-def _json(code: int, data: Any, content_type: str = JSON) -> Answer:
-    return Answer(code, _dumped(data), content_type)
+def _json_response(code: int, data: Any, content_type: str = JSON) -> ServerResponse:
+    return ServerResponse(code, _dump_json(data), content_type)
 
 
-def _dumped(data: Any) -> bytes:
+def _dump_json(data: Any) -> bytes:
     return json.dumps(data, separators=(",", ":"), ensure_ascii=False).encode()
 
 
-def _said(response: HttpResponse) -> Answer:
-    """Convert the model's response to an :class:`Answer` without changing its format."""
-    body = b"" if response.body is None else encoded(response.body)
-    return Answer(response.code, body, headers=tuple(response.headers.items()))
+def _from_model_response(response: HttpResponse) -> ServerResponse:
+    """Convert the model's response to an :class:`ServerResponse` without changing its format."""
+    body = b"" if response.body is None else encode_body(response.body)
+    return ServerResponse(response.code, body, headers=tuple(response.headers.items()))
 
 
-def encoded(body: Json) -> bytes:
+def encode_body(body: Json) -> bytes:
     """Encode frozen JSON. Results are cached by object identity, also for the items of a list."""
     items = body.get("items") if isinstance(body, FrozenMap) else None
     if not isinstance(items, tuple) or "metadata" not in body:
-        return _encoded(Same(body))
-    head = _dumped(thaw(body.discard("items")))
-    return b'%b,"items":[%b]}' % (head[:-1], b",".join([_encoded(Same(each)) for each in items]))
+        return _encode_cached(Same(body))
+    head = _dump_json(thaw(body.discard("items")))
+    return b'%b,"items":[%b]}' % (
+        head[:-1],
+        b",".join([_encode_cached(Same(each)) for each in items]),
+    )
 
 
 @lru_cache(maxsize=1024)
-def _encoded(body: Same[Json]) -> bytes:
-    return _dumped(thaw(body.it))
+def _encode_cached(body: Same[Json]) -> bytes:
+    return _dump_json(thaw(body.it))
 
 
-def handle(session: Session, request: Incoming) -> Answer | Stream:
+def handle_request(session: Session, request: IncomingRequest) -> ServerResponse | WatchStream:
     """Handle one request and return a response or a watch stream."""
     path, _, query = request.target.partition("?")
     if not request.target.isascii() or not request.target.isprintable():
-        return refuse(400, "the address has characters that no address has")
+        return error_response(400, "the address has characters that no address has")
     if request.method not in METHODS:
-        return refuse(405, f"the server does not know the method {request.method[:20]!r}")
+        return error_response(405, f"the server does not know the method {request.method[:20]!r}")
     accept = request.headers.get("accept", "")
-    form = form_of(accept)
+    form = negotiate_format(accept)
     if path == "/openapi/v2" and openapi.PROTOBUF_V2 in accept.replace("@", "."):
-        return Answer(200, openapi.protobuf_v2(), openapi.PROTOBUF_V2)
+        return ServerResponse(200, openapi.protobuf_v2(), openapi.PROTOBUF_V2)
     if form is None:
-        return refuse(406, f"only the following media types are served: {JSON}")
-    if path in HEALTH or path.startswith(tuple(f"{each}/" for each in HEALTH)):
-        return Answer(200, b"ok", "text/plain; charset=utf-8")
+        return error_response(406, f"only the following media types are served: {JSON}")
+    if path in HEALTH_PATHS or path.startswith(tuple(f"{each}/" for each in HEALTH_PATHS)):
+        return ServerResponse(200, b"ok", "text/plain; charset=utf-8")
     parts = [unquote(part) for part in path.split("/") if part]
-    if not _is_of_objects(parts):
-        return _document(session, request, parts, form)
-    legacy = _OLD_WATCH.match(path)
+    if not _is_resource_path(parts):
+        return _serve_document(session, request, parts, form)
+    legacy = _LEGACY_WATCH_PATH.match(path)
     if legacy is not None and request.method == "GET":
         path = f"{legacy[1]}{path[legacy.end() :]}".rstrip("/")
         if (parsed := take_apart(path)) and len(parsed.within) == 2:
             path, _, name = path.rpartition("/")
             query = f"fieldSelector=metadata.name%3D{name}&{query}"
         request = evolve(request, target=f"{path}?watch=true&{query}")
-    subresource = _of_one_object(parts)
-    if subresource in UNSERVED:
-        return refuse(501, f"{subresource}: {UNSERVED[subresource]}", "NotImplemented")
-    for review in discovery.QUESTIONS:
+    subresource = _core_subresource(parts)
+    if subresource in UNSUPPORTED_SUBRESOURCES:
+        return error_response(
+            501, f"{subresource}: {UNSUPPORTED_SUBRESOURCES[subresource]}", "NotImplemented"
+        )
+    for review in discovery.REVIEW_RESOURCES:
         if parts[1:] == [*review.api_version.split("/"), review.plural]:
-            return _asked_back(review, request)
-    return _of_objects(session, request, query, form)
+            return _serve_review(review, request)
+    return _serve_resource(session, request, query, form)
 
 
-_OLD_WATCH = re.compile(r"(/api/[^/]+/|/apis/[^/]+/[^/]+/)watch/")
+_LEGACY_WATCH_PATH = re.compile(r"(/api/[^/]+/|/apis/[^/]+/[^/]+/)watch/")
 """The legacy ``/watch/`` path prefix, which predates the ``watch`` query parameter."""
 
 
-def _is_of_objects(parts: list[str]) -> bool:
+def _is_resource_path(parts: list[str]) -> bool:
     """Return whether a path is below a group and version, as opposed to describing the API."""
     return len(parts) > {"api": 2, "apis": 3}.get(parts[0] if parts else "", len(parts))
 
 
-def _of_one_object(parts: list[str]) -> str:
+def _core_subresource(parts: list[str]) -> str:
     """Return the subresource of a core object in the path, such as ``log``, or ""."""
     rest = parts[2:] if parts[0] == "api" else []
     rest = rest[2:] if rest[:1] == ["namespaces"] and len(rest) > 4 else rest
-    return rest[2] if len(rest) > 2 and rest[0] in WITH_PARTS else ""
+    return rest[2] if len(rest) > 2 and rest[0] in RESOURCES_WITH_UNSUPPORTED_PARTS else ""
 
 
 # -- Discovery and OpenAPI documents --------------------------------------------------------------
 
 
-def _document(session: Session, request: Incoming, parts: list[str], form: Form) -> Answer:
+def _serve_document(
+    session: Session, request: IncomingRequest, parts: list[str], form: ResponseFormat
+) -> ServerResponse:
     if request.method not in ("GET", "HEAD"):
-        return refuse(405, "the server does not allow this method on the requested resource")
-    rows = discovery.rows_with(session.definitions())
-    document = _found(rows, parts, form)
+        return error_response(
+            405, "the server does not allow this method on the requested resource"
+        )
+    rows = discovery.served_kinds(session.definitions())
+    document = _find_document(rows, parts, form)
     if document is None:
-        return refuse(404, "the server could not find the requested resource")
+        return error_response(404, "the server could not find the requested resource")
     is_aggregated = document.get("kind") == DISCOVERY
-    return _json(200, document, form.content_type if is_aggregated else JSON)
+    return _json_response(200, document, form.content_type if is_aggregated else JSON)
 
 
 VERSION = {
@@ -207,24 +216,28 @@ VERSION = {
 }
 
 
-def _found(rows: tuple[Kind, ...], parts: list[str], form: Form) -> dict[str, Any] | None:
+def _find_document(
+    rows: tuple[Kind, ...], parts: list[str], form: ResponseFormat
+) -> dict[str, Any] | None:
     match parts:
         case []:
-            return {"paths": ["/api", "/apis", *HEALTH, "/openapi/v2", "/openapi/v3", "/version"]}
+            return {
+                "paths": ["/api", "/apis", *HEALTH_PATHS, "/openapi/v2", "/openapi/v3", "/version"]
+            }
         case ["version"]:
             return VERSION
         case ["api" | "apis" as root] if form.kind == DISCOVERY:
-            return discovery.aggregated(rows, form.version, core=root == "api")
+            return discovery.build_aggregated_discovery(rows, form.version, core=root == "api")
         case ["api"]:
-            return discovery.core_versions()
+            return discovery.build_core_versions()
         case ["apis"]:
-            return discovery.groups(rows)
+            return discovery.build_group_list(rows)
         case ["apis", group]:
-            return discovery.group(rows, group)
+            return discovery.build_group(rows, group)
         case ["api", version]:
-            return discovery.resources(rows, version)
+            return discovery.build_resource_list(rows, version)
         case ["apis", group, version]:
-            return discovery.resources(rows, f"{group}/{version}")
+            return discovery.build_resource_list(rows, f"{group}/{version}")
         case ["openapi", "v2"]:
             return openapi.document_v2(rows)
         case ["openapi", "v3"]:
@@ -235,33 +248,35 @@ def _found(rows: tuple[Kind, ...], parts: list[str], form: Form) -> dict[str, An
             return None
 
 
-def _asked_back(review: discovery.Asked, request: Incoming) -> Answer:
+def _serve_review(review: discovery.ReviewResource, request: IncomingRequest) -> ServerResponse:
     """Respond to an access or identity review by echoing it with a status."""
     if request.method != "POST":
-        return refuse(405, "the server does not allow this method on the requested resource")
-    body = _text(request)
-    if isinstance(body, Answer):
+        return error_response(
+            405, "the server does not allow this method on the requested resource"
+        )
+    body = _decode_body(request)
+    if isinstance(body, ServerResponse):
         return body
     try:
         data = json.loads(body or "{}")
     except (ValueError, RecursionError):
         data = None
     if not isinstance(data, dict):
-        return refuse(400, f"expected a {review.kind} as JSON")
+        return error_response(400, f"expected a {review.kind} as JSON")
     head = {"kind": review.kind, "apiVersion": review.api_version}
     echoed = {"metadata": data.get("metadata") or {}, "spec": data.get("spec") or {}}
-    return _json(201, head | echoed | {"status": review.status})
+    return _json_response(201, head | echoed | {"status": review.status})
 
 
 # -- Objects --------------------------------------------------------------------------------------
 
 
-CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f]")
-HALF_LETTER = re.compile(r"\\u[dD][89a-fA-F]")
+CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f]")
+SURROGATE_ESCAPE = re.compile(r"\\u[dD][89a-fA-F]")
 r"""Matches a surrogate escape (``\ud800``). Kubernetes reads an unpaired one as U+FFFD."""
 
 
-def _whole_letters(text: str) -> str:
+def _replace_lone_surrogates(text: str) -> str:
     try:
         normalized = json.dumps(json.loads(text), ensure_ascii=False)
     except (ValueError, RecursionError):
@@ -269,13 +284,13 @@ def _whole_letters(text: str) -> str:
     return normalized.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
 
 
-def _text(request: Incoming) -> str | Answer:
+def _decode_body(request: IncomingRequest) -> str | ServerResponse:
     """Return the request body as JSON text, or an error response."""
     if "protobuf" in request.headers.get("content-type", ""):
         try:
-            return json.dumps(json_of(request.body), ensure_ascii=False)
-        except Unreadable as error:
-            return refuse(
+            return json.dumps(decode_protobuf(request.body), ensure_ascii=False)
+        except ProtobufDecodeError as error:
+            return error_response(
                 415,
                 f"{error}; have your client send JSON instead (in client-go "
                 'rest.Config.ContentType = "application/json")',
@@ -283,37 +298,39 @@ def _text(request: Incoming) -> str | Answer:
     try:
         text = request.body.decode()
     except UnicodeDecodeError:
-        return refuse(400, "the body is no text in UTF-8")
+        return error_response(400, "the body is no text in UTF-8")
     if "yaml" in request.headers.get("content-type", "") and text and json_object(text) is None:
-        from wavetank.serve.yaml_bodies import json_of_yaml  # rarely needed, slow to import
+        from wavetank.serve.yaml_bodies import yaml_to_json  # rarely needed, slow to import
 
         try:
-            text = json_of_yaml(text)
+            text = yaml_to_json(text)
         except BadInput as error:
-            return refuse(400, str(error))
+            return error_response(400, str(error))
     text = text.replace("\r", " ")  # whitespace between JSON values, and invalid inside them
-    if CONTROL.search(text):
-        return refuse(400, "the body has control characters in it, so it is no JSON")
-    return _whole_letters(text) if HALF_LETTER.search(text) else text
+    if CONTROL_CHARACTERS.search(text):
+        return error_response(400, "the body has control characters in it, so it is no JSON")
+    return _replace_lone_surrogates(text) if SURROGATE_ESCAPE.search(text) else text
 
 
-def client_of(request: Incoming) -> str:
+def client_name(request: IncomingRequest) -> str:
     """Return the client's name in the session: the first word of its ``User-Agent``."""
     name = request.headers.get("user-agent", "").split("/")[0].split(" ")[0][:40]
     return name if name.isascii() and name.isprintable() and name else "client"
 
 
-_same_call = lru_cache(maxsize=1024)(Call)
+_interned_call = lru_cache(maxsize=1024)(Call)
 """Interned calls. Clients repeat the same reads, and a session keeps every request."""
 
 
-def _of_objects(session: Session, request: Incoming, query: str, form: Form) -> Answer | Stream:
-    body = _text(request)
-    if isinstance(body, Answer):
+def _serve_resource(
+    session: Session, request: IncomingRequest, query: str, form: ResponseFormat
+) -> ServerResponse | WatchStream:
+    body = _decode_body(request)
+    if isinstance(body, ServerResponse):
         return body
     content_type = request.headers.get("content-type", "")
-    call = (Call if body else _same_call)(
-        client_of(request),
+    call = (Call if body else _interned_call)(
+        client_name(request),
         "GET" if request.method == "HEAD" else request.method,
         request.target,
         request.headers.get("accept", "")[:200],
@@ -322,27 +339,32 @@ def _of_objects(session: Session, request: Incoming, query: str, form: Form) -> 
     )
     answer = session.call(call)
     if not isinstance(answer, str) and (not form.kind or answer.code >= 400 or answer.body is None):
-        return _said(answer)
+        return _from_model_response(answer)
     parameters = query_of(query)
     include = parameters.get("includeObject", "Metadata")
     if isinstance(answer, str):
         seconds = parameters.get("timeoutSeconds", "")
         limit = int(seconds) if seconds.isdecimal() and len(seconds) < 8 else 0
-        return Stream(answer, form, include, limit)
-    data = formed(session, thaw(answer.body), form, include)
-    return Answer(answer.code, _dumped(data), headers=tuple(answer.headers.items()))
+        return WatchStream(answer, form, include, limit)
+    data = convert_response(session, thaw(answer.body), form, include)
+    return ServerResponse(answer.code, _dump_json(data), headers=tuple(answer.headers.items()))
 
 
-def formed(
-    session: Session, data: dict[str, Any], form: Form, include: str, *, headed: bool = True
+def convert_response(
+    session: Session,
+    data: dict[str, Any],
+    form: ResponseFormat,
+    include: str,
+    *,
+    headed: bool = True,
 ) -> dict[str, Any]:
     """Convert response data to the format that the client requested. A Status is left unchanged."""
     if data.get("kind") == "Status" or not form.kind:
         return data
     if form.kind == "Table":
         columns = _columns(session, data)
-        return table(data, form, columns, session.now, include, headed=headed)
-    return metadata_alone(data, form)
+        return to_table(data, form, columns, session.now, include, headed=headed)
+    return to_partial_metadata(data, form)
 
 
 def _columns(session: Session, data: Mapping[str, Any]) -> Iterable[Column]:
@@ -359,7 +381,9 @@ def _columns(session: Session, data: Mapping[str, Any]) -> Iterable[Column]:
     return columns_of(kind)
 
 
-def told(session: Session, stream: Stream, events: Iterable[WatchEvent], first: bool) -> bytes:
+def encode_watch_events(
+    session: Session, stream: WatchStream, events: Iterable[WatchEvent], first: bool
+) -> bytes:
     """Encode watch events, one per line. With ``first``, a table includes its column
     definitions.
     """
@@ -367,10 +391,12 @@ def told(session: Session, stream: Stream, events: Iterable[WatchEvent], first: 
     for event in events:
         if not stream.form.kind:
             lines.append(
-                b'{"type":"%b","object":%b}\n' % (event.type.encode(), encoded(event.object))
+                b'{"type":"%b","object":%b}\n' % (event.type.encode(), encode_body(event.object))
             )
             continue
-        data = formed(session, thaw(event.object), stream.form, stream.include, headed=first)
-        lines.append(_dumped({"type": event.type, "object": data}) + b"\n")
+        data = convert_response(
+            session, thaw(event.object), stream.form, stream.include, headed=first
+        )
+        lines.append(_dump_json({"type": event.type, "object": data}) + b"\n")
         first = False
     return b"".join(lines)

@@ -18,25 +18,28 @@ _STEP = re.compile(
 )
 
 
-def first_at(data: Any, path: str) -> Any:
+def first_match(data: Any, path: str) -> Any:
     """Return the first value that ``path`` matches, or None."""
     found = [data]
     while path:
         step = _STEP.match(path)
         if step is None:
             return None
-        found, path = [inner for each in found for inner in _next(each, step)], path[step.end() :]
+        found, path = (
+            [inner for each in found for inner in _apply_step(each, step)],
+            path[step.end() :],
+        )
     return next(iter(found), None)
 
 
-def _next(value: Any, step: re.Match[str]) -> list[Any]:
+def _apply_step(value: Any, step: re.Match[str]) -> list[Any]:
     name = step["key"] or (step["field"] or "").replace("\\", "")
     if name or not isinstance(value, list):
         return [value[name]] if isinstance(value, dict) and name in value else []
     if step["index"]:
         return value if step["index"] == "*" else value[int(step["index"]) :][:1]
     wanted = (step["value"] or "").strip().strip("'\"")
-    candidates = (first_at(each, step["inner"] or "") for each in value)
+    candidates = (first_match(each, step["inner"] or "") for each in value)
     texts = (str(each).lower() if isinstance(each, bool) else str(each) for each in candidates)
     is_equal = step["sign"] == "="
     return [each for each, text in zip(value, texts, strict=True) if (text == wanted) is is_equal]

@@ -12,11 +12,11 @@ from collections.abc import Iterator
 from attrs import frozen
 
 JSON = "application/json"
-_ANY = ("*/*", "application/*", JSON, "")
+_JSON_MEDIA_TYPES = ("*/*", "application/*", JSON, "")
 
 
 @frozen
-class Form:
+class ResponseFormat:
     """A response format.
 
     - ``kind``: Table, PartialObjectMetadata, PartialObjectMetadataList, APIGroupDiscoveryList, or
@@ -37,7 +37,7 @@ class Form:
 
 
 DISCOVERY = "APIGroupDiscoveryList"
-PLAIN = Form()
+PLAIN_JSON = ResponseFormat()
 _SERVED = {
     "Table": ("meta.k8s.io", ("v1", "v1beta1")),
     "PartialObjectMetadata": ("meta.k8s.io", ("v1", "v1beta1")),
@@ -46,22 +46,22 @@ _SERVED = {
 }
 
 
-def _clauses(accept: str) -> Iterator[tuple[str, dict[str, str]]]:
+def _parse_accept(accept: str) -> Iterator[tuple[str, dict[str, str]]]:
     for clause in accept.split(","):
         media_type, *parameters = (part.strip() for part in clause.split(";"))
         pairs = (each.partition("=") for each in parameters)
         yield media_type, {key.strip(): value.strip() for key, _, value in pairs}
 
 
-def form_of(accept: str) -> Form | None:
+def negotiate_format(accept: str) -> ResponseFormat | None:
     """Return the format for an ``Accept`` header, or None if no accepted format is supported."""
-    for media_type, parameters in _clauses(accept):
-        if media_type not in _ANY:
+    for media_type, parameters in _parse_accept(accept):
+        if media_type not in _JSON_MEDIA_TYPES:
             continue
         kind = parameters.get("as", "")
         if not kind:
-            return PLAIN
+            return PLAIN_JSON
         group, versions = _SERVED.get(kind, ("", ()))
         if parameters.get("v") in versions and parameters.get("g") == group:
-            return Form(kind, parameters["v"], group)
+            return ResponseFormat(kind, parameters["v"], group)
     return None

@@ -16,7 +16,7 @@ from wavetank.model.api.schema.openapi import Field, struct, struct_of
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.serve.negotiation import JSON
 
-_LEAVES: dict[str, dict[str, Any]] = {
+_SCALAR_SCHEMAS: dict[str, dict[str, Any]] = {
     "string": {"type": "string"},
     "int32": {"type": "integer", "format": "int32"},
     "int64": {"type": "integer", "format": "int64"},
@@ -31,7 +31,7 @@ _LEAVES: dict[str, dict[str, Any]] = {
 }
 
 
-def _named(name: str) -> str:
+def _definition_name(name: str) -> str:
     """Convert ``core/v1/Pod`` to its published definition name, ``io.k8s.api.core.v1.Pod``."""
     group, _, rest = name.partition("/")
     package = {
@@ -41,16 +41,16 @@ def _named(name: str) -> str:
     return f"io.k8s.{package}.{rest.replace('/', '.')}"
 
 
-def _type(type: str, at: str) -> dict[str, Any]:
+def _type_schema(type: str, at: str) -> dict[str, Any]:
     if type.startswith("[]"):
-        return {"type": "array", "items": _type(type[2:], at)}
+        return {"type": "array", "items": _type_schema(type[2:], at)}
     if type.startswith("{}"):
-        return {"type": "object", "additionalProperties": _type(type[2:], at)}
-    return {"$ref": at + _named(type)} if "/" in type else dict(_LEAVES[type])
+        return {"type": "object", "additionalProperties": _type_schema(type[2:], at)}
+    return {"$ref": at + _definition_name(type)} if "/" in type else dict(_SCALAR_SCHEMAS[type])
 
 
-def _field(field: Field, at: str) -> dict[str, Any]:
-    schema = _type(field.type, at)
+def _field_schema(field: Field, at: str) -> dict[str, Any]:
+    schema = _type_schema(field.type, at)
     if field.values:
         schema["enum"] = list(field.values)
     if field.list_keys:
@@ -65,19 +65,19 @@ def _field(field: Field, at: str) -> dict[str, Any]:
     return schema
 
 
-def _schemas(names: Iterable[str], at: str) -> dict[str, dict[str, Any]]:
+def _collect_schemas(names: Iterable[str], at: str) -> dict[str, dict[str, Any]]:
     """Return the schemas of the named structs and of all structs that they reference."""
     schemas: dict[str, dict[str, Any]] = {}
     pending = list(names)
     while pending:
         name = pending.pop()
-        if _named(name) in schemas:
+        if _definition_name(name) in schemas:
             continue
         fields = struct(name)
         required = [key for key, field in fields.items() if field.required]
-        schemas[_named(name)] = {
+        schemas[_definition_name(name)] = {
             "type": "object",
-            "properties": {key: _field(field, at) for key, field in fields.items()},
+            "properties": {key: _field_schema(field, at) for key, field in fields.items()},
             **({"required": required} if required else {}),
         }
         types = (field.type.lstrip("[]{}") for field in fields.values())
@@ -85,13 +85,13 @@ def _schemas(names: Iterable[str], at: str) -> dict[str, dict[str, Any]]:
     return schemas
 
 
-PATCHES = (
+PATCH_MEDIA_TYPES = (
     "application/json-patch+json",
     "application/merge-patch+json",
     "application/strategic-merge-patch+json",
     "application/apply-patch+yaml",
 )
-_WRITES = [
+_WRITE_PARAMETERS = [
     {"name": name, "in": "query", "schema": {"type": "string"}}
     for name in ("dryRun", "fieldManager", "fieldValidation")
 ]
@@ -103,13 +103,13 @@ def _paths(row: Kind) -> dict[str, Any]:
     place = "/namespaces/{namespace}" if row.namespaced else ""
     kind = {"group": row.group, "version": row.version, "kind": row.kind}
     answers = {"200": {"description": "OK"}}
-    schema = {"$ref": f"#/components/schemas/{_named(_schema_of(row))}"}
+    schema = {"$ref": f"#/components/schemas/{_definition_name(_schema_name(row))}"}
 
     def verb(action: str, *media_types: str) -> dict[str, Any]:
         extensions = {"x-kubernetes-action": action, "x-kubernetes-group-version-kind": kind}
         content = {each: {"schema": schema if action != "patch" else {}} for each in media_types}
         body = {"requestBody": {"content": content, "required": True}} if content else {}
-        return {**extensions, "parameters": _WRITES, **body, "responses": answers}
+        return {**extensions, "parameters": _WRITE_PARAMETERS, **body, "responses": answers}
 
     def parameters(*names: str) -> dict[str, Any]:
         common = {"in": "path", "required": True, "schema": {"type": "string"}}
@@ -126,27 +126,27 @@ def _paths(row: Kind) -> dict[str, Any]:
             **parameters(*inside, "name"),
             "get": verb("get"),
             "put": verb("put", JSON),
-            "patch": verb("patch", *PATCHES),
+            "patch": verb("patch", *PATCH_MEDIA_TYPES),
             "delete": verb("delete"),
         },
     }
 
 
-def _schema_of(row: Kind) -> str:
+def _schema_name(row: Kind) -> str:
     """Return the name of a kind's schema."""
     return _struct_of(row) or f"{row.group}/{row.version}/{row.kind}"
 
 
-def _with_kinds(rows: Iterable[Kind], at: str) -> dict[str, Any]:
+def _kind_schemas(rows: Iterable[Kind], at: str) -> dict[str, Any]:
     """Return the schemas for these kinds, each tagged with its group, version and kind."""
     names = {row: _struct_of(row) for row in rows}
-    schemas = _schemas(("meta/v1/ObjectMeta", *filter(None, names.values())), at)
+    schemas = _collect_schemas(("meta/v1/ObjectMeta", *filter(None, names.values())), at)
     for row, name in names.items():
         if name is None:
-            name = _schema_of(row)
-            schemas[_named(name)] = _custom(row, at)
+            name = _schema_name(row)
+            schemas[_definition_name(name)] = _custom_resource_schema(row, at)
         gvk = {"group": row.group, "version": row.version, "kind": row.kind}
-        schemas[_named(name)]["x-kubernetes-group-version-kind"] = [gvk]
+        schemas[_definition_name(name)]["x-kubernetes-group-version-kind"] = [gvk]
     return schemas
 
 
@@ -154,35 +154,39 @@ def _struct_of(row: Kind) -> str | None:
     return struct_of(row.api_version, row.kind) if row.schema is None else None
 
 
-def _custom(row: Kind, at: str) -> dict[str, Any]:
+def _custom_resource_schema(row: Kind, at: str) -> dict[str, Any]:
     """Return a CRD's schema with the standard apiVersion, kind and metadata fields added."""
     root = {} if row.schema is None else row.schema.root
-    head = {"apiVersion": _LEAVES["string"], "kind": _LEAVES["string"]}
-    fields = {**(root.get("properties") or {}), **head, "metadata": _type("meta/v1/ObjectMeta", at)}
-    return {**(root or _LEAVES["any"]), "properties": fields}
+    head = {"apiVersion": _SCALAR_SCHEMAS["string"], "kind": _SCALAR_SCHEMAS["string"]}
+    fields = {
+        **(root.get("properties") or {}),
+        **head,
+        "metadata": _type_schema("meta/v1/ObjectMeta", at),
+    }
+    return {**(root or _SCALAR_SCHEMAS["any"]), "properties": fields}
 
 
 _INFO = {"title": "wavetank", "version": f"v{RELEASE}.0"}
 
 
-def _place(row: Kind) -> str:
+def _group_version_path(row: Kind) -> str:
     return f"apis/{row.api_version}" if row.group else f"api/{row.version}"
 
 
 def index(rows: Iterable[Kind]) -> dict[str, Any]:
     """Return the ``/openapi/v3`` index of document URLs."""
-    places = dict.fromkeys(_place(row) for row in rows)
+    places = dict.fromkeys(_group_version_path(row) for row in rows)
     return {"paths": {each: {"serverRelativeURL": f"/openapi/v3/{each}"} for each in places}}
 
 
 @lru_cache(maxsize=64)
 def document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | None:
     """Return a group version's document (``/openapi/v3/apis/apps/v1``), or None if it is empty."""
-    here = [row for row in rows if _place(row) == place]
+    here = [row for row in rows if _group_version_path(row) == place]
     if not here:
         return None
     paths = {path: verbs for row in here for path, verbs in _paths(row).items()}
-    schemas = _with_kinds(here, "#/components/schemas/")
+    schemas = _kind_schemas(here, "#/components/schemas/")
     return {"openapi": "3.0.0", "info": _INFO, "paths": paths, "components": {"schemas": schemas}}
 
 
@@ -190,7 +194,7 @@ def document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | None:
 def document_v2(rows: tuple[Kind, ...]) -> dict[str, Any]:
     """Return the ``/openapi/v2`` document as JSON."""
     paths = {path: verbs for row in rows for path, verbs in _paths(row).items()}
-    definitions = _with_kinds(rows, "#/definitions/")
+    definitions = _kind_schemas(rows, "#/definitions/")
     return {"swagger": "2.0", "info": _INFO, "paths": paths, "definitions": definitions}
 
 

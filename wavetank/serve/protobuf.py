@@ -24,15 +24,15 @@ from wavetank.model.api.times import format_time
 from wavetank.serve.protobuf_numbers import NUMBERS
 
 MAGIC = b"k8s\0"
-DEEPEST = 100
+MAX_DEPTH = 100
 
 
-class Unreadable(ValueError):
+class ProtobufDecodeError(ValueError):
     """The bytes are not a valid encoding of a known kind. The message gives the reason."""
 
 
 @frozen
-class Field:
+class ProtobufField:
     """A protobuf field.
 
     - ``name``, ``type``: its JSON name and its type in the notation of the schema tables.
@@ -50,24 +50,24 @@ _FIELD = re.compile(r"([^=]+)=(\d+)([*+]?)(?::(.+))?\Z")
 
 
 @cache
-def _lines() -> Mapping[str, str]:
+def _struct_table() -> Mapping[str, str]:
     return {line.partition(" ")[0]: line.partition(" ")[2] for line in NUMBERS.splitlines()}
 
 
 @cache
-def _fields(name: str) -> Mapping[int, Field]:
+def _fields_by_number(name: str) -> Mapping[int, ProtobufField]:
     """Return a struct's fields by field number."""
     by_number = {}
-    for text in _lines()[name].split():
+    for text in _struct_table()[name].split():
         parts = _FIELD.match(text)
         assert parts is not None, text
         field, number, mark, type = parts.groups()
         field_type = type or openapi.struct(name)[field].type
-        by_number[int(number)] = Field(field, field_type, mark == "*", mark == "+")
+        by_number[int(number)] = ProtobufField(field, field_type, mark == "*", mark == "+")
     return by_number
 
 
-def _number(data: bytes, at: int) -> tuple[int, int]:
+def _read_varint(data: bytes, at: int) -> tuple[int, int]:
     """Read a varint. Return its value and the offset after it."""
     value = shift = 0
     while at < len(data) and shift < 70:
@@ -75,70 +75,70 @@ def _number(data: bytes, at: int) -> tuple[int, int]:
         value, shift, at = value | (byte & 127) << shift, shift + 7, at + 1
         if byte < 128:
             return value, at
-    raise Unreadable("the protobuf ends within a number")
+    raise ProtobufDecodeError("the protobuf ends within a number")
 
 
-def _parts(data: bytes) -> Iterator[tuple[int, int | bytes]]:
+def _iter_wire_fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
     """Yield (field number, raw value) in wire order."""
     at = 0
     while at < len(data):
-        tag, at = _number(data, at)
+        tag, at = _read_varint(data, at)
         kind = tag & 7
         if kind == 0:
-            value, at = _number(data, at)
+            value, at = _read_varint(data, at)
             yield tag >> 3, value
             continue
         size = {1: 8, 5: 4}.get(kind)
         if kind == 2:
-            size, at = _number(data, at)
+            size, at = _read_varint(data, at)
         if size is None or at + size > len(data):
-            raise Unreadable("the protobuf is damaged: a field ends behind its message")
+            raise ProtobufDecodeError("the protobuf is damaged: a field ends behind its message")
         yield tag >> 3, data[at : at + size]
         at += size
 
 
-def _text(data: int | bytes) -> str:
+def _as_string(data: int | bytes) -> str:
     if isinstance(data, int):
-        raise Unreadable("the protobuf has a number where a text is expected")
+        raise ProtobufDecodeError("the protobuf has a number where a text is expected")
     try:
         return data.decode()
     except UnicodeDecodeError:
-        raise Unreadable("the protobuf has a text that is not UTF-8") from None
+        raise ProtobufDecodeError("the protobuf has a text that is not UTF-8") from None
 
 
-def _bytes(data: int | bytes) -> bytes:
+def _as_bytes(data: int | bytes) -> bytes:
     if isinstance(data, int):
-        raise Unreadable("the protobuf has a number where a message is expected")
+        raise ProtobufDecodeError("the protobuf has a number where a message is expected")
     return data
 
 
-def _signed(value: int | bytes) -> int:
+def _as_signed(value: int | bytes) -> int:
     if not isinstance(value, int):
-        raise Unreadable("the protobuf has a message where a number is expected")
+        raise ProtobufDecodeError("the protobuf has a message where a number is expected")
     return value - 2**64 if value >= 2**63 else value
 
 
-def _leaf(type: str, data: int | bytes) -> Any:
+def _decode_scalar(type: str, data: int | bytes) -> Any:
     """Decode a field of a scalar type to JSON data."""
     match type:
         case "string":
-            return _text(data)
+            return _as_string(data)
         case "int32" | "int64":
-            return _signed(data)
+            return _as_signed(data)
         case "bool":
-            return bool(_signed(data))
+            return bool(_as_signed(data))
         case "byte":
-            return b64encode(_bytes(data)).decode()
+            return b64encode(_as_bytes(data)).decode()
         case "number":
-            return struct.unpack("<d", _bytes(data))[0] if len(_bytes(data)) == 8 else 0.0
-    parts = dict(_parts(_bytes(data)))
+            return struct.unpack("<d", _as_bytes(data))[0] if len(_as_bytes(data)) == 8 else 0.0
+    parts = dict(_iter_wire_fields(_as_bytes(data)))
     match type:
         case "quantity":
-            return _text(parts.get(1, b""))
+            return _as_string(parts.get(1, b""))
         case "time" | "micro":
             if not parts:
                 return None
-            seconds, nanos = _signed(parts.get(1, 0)), _signed(parts.get(2, 0))
+            seconds, nanos = _as_signed(parts.get(1, 0)), _as_signed(parts.get(2, 0))
             timestamp = format_time(seconds, micro=type == "micro")
             return (
                 timestamp.replace(".000000", f".{nanos // 1000:06}")
@@ -146,44 +146,50 @@ def _leaf(type: str, data: int | bytes) -> Any:
                 else timestamp
             )
         case "intstr":
-            return _text(parts.get(3, b"")) if parts.get(1) else _signed(parts.get(2, 0))
-    return _json(parts.get(1, b""))
+            return _as_string(parts.get(3, b"")) if parts.get(1) else _as_signed(parts.get(2, 0))
+    return _decode_embedded_json(parts.get(1, b""))
 
 
-def _json(data: int | bytes) -> Any:
+def _decode_embedded_json(data: int | bytes) -> Any:
     """Decode JSON embedded in protobuf, as in extensions and managed fields."""
     try:
-        return json.loads(_text(data) or "null")
+        return json.loads(_as_string(data) or "null")
     except (ValueError, RecursionError):
-        raise Unreadable("the protobuf has JSON in it that is none") from None
+        raise ProtobufDecodeError("the protobuf has JSON in it that is none") from None
 
 
-def _value(type: str, data: int | bytes, depth: int) -> Any:
+def _decode_value(type: str, data: int | bytes, depth: int) -> Any:
     if type.startswith("[]"):  # a list inside a map is wrapped in its own message
-        return [_value(type[2:], part, depth) for _, part in _parts(_bytes(data))]
-    return _struct(type, _bytes(data), depth + 1) if "/" in type else _leaf(type, data)
+        return [
+            _decode_value(type[2:], part, depth) for _, part in _iter_wire_fields(_as_bytes(data))
+        ]
+    return (
+        _decode_struct(type, _as_bytes(data), depth + 1)
+        if "/" in type
+        else _decode_scalar(type, data)
+    )
 
 
-def _struct(name: str, data: bytes, depth: int = 0) -> dict[str, Any]:
+def _decode_struct(name: str, data: bytes, depth: int = 0) -> dict[str, Any]:
     """Decode a struct to JSON data."""
-    if depth > DEEPEST:
-        raise Unreadable("the protobuf is nested too deeply")
-    fields = _fields(name)
+    if depth > MAX_DEPTH:
+        raise ProtobufDecodeError("the protobuf is nested too deeply")
+    fields = _fields_by_number(name)
     decoded: dict[str, Any] = {}
-    for number, part in _parts(data):
+    for number, part in _iter_wire_fields(data):
         field = fields.get(number)
         if field is None:
             continue
         if field.type.startswith("[]"):
-            decoded.setdefault(field.name, []).append(_value(field.type[2:], part, depth))
+            decoded.setdefault(field.name, []).append(_decode_value(field.type[2:], part, depth))
         elif field.type.startswith("{}"):
-            pair = dict(_parts(_bytes(part)))
-            key = _text(pair.get(1, b""))
-            decoded.setdefault(field.name, {})[key] = _value(
+            pair = dict(_iter_wire_fields(_as_bytes(part)))
+            key = _as_string(pair.get(1, b""))
+            decoded.setdefault(field.name, {})[key] = _decode_value(
                 field.type[2:], pair.get(2, b""), depth
             )
         else:
-            value = _value(field.type, part, depth)
+            value = _decode_value(field.type, part, depth)
             if field.is_inline:
                 decoded.update(value)
             elif field.is_pointer or value not in (None, "", 0, False, {}):
@@ -191,23 +197,23 @@ def _struct(name: str, data: bytes, depth: int = 0) -> dict[str, Any]:
     return decoded
 
 
-def json_of(body: bytes) -> dict[str, Any]:
-    """Decode a request body. Raises :class:`Unreadable` if it is malformed or of an unknown
-    kind.
+def decode_protobuf(body: bytes) -> dict[str, Any]:
+    """Decode a request body. Raises :class:`ProtobufDecodeError` if it is malformed or of an
+    unknown kind.
     """
     if not body.startswith(MAGIC):
-        raise Unreadable("the body does not begin as Kubernetes' protobuf does")
-    envelope = dict(_parts(body[len(MAGIC) :]))
-    type_meta = dict(_parts(_bytes(envelope.get(1, b""))))
-    api_version, kind = _text(type_meta.get(1, b"")), _text(type_meta.get(2, b""))
+        raise ProtobufDecodeError("the body does not begin as Kubernetes' protobuf does")
+    envelope = dict(_iter_wire_fields(body[len(MAGIC) :]))
+    type_meta = dict(_iter_wire_fields(_as_bytes(envelope.get(1, b""))))
+    api_version, kind = _as_string(type_meta.get(1, b"")), _as_string(type_meta.get(2, b""))
     group, _, version = api_version.rpartition("/")
     name = f"{group.partition('.')[0] or 'core'}/{version}/{kind}"
-    if name not in _lines():
+    if name not in _struct_table():
         name = f"meta/v1/{kind}"
-    if name not in _lines():
-        raise Unreadable(f"there is no protobuf of {kind[:60]!r} in {api_version[:60]!r}")
+    if name not in _struct_table():
+        raise ProtobufDecodeError(f"there is no protobuf of {kind[:60]!r} in {api_version[:60]!r}")
     try:
-        decoded = _struct(name, _bytes(envelope.get(2, b"")))
+        decoded = _decode_struct(name, _as_bytes(envelope.get(2, b"")))
     except (NotAQuantity, RecursionError) as error:
-        raise Unreadable(str(error)) from None
+        raise ProtobufDecodeError(str(error)) from None
     return {"apiVersion": api_version, "kind": kind, **decoded}

@@ -28,7 +28,7 @@ from wavetank.model.worlds.full import ConnectApiServer, ElectFirst, TimeOutWrit
 from wavetank.model.worlds.full_world import FullConfig
 from wavetank.serve.session import Session
 
-LEADERS_MOST = 10_000
+MAX_LEADERS = 10_000
 """Maximum number of etcd leaders in one session."""
 
 
@@ -39,8 +39,8 @@ class ReplicatedSession(Session):
 
     def __init__(self, config: KubeConfig, **options: Any) -> None:
         raft = FullConfig().raft
-        faults = FrozenMap({**raft.faults, "crash": LEADERS_MOST})
-        raft = evolve(raft, terms=LEADERS_MOST, faults=faults)
+        faults = FrozenMap({**raft.faults, "crash": MAX_LEADERS})
+        raft = evolve(raft, terms=MAX_LEADERS, faults=faults)
         super().__init__(FullConfig(config, raft), **options)
         self._lost = 0
         self.act(ElectFirst(MemberId(1)))

@@ -48,22 +48,22 @@ from wavetank.model.kubelet.probing import is_before_its_probes
 from wavetank.model.machines.machine import Machine
 from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Transition
-from wavetank.runs.failure import EVERY_STEP_ENDS
 from wavetank.runs.run import Run
-from wavetank.serve.fate import Oddity
-from wavetank.traces.keep import keep
-from wavetank.traces.record import made_by, trace_of
+from wavetank.runs.step_failures import EVERY_STEP_ENDS
+from wavetank.serve.fault_schedule import InjectedFault
+from wavetank.traces.record import build_trace, describe_provenance
+from wavetank.traces.saving import save_traces
 from wavetank.traces.trace import Trace
 from wavetank.worlds import is_extended, layer_named
 
 if TYPE_CHECKING:
     from wavetank.model.worlds.full_world import FullConfig
 
-ROUNDS_MOST = 100
+MAX_SETTLE_ROUNDS = 100
 """Maximum number of catch-up rounds. Two controllers that undo each other never settle."""
 
 
-def lost_watches(plane: ControlPlane) -> tuple[str, ...]:
+def informers_to_relist(plane: ControlPlane) -> tuple[str, ...]:
     """Return the informers that must relist because their watch is closed or too far behind."""
     caches = {name: plane.cache_for(name) for name in plane.names}
     lost = []
@@ -77,7 +77,7 @@ def lost_watches(plane: ControlPlane) -> tuple[str, ...]:
     return tuple(lost)
 
 
-def concerned(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
+def affected_processes(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
     """Return the processes that may have work, given that all were idle at revision ``told``.
 
     Only API writes may have happened since then. A negative ``told`` means that anything may have
@@ -98,7 +98,7 @@ def concerned(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
     ]
 
 
-class _Seen(Run[ControlPlane]):
+class _ObservedRun(Run[ControlPlane]):
     """A run that keeps the observations of its last step in ``seen``.
 
     It keeps processing a step after a violation, so that ghost variables miss nothing. ``cut`` is a
@@ -120,7 +120,7 @@ class _Seen(Run[ControlPlane]):
 
 
 @frozen
-class Broken:
+class SessionViolation:
     """An invariant violation in a session.
 
     - ``words``: the invariant's name and the evidence.
@@ -153,12 +153,12 @@ class Session:
         config: KubeConfig | FullConfig,
         *,
         folder: Path | None = None,
-        on_broken: Callable[[Broken], None] = lambda broken: None,
+        on_broken: Callable[[SessionViolation], None] = lambda broken: None,
     ) -> None:
         layer = layer_named(self.LAYER)
         checked = [each for each in invariants_for(layer) if each.kind is not Kind.SOMETIMES]
-        self.run = _Seen(layer, config, Checker.of(layer, checked))
-        self.broken: list[Broken] = []
+        self.run = _ObservedRun(layer, config, Checker.of(layer, checked))
+        self.broken: list[SessionViolation] = []
         self.seen: tuple[Observation, ...] = ()
         self._machines: FrozenMap[NodeName, Machine] = FrozenMap()
         self._unprobed: set[NodeName] = set()
@@ -166,7 +166,7 @@ class Session:
         self.alter: Callable[[Call], Call] = lambda call: call
         self.lags = True
         self.loses_leader = False
-        self.struck: Sequence[Oddity] = ()
+        self.struck: Sequence[InjectedFault] = ()
         self._told = -1
         self._past: deque[tuple[int, int]] = deque()
         self._spare = tuple(self.plane.servers)[self.plane.config.api_servers :]
@@ -247,20 +247,20 @@ class Session:
     def settle(self) -> None:
         """Run all components until they are idle, without advancing time."""
         idle_at = self._told
-        for _ in range(ROUNDS_MOST):
+        for _ in range(MAX_SETTLE_ROUNDS):
             plane = self.plane
             revision = plane.store.revision
-            for name in concerned(plane, idle_at):
+            for name in affected_processes(plane, idle_at):
                 self.catch_up(name)
             if idle_at < 0 or revision - idle_at > plane.config.watch_window:
-                for informer in lost_watches(self.plane):
+                for informer in informers_to_relist(self.plane):
                     self.take(Relist(informer))
             self._run_containers()
             if self.plane.store.revision == revision and self.plane.machines is plane.machines:
                 self._told = revision
                 break
             idle_at = revision
-        if len(self.plane.store.history) > HISTORY_MOST:
+        if len(self.plane.store.history) > MAX_HISTORY_EVENTS:
             self.take(Compact())
 
     def _run_containers(self) -> None:
@@ -305,7 +305,7 @@ class Session:
             evidence=(),
             verdict="held",
             driver="serve",
-            made_by=made_by(loaded_extensions() if is_extended(run.layer.name) else ()),
+            made_by=describe_provenance(loaded_extensions() if is_extended(run.layer.name) else ()),
         )
         return self._signed(trace)
 
@@ -335,7 +335,7 @@ class Session:
     def _step(self, row: Row[Any], action: Action) -> tuple[Observation, ...]:
         run = self.run
         moment, revision = self.now, self.plane.store.revision
-        if type(action) not in ORDINARY:
+        if type(action) not in API_ONLY_ACTIONS:
             self._told = -1
         run.seen = ()
         if run.take(row, action) or run.cut is not None:
@@ -354,8 +354,8 @@ class Session:
         This is done lazily, on a request to the server or a watch on it, since the lag is not
         observable otherwise.
         """
-        lag, past = LAGS[self._spare.index(server)], self._past
-        while len(past) > 1 and past[1][0] <= self.now - max(LAGS):
+        lag, past = SPARE_SERVER_LAGS[self._spare.index(server)], self._past
+        while len(past) > 1 and past[1][0] <= self.now - max(SPARE_SERVER_LAGS):
             past.popleft()
         visible = [revision for moment, revision in past if moment <= self.now - lag]
         latest = max(visible, default=0) if self.lags else self.plane.store.revision
@@ -375,22 +375,22 @@ class Session:
         """Save and report a run's violation, once per invariant."""
         if any(each.trace.invariant == run.findings[0].invariant.name for each in self.broken):
             return
-        trace = trace_of(run, None, "serve", None, digested=False)  # clients are waiting
+        trace = build_trace(run, None, "serve", None, digested=False)  # clients are waiting
         trace = self._signed(trace)
         evidence = "; ".join(trace.evidence)
         message = f"{trace.invariant} is broken: {evidence}"
         if run.calm is not None:
             message = f"in the end {trace.invariant} is not reached: {evidence}"
-        broken = Broken(message, keep((trace,), self._folder).paths[0], trace)
+        broken = SessionViolation(message, save_traces((trace,), self._folder).paths[0], trace)
         self.broken.append(broken)
         self._on_broken(broken)
 
 
-ORDINARY = (Call, Deliver, Bookmark, HangUp, CatchUp)
+API_ONLY_ACTIONS = (Call, Deliver, Bookmark, HangUp, CatchUp)
 """Actions that can create work only for processes affected by an API change."""
 
-LAGS = (120, 600)
+SPARE_SERVER_LAGS = (120, 600)
 """The lag of each spare API server, in seconds."""
 
-HISTORY_MOST = 5_000
+MAX_HISTORY_EVENTS = 5_000
 """Maximum number of events that etcd keeps before compacting to the current revision."""

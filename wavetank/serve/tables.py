@@ -11,28 +11,28 @@ from typing import Any
 
 from wavetank.model.api.conversion import to_kept
 from wavetank.serve.cells import Column
-from wavetank.serve.negotiation import Form
+from wavetank.serve.negotiation import ResponseFormat
 
 Data = dict[str, Any]
 
 
-def _partial(data: Mapping[str, Any], version: str) -> Data:
+def _partial_metadata(data: Mapping[str, Any], version: str) -> Data:
     head = {"kind": "PartialObjectMetadata", "apiVersion": f"meta.k8s.io/{version}"}
     return head | {"metadata": data["metadata"]}
 
 
-def metadata_alone(data: Data, form: Form) -> Data:
+def to_partial_metadata(data: Data, form: ResponseFormat) -> Data:
     """Reduce an object or a list to its metadata."""
     if "items" not in data:
-        return _partial(data, form.version)
+        return _partial_metadata(data, form.version)
     head = {"kind": "PartialObjectMetadataList", "apiVersion": f"meta.k8s.io/{form.version}"}
-    items = [_partial(each, form.version) for each in data["items"]]
+    items = [_partial_metadata(each, form.version) for each in data["items"]]
     return head | {"metadata": data["metadata"], "items": items}
 
 
-def table(
+def to_table(
     data: Data,
-    form: Form,
+    form: ResponseFormat,
     columns: Iterable[Column],
     now: int,
     include: str,
@@ -47,7 +47,7 @@ def table(
     """
     columns = tuple(columns)
     items = data.get("items", [data])
-    list_meta = {key: data["metadata"][key] for key in _OF_LISTS if key in data["metadata"]}
+    list_meta = {key: data["metadata"][key] for key in _LIST_META_FIELDS if key in data["metadata"]}
     kind, version = data["kind"].removesuffix("List"), data["apiVersion"]
     rows = []
     for each in items:
@@ -56,21 +56,21 @@ def table(
         if include == "Object":
             row["object"] = {"kind": kind, "apiVersion": version, **each}
         elif include != "None":
-            row["object"] = _partial(each, form.version)
+            row["object"] = _partial_metadata(each, form.version)
         rows.append(row)
     return {
         "kind": "Table",
         "apiVersion": f"meta.k8s.io/{form.version}",
         "metadata": list_meta,
-        "columnDefinitions": [_definition(column) for column in columns] if headed else [],
+        "columnDefinitions": [_column_definition(column) for column in columns] if headed else [],
         "rows": rows,
     }
 
 
-_OF_LISTS = ("resourceVersion", "continue", "remainingItemCount")
+_LIST_META_FIELDS = ("resourceVersion", "continue", "remainingItemCount")
 
 
-def _definition(column: Column) -> Data:
+def _column_definition(column: Column) -> Data:
     return {
         "name": column.name,
         "type": column.type,

@@ -10,22 +10,22 @@ from http import HTTPStatus
 
 import h11
 
-from wavetank.serve.handler import Answer, Incoming, refuse
+from wavetank.serve.handler import IncomingRequest, ServerResponse, error_response
 
-BODY_MOST = 3 * 1024**2
+MAX_BODY_BYTES = 3 * 1024**2
 """Maximum size of a request body in bytes, the same as in a real API server."""
-HEAD_MOST = 64 * 1024
+MAX_HEADER_BYTES = 64 * 1024
 
 
-class Refused(Exception):
+class BadRequestError(Exception):
     """The request cannot be processed. ``answer`` is sent and the connection is closed."""
 
-    def __init__(self, answer: Answer) -> None:
+    def __init__(self, answer: ServerResponse) -> None:
         super().__init__(answer.code)
         self.answer = answer
 
 
-class Requests:
+class RequestParser:
     """The request parser of one connection.
 
     - ``is_begun``: whether part of the next request has arrived.
@@ -36,7 +36,7 @@ class Requests:
     def __init__(self) -> None:
         self.is_begun = self.is_chunked = False
         self.keeps = True
-        self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_MOST)
+        self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=MAX_HEADER_BYTES)
         self._head: h11.Request | None = None
         self._body = bytearray()
 
@@ -51,47 +51,51 @@ class Requests:
             return b""
         return self._http.send(h11.InformationalResponse(status_code=100, headers=[])) or b""
 
-    def next(self) -> Incoming | None:
-        """Return the next request, or None if it is incomplete. Raises :class:`Refused`."""
+    def next(self) -> IncomingRequest | None:
+        """Return the next request, or None if it is incomplete. Raises :class:`BadRequestError`."""
         while True:
             try:
                 event = self._http.next_event()
             except h11.RemoteProtocolError as error:
-                raise Refused(refuse(error.error_status_hint, f"no HTTP: {error}")) from None
+                raise BadRequestError(
+                    error_response(error.error_status_hint, f"no HTTP: {error}")
+                ) from None
             match event:
                 case h11.Request():
                     self._head = event
                 case h11.Data():
                     self._body += event.data
-                    if len(self._body) > BODY_MOST:
-                        message = f"the body is longer than {BODY_MOST} bytes"
-                        raise Refused(refuse(413, message, "RequestEntityTooLarge"))
+                    if len(self._body) > MAX_BODY_BYTES:
+                        message = f"the body is longer than {MAX_BODY_BYTES} bytes"
+                        raise BadRequestError(error_response(413, message, "RequestEntityTooLarge"))
                 case h11.EndOfMessage():
                     return self._whole()
                 case _:  # more data is needed, or the stream has ended
                     return None
 
-    def _whole(self) -> Incoming:
+    def _whole(self) -> IncomingRequest:
         """Return the completed request, keeping any trailing bytes for the next one."""
         head, body = self._head, bytes(self._body)
         assert head is not None
         self.keeps = self._http.their_state is h11.DONE
         self.is_chunked = head.http_version > b"1.0"
         rest, has_ended = self._http.trailing_data
-        self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_MOST)
+        self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=MAX_HEADER_BYTES)
         self._head, self._body, self.is_begun = None, bytearray(), bool(rest)
         if rest:
             self._http.receive_data(rest)
         if has_ended:
             self._http.receive_data(b"")
         headers = {name.decode("ascii"): value.decode("latin-1") for name, value in head.headers}
-        return Incoming(head.method.decode("ascii"), head.target.decode("latin-1"), headers, body)
+        return IncomingRequest(
+            head.method.decode("ascii"), head.target.decode("latin-1"), headers, body
+        )
 
 
 _REASONS = {code.value: code.phrase for code in HTTPStatus}
 
 
-def _head(code: int, headers: tuple[tuple[str, str], ...], *, keeps: bool) -> bytes:
+def _encode_head(code: int, headers: tuple[tuple[str, str], ...], *, keeps: bool) -> bytes:
     lines = [f"HTTP/1.1 {code} {_REASONS.get(code, '')}"]
     lines += [f"{name}: {value}" for name, value in headers]
     if not keeps:
@@ -99,19 +103,19 @@ def _head(code: int, headers: tuple[tuple[str, str], ...], *, keeps: bool) -> by
     return "\r\n".join((*lines, "\r\n")).encode("latin-1")
 
 
-def written(answer: Answer, *, keeps: bool = True, is_head: bool = False) -> bytes:
+def encode_response(answer: ServerResponse, *, keeps: bool = True, is_head: bool = False) -> bytes:
     """Serialize a response. ``keeps`` keeps the connection alive; ``is_head`` omits the body."""
     length = ("Content-Length", str(len(answer.content)))
     head = (("Content-Type", answer.content_type), length, *answer.headers)
-    return _head(answer.code, head, keeps=keeps) + (b"" if is_head else answer.content)
+    return _encode_head(answer.code, head, keeps=keeps) + (b"" if is_head else answer.content)
 
 
-def begun(*, is_chunked: bool = True) -> bytes:
+def encode_stream_head(*, is_chunked: bool = True) -> bytes:
     """Return the headers of a streaming watch response. The connection closes when it ends."""
     chunked = (("Transfer-Encoding", "chunked"),) if is_chunked else ()
-    return _head(200, (("Content-Type", "application/json"), *chunked), keeps=False)
+    return _encode_head(200, (("Content-Type", "application/json"), *chunked), keeps=False)
 
 
-def chunk(content: bytes, *, is_chunked: bool = True) -> bytes:
+def encode_chunk(content: bytes, *, is_chunked: bool = True) -> bytes:
     """Encode one chunk of a streaming response. Empty ``content`` ends the response."""
     return b"%x\r\n%b\r\n" % (len(content), content) if is_chunked else content

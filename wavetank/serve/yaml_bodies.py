@@ -9,12 +9,12 @@ import json
 
 import yaml
 
-from wavetank.manifests.source import documents
+from wavetank.manifests.located_yaml import parse_documents
 from wavetank.model.apiserver.json_patch import DEPTH_LIMIT
 from wavetank.support.errors import BadInput
 
 
-def json_of_yaml(text: str) -> str:
+def yaml_to_json(text: str) -> str:
     """Return the first document as JSON text. Raises ``BadInput`` naming the invalid line."""
     depth = 0
     try:
@@ -26,7 +26,7 @@ def json_of_yaml(text: str) -> str:
                 raise BadInput(f"the body: nested more than {DEPTH_LIMIT} levels deep")
     except yaml.YAMLError as error:
         raise BadInput(f"the body is no YAML: {' '.join(str(error).split())[:200]}") from None
-    for _, found in documents(text, "the body"):
+    for _, found in parse_documents(text, "the body"):
         for path, number in found.not_json():
             raise BadInput(f"the body: {path}: JSON has no such number as {number.text[:20]}")
         return json.dumps(found.plain())

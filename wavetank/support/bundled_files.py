@@ -9,33 +9,33 @@ from __future__ import annotations
 
 from pathlib import Path
 
-_HERE = Path(__file__).parents[1]
-_PLACES = {"examples": (_HERE / "examples", _HERE.parent / "examples")}
-_PLACES["traces"] = (_HERE / "saved", _HERE.parent / "traces")
+_PACKAGE_DIR = Path(__file__).parents[1]
+_BUNDLED_DIRS = {"examples": (_PACKAGE_DIR / "examples", _PACKAGE_DIR.parent / "examples")}
+_BUNDLED_DIRS["traces"] = (_PACKAGE_DIR / "saved", _PACKAGE_DIR.parent / "traces")
 
 
-def shipped(path: Path) -> Path:
+def resolve_bundled(path: Path) -> Path:
     """Return ``path`` if it exists, else the bundled file or directory of that name, if any."""
     if path.exists() or path.is_absolute() or not path.parts:
         return path
     first, *rest = path.parts
     if ".." in rest:
         return path
-    for place in _PLACES.get(first, ()):
+    for place in _BUNDLED_DIRS.get(first, ()):
         found = place.joinpath(*rest)
         if found.exists():
             return found
     return path
 
 
-def is_there(name: str) -> bool:
+def is_existing_path(name: str) -> bool:
     """Return whether ``name`` is an existing file or directory, local or bundled."""
     try:
-        return shipped(Path(name)).exists()
+        return resolve_bundled(Path(name)).exists()
     except (OSError, ValueError):  # too long or contains a null character: not a file name
         return False
 
 
-def is_shipped(path: Path) -> bool:
+def is_bundled(path: Path) -> bool:
     """Return whether ``path`` resolves to a bundled file rather than a local one."""
-    return shipped(path) != path
+    return resolve_bundled(path) != path

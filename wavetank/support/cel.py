@@ -22,8 +22,8 @@ from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.structural.formats import is_of_format
 from wavetank.model.api.structural.rules import Failed, Formatted, Maybe, Rules
 
-_TEXTS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
-_CALLS = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
+_STRING_LITERALS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
+_FUNCTION_CALLS = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
 _BUILT_IN = frozenset(
     """
     all bool bytes contains double duration dyn endsWith exists exists_one filter getDate
@@ -73,7 +73,7 @@ def _is_quantity(text: str) -> bool:
     return True
 
 
-_SECONDS = {
+_SECONDS_PER_UNIT = {
     "ns": 1e-9,
     "us": 1e-6,
     "µs": 1e-6,
@@ -86,24 +86,26 @@ _SECONDS = {
 }
 
 
-def _native(value: Any) -> Any:
+def _to_cel_value(value: Any) -> Any:
     """Convert a value for the CEL package. Raises ``ValueError`` if a string violates its
     format.
     """
     match value:
         case dict():
-            return {name: _native(item) for name, item in value.items()}
+            return {name: _to_cel_value(item) for name, item in value.items()}
         case list():
-            return [*map(_native, value)]
+            return [*map(_to_cel_value, value)]
         case Maybe(inside):
             from cel import OptionalValue
 
-            return OptionalValue.none() if inside is None else OptionalValue.of(_native(inside))
+            return (
+                OptionalValue.none() if inside is None else OptionalValue.of(_to_cel_value(inside))
+            )
         case Formatted(text, "byte"):
             return b64decode(text)
         case Formatted(text, "duration"):
-            parts = re.findall(rf"([\d.]+)\s*({'|'.join(_SECONDS)})", text)
-            seconds = sum(float(count) * _SECONDS[unit] for count, unit in parts)
+            parts = re.findall(rf"([\d.]+)\s*({'|'.join(_SECONDS_PER_UNIT)})", text)
+            seconds = sum(float(count) * _SECONDS_PER_UNIT[unit] for count, unit in parts)
             return timedelta(seconds=-seconds if text.startswith("-") else seconds)
         case Formatted(text):
             time = datetime.fromisoformat(text)
@@ -111,7 +113,7 @@ def _native(value: Any) -> Any:
     return value
 
 
-_OF_KUBERNETES: Mapping[str, Callable[..., Any]] = {
+_KUBERNETES_FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "quantity": _quantity,
     "isQuantity": _is_quantity,
     "isLessThan": lambda left, right: int(left) < int(right),
@@ -135,16 +137,16 @@ def _functions() -> Mapping[str, Callable[..., Any]]:
     found: dict[str, Callable[..., Any]] = {}
     for library in EXTENSIONS.values():
         found.update(library)
-    return {**found, **_OF_KUBERNETES}
+    return {**found, **_KUBERNETES_FUNCTIONS}
 
 
 @lru_cache(maxsize=1024)
-def _program(rule: str) -> Any:
+def _compile_rule(rule: str) -> Any:
     """Return the compiled rule, or None if it is unsupported."""
     import cel
 
     known = {name.rpartition(".")[2] for name in _functions()} | _BUILT_IN
-    if not set(_CALLS.findall(_TEXTS.sub("''", rule))) <= known:
+    if not set(_FUNCTION_CALLS.findall(_STRING_LITERALS.sub("''", rule))) <= known:
         return None
     try:
         return cel.compile(rule)
@@ -157,16 +159,16 @@ class CelRules:
     """An evaluator for CEL validation rules."""
 
     def understands(self, rule: str) -> bool:
-        return _program(rule) is not None
+        return _compile_rule(rule) is not None
 
     def evaluate(self, rule: str, variables: Mapping[str, Any]) -> Any:
         import cel
 
         try:
-            context = cel.Context(_native(dict(variables)))
+            context = cel.Context(_to_cel_value(dict(variables)))
             for name, function in _functions().items():
                 context.add_function(name, function)
-            return _program(rule).execute(context)
+            return _compile_rule(rule).execute(context)
         except KeyError as error:
             return Failed(f"no such key: {error.args[0]}")
         except Exception as error:  # the package propagates errors from Python functions

@@ -7,7 +7,16 @@ from hashlib import blake2b
 from importlib import import_module
 from pathlib import Path
 
-OF_HUNTS = ("model", "invariants", "defects", "drivers", "runs", "variants", "hunts", "explore")
+HUNT_PACKAGES = (
+    "model",
+    "invariants",
+    "defects",
+    "drivers",
+    "runs",
+    "variants",
+    "hunts",
+    "explore",
+)
 """The packages that determine what a hunt finds, and when."""
 
 

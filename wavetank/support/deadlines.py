@@ -21,7 +21,7 @@ from typing import Any
 
 from attrs import define
 
-_SOONEST = 0.001
+_MIN_ALARM_SECONDS = 0.001
 """Shortest alarm, in seconds. ``setitimer`` treats 0 as "never"."""
 
 
@@ -78,7 +78,7 @@ class _Alarm:
 
     @staticmethod
     def _delay(timer: _Timer) -> float:
-        return max(timer.due - time.monotonic(), _SOONEST)
+        return max(timer.due - time.monotonic(), _MIN_ALARM_SECONDS)
 
     def _arm(self) -> None:
         signal.setitimer(signal.ITIMER_REAL, min(map(self._delay, self.timers), default=0))
@@ -128,7 +128,7 @@ def timer(
         _alarm.remove(pending)
 
 
-class TimeIsUp(KeyboardInterrupt):
+class DeadlineExceeded(KeyboardInterrupt):
     """A deadline has passed. Code that saves its results on Ctrl-C saves them now too."""
 
 
@@ -141,7 +141,7 @@ class Deadline:
 
 @contextmanager
 def deadline(seconds: float | None) -> Iterator[Deadline]:
-    """Raise :class:`TimeIsUp` within the block after ``seconds``; None for never.
+    """Raise :class:`DeadlineExceeded` within the block after ``seconds``; None for never.
 
     Budgets are checked between runs, but in a large cluster one run can outlast the whole budget.
     """
@@ -149,14 +149,14 @@ def deadline(seconds: float | None) -> Iterator[Deadline]:
 
     def interrupt() -> None:
         state.passed = True
-        raise TimeIsUp
+        raise DeadlineExceeded
 
     with timer(None if seconds is None else max(seconds, 0.01), interrupt):
         yield state
 
 
 @contextmanager
-def at_most(seconds: float | None) -> Iterator[Deadline]:
+def time_limit(seconds: float | None) -> Iterator[Deadline]:
     """Leave the block after ``seconds`` and continue after it."""
     state = Deadline()
     try:

@@ -10,17 +10,17 @@ class BadInput(Exception):
     """Invalid user input. The message names the file, line or field, and says what is expected."""
 
 
-LONGEST = 100
+MAX_NAME_LENGTH = 100
 """Maximum length of a name in suggestions and messages. Longer names are slow to compare."""
 
 
-def nearest(word: str, known: Iterable[str]) -> str:
+def did_you_mean(word: str, known: Iterable[str]) -> str:
     """Return a suggestion such as ``; did you mean 'raft'?`` for a misspelled word, or "".
 
     Matching ignores case; suggestions keep their original spelling.
     """
     written = {name.lower(): name for name in sorted(known)}
-    if len(word) > LONGEST:
+    if len(word) > MAX_NAME_LENGTH:
         return ""
     close = get_close_matches(word.lower(), written, n=3, cutoff=0.5)
     if not close:
@@ -28,11 +28,11 @@ def nearest(word: str, known: Iterable[str]) -> str:
     return "; did you mean " + " or ".join(repr(written[name]) for name in close) + "?"
 
 
-def shortened(name: str) -> str:
+def truncate_name(name: str) -> str:
     """Truncate a long name so that a message stays within a line or two."""
-    return name if len(name) <= LONGEST else f"{name[:60]}... ({len(name)} characters)"
+    return name if len(name) <= MAX_NAME_LENGTH else f"{name[:60]}... ({len(name)} characters)"
 
 
-def shown(value: object) -> str:
+def short_repr(value: object) -> str:
     """Return the ``repr`` of a value, truncated for use in a message."""
-    return shortened(repr(value))
+    return truncate_name(repr(value))

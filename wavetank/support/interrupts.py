@@ -13,7 +13,7 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def ended_as_interrupted() -> Iterator[None]:
+def sigterm_as_interrupt() -> Iterator[None]:
     """Within the block, raise ``KeyboardInterrupt`` on SIGTERM.
 
     Does nothing if SIGTERM already has a handler, or outside the main thread.
@@ -30,7 +30,7 @@ def ended_as_interrupted() -> Iterator[None]:
 
 
 @contextmanager
-def interrupts_noted() -> Iterator[list[int]]:
+def defer_interrupts() -> Iterator[list[int]]:
     """Within the block, append the first interrupt to the yielded list, and raise on a second.
 
     For work that checks the list whenever it can stop safely.

@@ -19,7 +19,7 @@ from threading import Thread
 from typing import IO, Any, Self
 
 from wavetank.support.errors import BadInput
-from wavetank.support.interrupts import interrupts_noted
+from wavetank.support.interrupts import defer_interrupts
 
 TAIL_LINES, TAIL_WIDTH = 5, 300
 """Number of output lines in an error message, and the maximum length of each."""
@@ -79,7 +79,7 @@ class Process:
         if self._child is not None:
             return
         # An interrupt inside Popen would lose the process ID, so it is deferred.
-        with interrupts_noted() as interrupts, self.log.open("ab") as log:
+        with defer_interrupts() as interrupts, self.log.open("ab") as log:
             output = log if self._on_line is None else subprocess.PIPE
             streams: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": log}
             if self._on_line is not None:

@@ -10,7 +10,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
-def by_turns(rows: Iterable[Iterator[T]]) -> Iterator[T]:
+def interleave(rows: Iterable[Iterator[T]]) -> Iterator[T]:
     """Lazily yield the first item of each iterator, then the second of each, and so on."""
     waiting = deque(rows)
     while waiting:

@@ -11,19 +11,19 @@ import attrs
 
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Layer
-from wavetank.support.errors import BadInput, nearest
+from wavetank.support.errors import BadInput, did_you_mean
 
-MOST = 10_000
+MAX_COUNT = 10_000
 """The maximum for any count in a configuration: members, clients, requests or rounds."""
 
 
 def check_config(layer: Layer[Any], config: Any, where: str) -> None:
     """Raise ``BadInput`` with the file and JSON path of the first value that is out of bounds."""
     names = {row.fault for row in layer.rules if row.fault is not None}
-    _check(config, layer.config(), names, where, "$.config")
+    _check_fields(config, layer.config(), names, where, "$.config")
 
 
-def _check(config: Any, defaults: Any, faults: set[str], where: str, path: str) -> None:
+def _check_fields(config: Any, defaults: Any, faults: set[str], where: str, path: str) -> None:
     """Check the numbers of a configuration and of nested configurations, but not of API objects.
 
     A value that equals the default is always accepted.
@@ -41,14 +41,15 @@ def _check(config: Any, defaults: Any, faults: set[str], where: str, path: str) 
                 if name not in faults and name not in (default or ()):
                     known = ", ".join(sorted(faults))
                     raise BadInput(
-                        f"{where}: {field_path}: unknown fault {name!r}{nearest(name, faults)}; "
+                        f"{where}: {field_path}: "
+                        f"unknown fault {name!r}{did_you_mean(name, faults)}; "
                         f"there are: {known}"
                     )
                 _check_number(number, where, f"{field_path}.{name}")
         elif attrs.has(type(value)) and attrs.has(type(default)):
-            _check(value, default, faults, where, field_path)
+            _check_fields(value, default, faults, where, field_path)
 
 
 def _check_number(value: int, where: str, path: str) -> None:
-    if not 0 <= value <= MOST:
-        raise BadInput(f"{where}: {path}: expected a number from 0 to {MOST:,}, found {value}")
+    if not 0 <= value <= MAX_COUNT:
+        raise BadInput(f"{where}: {path}: expected a number from 0 to {MAX_COUNT:,}, found {value}")

@@ -25,12 +25,12 @@ from wavetank.model.api.objects import decode_object, encode_object, row_of
 from wavetank.model.api.rows import ROWS
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.support.errors import BadInput, nearest, shown
+from wavetank.support.errors import BadInput, did_you_mean, short_repr
 
 _API_CLASSES = frozenset(row.cls for row in ROWS)
 
 
-def plain(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
+def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
     """Return ``value`` as JSON data. With ``terse``, fields that have their default are omitted.
 
     ``hint`` is the value's annotation. If it is a union of classes, the object records its class.
@@ -38,25 +38,27 @@ def plain(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
     if _is_api_class(type(value)):
         return encode_object(value, terse=terse)
     if attrs.has(type(value)):
-        hints = _hints(value.__class__)
+        hints = _type_hints(value.__class__)
         data = {
-            f.name: plain(getattr(value, f.name), terse=terse, hint=hints[f.name])
+            f.name: to_json_data(getattr(value, f.name), terse=terse, hint=hints[f.name])
             for f in attrs.fields(type(value))
-            if f.init and not (terse and getattr(value, f.name) == _default(f))
+            if f.init and not (terse and getattr(value, f.name) == _field_default(f))
         }
-        return {"kind": type(value).__name__, **data} if len(_classes(hint)) > 1 else data
+        return {"kind": type(value).__name__, **data} if len(_union_classes(hint)) > 1 else data
     if isinstance(value, Enum):
         return value.value
     if isinstance(value, FrozenMap):
         inner = (typing.get_args(hint) or (None, None))[-1]
-        return {str(key): plain(item, terse=terse, hint=inner) for key, item in value.items()}
+        return {
+            str(key): to_json_data(item, terse=terse, hint=inner) for key, item in value.items()
+        }
     if isinstance(value, tuple):
         inner = (_tuple_args(hint) or (None,))[0]
-        return [plain(item, terse=terse, hint=inner) for item in value]
+        return [to_json_data(item, terse=terse, hint=inner) for item in value]
     return value
 
 
-def _default(field: attrs.Attribute[Any]) -> Any:
+def _field_default(field: attrs.Attribute[Any]) -> Any:
     """Return a field's default, or an object that equals nothing if it has none."""
     if field.default is attrs.NOTHING:
         return object()
@@ -77,18 +79,18 @@ def _is_union(hint: Any) -> bool:
 
 
 @cache
-def _hints(kind: Any) -> dict[str, Any]:
+def _type_hints(kind: Any) -> dict[str, Any]:
     return typing.get_type_hints(kind)
 
 
-def _classes(hint: Any) -> list[Any]:
+def _union_classes(hint: Any) -> list[Any]:
     """Return the attrs classes among the members of a union."""
     if _is_union(hint):
         return [each for each in typing.get_args(hint) if attrs.has(each)]
     return []
 
 
-def build(kind: Any, data: Any, where: str, path: str) -> Any:
+def from_json_data(kind: Any, data: Any, where: str, path: str) -> Any:
     """Build a value of the class or annotation ``kind`` from JSON ``data``.
 
     ``where`` and ``path`` are the file and the JSON path, for error messages.
@@ -103,23 +105,23 @@ def build(kind: Any, data: Any, where: str, path: str) -> Any:
         return _build_object(kind, data, where, path)
     if origin is tuple:
         if not isinstance(data, list):
-            raise BadInput(f"{where}: {path}: expected a list, found {shown(data)}")
+            raise BadInput(f"{where}: {path}: expected a list, found {short_repr(data)}")
         inner = typing.get_args(kind)
         if len(inner) == 2 and inner[1] is Ellipsis:
             inner = (inner[0],) * len(data)
         if len(inner) != len(data):
             raise BadInput(f"{where}: {path}: expected {len(inner)} values, found {len(data)}")
         return tuple(
-            build(each, item, where, f"{path}[{i}]")
+            from_json_data(each, item, where, f"{path}[{i}]")
             for i, (each, item) in enumerate(zip(inner, data, strict=True))
         )
     if origin is FrozenMap:
         if not isinstance(data, dict):
-            raise BadInput(f"{where}: {path}: expected an object, found {shown(data)}")
+            raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
         key_kind, value_kind = typing.get_args(kind)
         return FrozenMap(
             {
-                _build_key(key_kind, key, where, path): build(
+                _build_key(key_kind, key, where, path): from_json_data(
                     value_kind, item, where, f"{path}.{key}"
                 )
                 for key, item in data.items()
@@ -153,7 +155,7 @@ def _build_key(kind: Any, key: str, where: str, path: str) -> Any:
     if without_sort(kind) is not int:
         return key
     if not key.lstrip("-").isdecimal():
-        raise BadInput(f"{where}: {path}: expected whole numbers as keys, found {shown(key)}")
+        raise BadInput(f"{where}: {path}: expected whole numbers as keys, found {short_repr(key)}")
     return int(key)
 
 
@@ -163,7 +165,7 @@ def _build_scalar(kind: Any, data: Any, where: str, path: str) -> Any:
             if member.value == data:
                 return member
         values = ", ".join(repr(member.value) for member in kind)
-        raise BadInput(f"{where}: {path}: expected one of {values}, found {shown(data)}")
+        raise BadInput(f"{where}: {path}: expected one of {values}, found {short_repr(data)}")
     if kind is Any:
         return data
     if kind is bool or isinstance(data, bool):
@@ -172,7 +174,9 @@ def _build_scalar(kind: Any, data: Any, where: str, path: str) -> Any:
         matches = isinstance(data, kind)
     if not matches:
         names = {int: "a whole number", str: "a string", bool: "true or false"}
-        raise BadInput(f"{where}: {path}: expected {names.get(kind, kind)}, found {shown(data)}")
+        raise BadInput(
+            f"{where}: {path}: expected {names.get(kind, kind)}, found {short_repr(data)}"
+        )
     if isinstance(data, str):
         is_a_key = path.endswith((".key", ".range_end"))  # etcd keys may contain NUL
         check_text(data.replace("\0", "") if is_a_key else data, where, path)
@@ -190,24 +194,24 @@ def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
     alternatives = typing.get_args(kind)
     if data is None and type(None) in alternatives:
         return None
-    classes = _classes(kind)
+    classes = _union_classes(kind)
     if len(classes) > 1 and isinstance(data, dict):
         names = {each.__name__: each for each in classes}
         name = data.get("kind")
         if name not in names:
             found = "the field is missing" if name is None else f"unknown {name!r}"
-            close = nearest(name, names) if isinstance(name, str) else ""
+            close = did_you_mean(name, names) if isinstance(name, str) else ""
             raise BadInput(
                 f"{where}: {path}.kind: {found}{close}; expected one of {', '.join(names)}"
             )
         rest = {key: value for key, value in data.items() if key != "kind"}
-        return build(names[name], rest, where, path)
+        return from_json_data(names[name], rest, where, path)
     first: BadInput | None = None
     for each in alternatives:
         if each is type(None):
             continue
         try:
-            return build(each, data, where, path)
+            return from_json_data(each, data, where, path)
         except BadInput as error:
             first = first or error
     assert first is not None
@@ -216,16 +220,16 @@ def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
 
 def _build_object(kind: Any, data: Any, where: str, path: str) -> Any:
     if not isinstance(data, dict):
-        raise BadInput(f"{where}: {path}: expected an object, found {shown(data)}")
+        raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
     fields = {f.name: f for f in attrs.fields(kind) if f.init}
     for name in data:
         if name not in fields:
-            raise BadInput(f"{where}: {path}.{name}: unknown field{nearest(name, fields)}")
-    hints = _hints(kind)
+            raise BadInput(f"{where}: {path}.{name}: unknown field{did_you_mean(name, fields)}")
+    hints = _type_hints(kind)
     values = {}
     for name, attribute in fields.items():
         if name in data:
-            values[name] = build(hints[name], data[name], where, f"{path}.{name}")
+            values[name] = from_json_data(hints[name], data[name], where, f"{path}.{name}")
         elif attribute.default is attrs.NOTHING:
             raise BadInput(f"{where}: {path}.{name}: the field is missing")
     try:

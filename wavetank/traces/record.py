@@ -6,15 +6,15 @@ from collections.abc import Sequence
 from platform import python_version
 from typing import Any
 
-from wavetank.defects.bank import is_own
+from wavetank.defects.bank import is_user_defect
 from wavetank.defects.defect import Defect
-from wavetank.extensions import Extension, extensions_behind, loaded_extensions
-from wavetank.runs.run import Run, digests_along
+from wavetank.extensions import Extension, extensions_needed_by, loaded_extensions
+from wavetank.runs.run import Run, state_digests
 from wavetank.traces.trace import Trace
 from wavetank.version import __version__
 
 
-def made_by(extensions: Sequence[Extension] = ()) -> dict[str, str]:
+def describe_provenance(extensions: Sequence[Extension] = ()) -> dict[str, str]:
     """Return a trace's ``made_by``: the versions in use and the extensions that it needs.
 
     Extensions are listed in order, by the names that the user gave and by digests of their content.
@@ -27,7 +27,7 @@ def made_by(extensions: Sequence[Extension] = ()) -> dict[str, str]:
     return {**versions, "extensions": given, "extension_contents": contents}
 
 
-def trace_of(
+def build_trace(
     run: Run[Any], defect: Defect | None, driver: str, seed: int | None, *, digested: bool = True
 ) -> Trace:
     """Return the trace of a run that has findings. The defect must be injected during the call.
@@ -36,7 +36,7 @@ def trace_of(
     """
     finding = run.findings[0]
     verdict = "violated" if run.calm is None else run.calm.verdict
-    needed = extensions_behind(run.layer.name, finding.invariant, run.actions)
+    needed = extensions_needed_by(run.layer.name, finding.invariant, run.actions)
     return Trace(
         layer=run.layer.name,
         config=run.config,
@@ -45,8 +45,10 @@ def trace_of(
         evidence=finding.evidence,
         defect=None if defect is None else defect.id,
         verdict=verdict,
-        digests=digests_along(run.layer, run.config, run.actions) if digested else (),
+        digests=state_digests(run.layer, run.config, run.actions) if digested else (),
         driver=driver,
         seed=seed,
-        made_by=made_by(loaded_extensions() if defect and is_own(defect) else needed),
+        made_by=describe_provenance(
+            loaded_extensions() if defect and is_user_defect(defect) else needed
+        ),
     )

@@ -16,14 +16,14 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any, TypeVar
 
-from wavetank.defects.bank import defect_named, shows_in
+from wavetank.defects.bank import defect_named, is_applicable_to
 from wavetank.extensions import invariant_named, missing_extensions
 from wavetank.invariants.invariant import Kind
 from wavetank.model.world import Layer
-from wavetank.support.bundled_files import shipped
-from wavetank.support.errors import BadInput, nearest, shown
+from wavetank.support.bundled_files import resolve_bundled
+from wavetank.support.errors import BadInput, did_you_mean, short_repr
 from wavetank.traces.bounds import check_config
-from wavetank.traces.codec import build, check_text, plain
+from wavetank.traces.codec import check_text, from_json_data, to_json_data
 from wavetank.traces.trace import TRACE_VERSION, Trace
 from wavetank.worlds import layer_named
 
@@ -31,7 +31,7 @@ T = TypeVar("T")
 
 FORMAT = "wavetank trace"
 
-FIELDS = {
+FIELD_TYPES = {
     "format": str,
     "version": int,
     "layer": str,
@@ -48,7 +48,7 @@ FIELDS = {
     "made_by": dict,
     "manifests": list,
 }
-EXPECTED: dict[Any, str] = {
+TYPE_DESCRIPTIONS: dict[Any, str] = {
     str: "a string",
     int: "a whole number",
     dict: "an object",
@@ -67,13 +67,14 @@ def dump_trace(trace: Trace) -> str:
     """Return the text of a trace's file."""
     layer = layer_named(trace.layer)
     actions, loop = (
-        [{"do": layer.name_of(a), **plain(a)} for a in each] for each in (trace.actions, trace.loop)
+        [{"do": layer.name_of(a), **to_json_data(a)} for a in each]
+        for each in (trace.actions, trace.loop)
     )
     parts = {
         "format": FORMAT,
         "version": trace.version,
         "layer": trace.layer,
-        "config": plain(trace.config, terse=True),
+        "config": to_json_data(trace.config, terse=True),
         "defect": trace.defect,
         "invariant": trace.invariant,
         "verdict": trace.verdict,
@@ -99,7 +100,7 @@ def dump_trace(trace: Trace) -> str:
 def load_trace(text: str, where: str) -> Trace:
     """Parse a trace from ``text``. ``where`` names the file in error messages."""
     try:
-        parts = json.loads(text, object_pairs_hook=lambda pairs: _object(pairs, where))
+        parts = json.loads(text, object_pairs_hook=lambda pairs: _build_unique_object(pairs, where))
     except json.JSONDecodeError as error:
         raise BadInput(
             f"{where}: line {error.lineno}: not JSON ({error.msg}); "
@@ -119,15 +120,17 @@ def load_trace(text: str, where: str) -> Trace:
         raise NeedsExtensions(
             f"{where}: the trace needs {needs}: give that here too (in pytest --tank-invariants)"
         )
-    layer = _known(where, "layer", lambda: layer_named(parts["layer"]))
+    layer = _look_up(where, "layer", lambda: layer_named(parts["layer"]))
     if parts["version"] == 1:
         from wavetank.compat.first_release.recognition import is_from_first_release
 
         if is_from_first_release(parts):
             from wavetank.compat.first_release.traces import migrate_trace
 
-            return migrate_trace(parts, lambda migrated: _load(migrated, layer, where), where)
-    return _load(parts, layer, where)
+            return migrate_trace(
+                parts, lambda migrated: _build_trace(migrated, layer, where), where
+            )
+    return _build_trace(parts, layer, where)
 
 
 def needed_extensions(made_by: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
@@ -138,33 +141,33 @@ def needed_extensions(made_by: Mapping[str, str]) -> tuple[tuple[str, str], ...]
     return tuple(zip_longest(given, contents[: len(given)], fillvalue=""))
 
 
-def _object(pairs: list[tuple[str, Any]], where: str) -> dict[str, Any]:
+def _build_unique_object(pairs: list[tuple[str, Any]], where: str) -> dict[str, Any]:
     """Build a JSON object, rejecting duplicate keys, which would silently hide a value."""
     found: dict[str, Any] = {}
     for name, value in pairs:
         if name in found:
-            raise BadInput(f"{where}: the field {shown(name)} is there twice in one object")
+            raise BadInput(f"{where}: the field {short_repr(name)} is there twice in one object")
         found[name] = value
     return found
 
 
-def _load(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
+def _build_trace(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
     """Build the trace from JSON fields whose presence and types have been checked."""
-    invariant = _known(where, "invariant", lambda: invariant_named(layer, parts["invariant"]))
+    invariant = _look_up(where, "invariant", lambda: invariant_named(layer, parts["invariant"]))
     if parts["verdict"] not in ("violated", "held") and invariant.kind is not Kind.EVENTUALLY:
         raise BadInput(
             f"{where}: $.verdict: {parts['verdict']!r} is said of what must happen eventually; "
             f"{invariant.name} is {invariant.kind.value}, so it can only be 'violated'"
         )
     if parts["defect"] is not None:
-        defect = _known(where, "defect", lambda: defect_named(parts["defect"]))
-        if not shows_in(defect, layer):
+        defect = _look_up(where, "defect", lambda: defect_named(parts["defect"]))
+        if not is_applicable_to(defect, layer):
             raise BadInput(
                 f"{where}: $.defect: {defect.id} is a defect of {defect.layer}, which the "
                 f"{layer.name} world has no part of"
             )
-    actions, loop = (_actions(parts, name, layer, where) for name in ("actions", "loop"))
-    config = build(layer.config, parts["config"], where, "$.config")
+    actions, loop = (_parse_actions(parts, name, layer, where) for name in ("actions", "loop"))
+    config = from_json_data(layer.config, parts["config"], where, "$.config")
     check_config(layer, config, where)
     try:
         layer.start(config)
@@ -188,7 +191,9 @@ def _load(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
     )
 
 
-def _actions(parts: dict[str, Any], name: str, layer: Layer[Any], where: str) -> tuple[Any, ...]:
+def _parse_actions(
+    parts: dict[str, Any], name: str, layer: Layer[Any], where: str
+) -> tuple[Any, ...]:
     """Parse the actions in the field ``name``."""
     kinds = {rule.name: rule.action for rule in layer.rules}
     actions = []
@@ -200,14 +205,14 @@ def _actions(parts: dict[str, Any], name: str, layer: Layer[Any], where: str) ->
         if kind is None:
             raise BadInput(
                 f"{where}: {path}.do: the {layer.name} layer has no action "
-                f"{item['do']!r}{nearest(item['do'], kinds)}"
+                f"{item['do']!r}{did_you_mean(item['do'], kinds)}"
             )
         values = {key: value for key, value in item.items() if key != "do"}
-        actions.append(build(kind, values, where, path))
+        actions.append(from_json_data(kind, values, where, path))
     return tuple(actions)
 
 
-def _known(where: str, field: str, find: Callable[[], T]) -> T:
+def _look_up(where: str, field: str, find: Callable[[], T]) -> T:
     """Return ``find()``, adding the file and field to the error for an unknown name."""
     try:
         return find()
@@ -224,14 +229,15 @@ def _check_fields(parts: dict[str, Any], where: str) -> None:
             + ("; the file was made by a newer one" if newer else "")
         )
     for name in parts:
-        if name not in FIELDS:
-            raise BadInput(f"{where}: $.{name}: unknown field{nearest(name, FIELDS)}")
-    for name, kind in FIELDS.items():
+        if name not in FIELD_TYPES:
+            raise BadInput(f"{where}: $.{name}: unknown field{did_you_mean(name, FIELD_TYPES)}")
+    for name, kind in FIELD_TYPES.items():
         if name not in parts:
             raise BadInput(f"{where}: $.{name}: the field is missing")
         if not isinstance(parts[name], kind) or isinstance(parts[name], bool):  # type: ignore[arg-type]
             raise BadInput(
-                f"{where}: $.{name}: expected {EXPECTED[kind]}, found {shown(parts[name])}"
+                f"{where}: $.{name}: expected {TYPE_DESCRIPTIONS[kind]}, "
+                f"found {short_repr(parts[name])}"
             )
     if parts["verdict"] not in VERDICTS:
         raise BadInput(f"{where}: $.verdict: expected one of {', '.join(VERDICTS)}")
@@ -254,7 +260,7 @@ def _check_fields(parts: dict[str, Any], where: str) -> None:
 def read_trace(path: Path) -> Trace:
     """Read the trace in the file at ``path``."""
     try:
-        content = shipped(path).read_bytes()
+        content = resolve_bundled(path).read_bytes()
         text = content.decode(json.detect_encoding(content))  # allows a BOM and UTF-16
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
@@ -272,8 +278,8 @@ def trace_name(trace: Trace) -> str:
     what = json.dumps(
         [
             trace.layer,
-            plain(trace.config, terse=True),
-            [[type(a).kind(), plain(a)] for a in trace.actions],
+            to_json_data(trace.config, terse=True),
+            [[type(a).kind(), to_json_data(a)] for a in trace.actions],
         ]
     )
     short = blake2b(what.encode(), digest_size=4).hexdigest()
@@ -289,21 +295,21 @@ def save_trace(trace: Trace, folder: Path) -> Path:
     """
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        temporary = _written(dump_trace(trace), folder)
+        temporary = _write_temporary(dump_trace(trace), folder)
     except OSError as error:
         raise BadInput(f"{folder}: cannot be written: {error.strerror}") from None
     try:
         for attempt in range(1, 1000):
             name = trace_name(trace) + ("" if attempt == 1 else f"-{attempt}")
             path = folder / f"{name}.json"
-            if _claimed(path, temporary) or _same_story(path, trace):
+            if _try_claim_name(path, temporary) or _is_same_counterexample(path, trace):
                 return path
         raise BadInput(f"{folder}: too many traces of the same name")
     finally:
         temporary.unlink(missing_ok=True)
 
 
-def _written(text: str, folder: Path) -> Path:
+def _write_temporary(text: str, folder: Path) -> Path:
     """Write ``text`` to a new temporary file in ``folder`` and return its path."""
     handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
     with os.fdopen(handle, "w", encoding="utf-8") as file:
@@ -312,7 +318,7 @@ def _written(text: str, folder: Path) -> Path:
     return Path(name)
 
 
-def _claimed(path: Path, temporary: Path) -> bool:
+def _try_claim_name(path: Path, temporary: Path) -> bool:
     """Give the temporary file the name ``path``. Returns False if that name is taken."""
     try:
         os.link(temporary, path)
@@ -341,12 +347,12 @@ def replace_file(path: Path, text: str) -> None:
     place = path.resolve()
     try:
         place.parent.mkdir(parents=True, exist_ok=True)
-        _written(text, place.parent).replace(place)
+        _write_temporary(text, place.parent).replace(place)
     except OSError as error:
         raise BadInput(f"{path}: cannot be written: {error.strerror}") from None
 
 
-def _same_story(path: Path, trace: Trace) -> bool:
+def _is_same_counterexample(path: Path, trace: Trace) -> bool:
     """Return whether the file holds the same counterexample, regardless of how it was found."""
     try:
         other = read_trace(path)

@@ -20,11 +20,11 @@ from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Uid
 
-ROLLING = ("deployment-controller", "replicaset-controller", "scheduler")
+DEPLOYMENT_CONTROLLERS = ("deployment-controller", "replicaset-controller", "scheduler")
 """The components needed to run a Deployment."""
 
 
-def quiet(
+def minimal_config(
     *objects: Any, nodes: int = 2, faults: Mapping[str, int] = FrozenMap(), **said: Any
 ) -> KubeConfig:
     """Return a converged cluster with these objects on ``nodes`` nodes, one per zone.
@@ -66,7 +66,7 @@ def web_replica_set(replicas: int, name: str = "web") -> ReplicaSet:
     return ReplicaSet(ObjectMeta(name), ReplicaSetSpec(replicas, web.selector, web.template))
 
 
-def web_budget(**bound: Any) -> PodDisruptionBudget:
+def web_pdb(**bound: Any) -> PodDisruptionBudget:
     """Return a PodDisruptionBudget that selects the pods of ``web``."""
     spec = PodDisruptionBudgetSpec(web_deployment().spec.selector, **bound)
     return PodDisruptionBudget(ObjectMeta("web"), spec)
@@ -78,13 +78,13 @@ def web_autoscaler(**said: Any) -> HorizontalPodAutoscaler:
     return HorizontalPodAutoscaler(ObjectMeta("web"), spec)
 
 
-def per_pod(metric: str, target: int) -> Any:
+def per_pod_metric(metric: str, target: int) -> Any:
     """Return an autoscaler metric of type Pods with an average value of ``target``."""
     goal = {"type": "AverageValue", "averageValue": str(target)}
     return freeze({"type": "Pods", "pods": {"metric": {"name": metric}, "target": goal}})
 
 
-def owned(obj: Any, **owners: int) -> Any:
+def with_owners(obj: Any, **owners: int) -> Any:
     """Return the object with ReplicaSet owner references. ``owners`` maps names to UID numbers."""
     references = tuple(
         OwnerReference("ReplicaSet", name, Uid(f"uid-{nth:04}"), False, api_version="apps/v1")

@@ -31,14 +31,14 @@ from wavetank.model.controllers.new_replica_set import ROLLBACK, new_replica_set
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.variants.building_blocks import (
-    ROLLING,
-    owned,
-    per_pod,
-    quiet,
+    DEPLOYMENT_CONTROLLERS,
+    minimal_config,
+    per_pod_metric,
     web_autoscaler,
-    web_budget,
+    web_pdb,
     web_replica_set,
     with_metadata,
+    with_owners,
     with_spec,
     with_template,
 )
@@ -52,8 +52,8 @@ FAULTS = {
 }
 
 
-def _busy(controllers: tuple[str, ...], *objects: Any, **fields: Any) -> KubeConfig:
-    return quiet(
+def _focused_config(controllers: tuple[str, ...], *objects: Any, **fields: Any) -> KubeConfig:
+    return minimal_config(
         *objects, controllers=controllers, faults=FAULTS, wishes=8, rare_wishes=True, **fields
     )
 
@@ -63,10 +63,10 @@ def histories() -> KubeConfig:
     web = with_spec(web_deployment(2), revision_history_limit=1)
     change_cause = FrozenMap({"kubernetes.io/change-cause": "a release"})
     recreate = with_spec(web, strategy=DeploymentStrategy("Recreate"))
-    return _busy(
-        (*ROLLING, "garbage-collector", "disruption-controller"),
+    return _focused_config(
+        (*DEPLOYMENT_CONTROLLERS, "garbage-collector", "disruption-controller"),
         with_metadata(recreate, annotations=change_cause),
-        web_budget(max_unavailable="50%"),
+        web_pdb(max_unavailable="50%"),
         edits=(
             with_spec(web, revision_history_limit=0, min_ready_seconds=5),
             with_metadata(web, annotations=FrozenMap({ROLLBACK: "0"})),
@@ -85,12 +85,14 @@ def leftovers() -> KubeConfig:
     colliding = with_metadata(current, owner_references=(), labels=FrozenMap())
     older, old = (
         with_metadata(new_replica_set(version, [], Strategy(0, 0, 0)), owner_references=())
-        for version in (_version(web, "a", 8), _version(web, "b", 9))
+        for version in (_with_revision(web, "a", 8), _with_revision(web, "b", 9))
     )
-    return _busy((*ROLLING, "garbage-collector"), colliding, older, old, web, scales=(1, 3))
+    return _focused_config(
+        (*DEPLOYMENT_CONTROLLERS, "garbage-collector"), colliding, older, old, web, scales=(1, 3)
+    )
 
 
-def _version(web: Any, name: str, collisions: int) -> Any:
+def _with_revision(web: Any, name: str, collisions: int) -> Any:
     """Return the Deployment with another template, whose pods no other revision selects."""
     template = with_metadata(web.spec.template, annotations=FrozenMap({"version": name}))
     status = evolve(web.status, collision_count=collisions)
@@ -102,7 +104,7 @@ def owners() -> KubeConfig:
     stray = Pod(
         ObjectMeta("stray", labels=FrozenMap({"app": "web"})), web_replica_set(0).spec.template.spec
     )
-    return _busy(
+    return _focused_config(
         (
             "replicaset-controller",
             "garbage-collector",
@@ -110,8 +112,8 @@ def owners() -> KubeConfig:
             "serviceaccount-controller",
         ),
         web_replica_set(0, "a"),
-        owned(web_replica_set(1, "b"), a=1),
-        owned(web_replica_set(4, "c"), a=1, b=2),
+        with_owners(web_replica_set(1, "b"), a=1),
+        with_owners(web_replica_set(4, "c"), a=1, b=2),
         Namespace(ObjectMeta("shop", "")),
         with_metadata(stray, namespace="shop"),
         edits=(stray, ServiceAccount(ObjectMeta("default", "shop"))),
@@ -124,8 +126,8 @@ def rivals() -> KubeConfig:
     pods.
     """
     spec = web_replica_set(0).spec.template.spec
-    return _busy(
-        (*ROLLING, "garbage-collector"),
+    return _focused_config(
+        (*DEPLOYMENT_CONTROLLERS, "garbage-collector"),
         web_replica_set(2, "a"),
         web_replica_set(1, "b"),
         Pod(ObjectMeta("stranger"), spec),
@@ -139,7 +141,9 @@ def rivals() -> KubeConfig:
 
 def leaders() -> KubeConfig:
     """Two replicas of each controller and of the scheduler, with a leader that is slow or exits."""
-    config = _busy(ROLLING, web_deployment(2), images=("web:2",), scales=(1, 3))
+    config = _focused_config(
+        DEPLOYMENT_CONTROLLERS, web_deployment(2), images=("web:2",), scales=(1, 3)
+    )
     faults = config.faults.update({"miss deadline": 1, "slow answer": 4})
     return evolve(config, controller_replicas=2, faults=faults)
 
@@ -158,8 +162,13 @@ def ports() -> KubeConfig:
         for number in (8080, 9090)
     )
     both = (ServicePort(80, "http", name="http"), ServicePort(81, name="plain"))
-    return _busy(
-        (*ROLLING, "endpointslice-controller", "garbage-collector", "pod-garbage-collector"),
+    return _focused_config(
+        (
+            *DEPLOYMENT_CONTROLLERS,
+            "endpointslice-controller",
+            "garbage-collector",
+            "pod-garbage-collector",
+        ),
         old,
         Service(ObjectMeta("web"), ServiceSpec(web.spec.template.labels, both)),
         edits=(new, web),
@@ -175,10 +184,10 @@ def metrics() -> KubeConfig:
         with_template(web, {f"{USAGE}requests": use}) for use in ("105", "400", "40", "900")
     )
     notes = other.spec.template.annotations
-    return _busy(
-        (*ROLLING, "horizontal-pod-autoscaler"),
+    return _focused_config(
+        (*DEPLOYMENT_CONTROLLERS, "horizontal-pod-autoscaler"),
         enough,
-        web_autoscaler(metrics=(per_pod("requests", 100),)),
+        web_autoscaler(metrics=(per_pod_metric("requests", 100),)),
         edits=(
             much,
             little,
@@ -195,7 +204,7 @@ def cleanups() -> KubeConfig:
     TTL.
     """
     job = batch_job(JobSpec(3, 4, ttl_seconds_after_finished=30))
-    return _busy(
+    return _focused_config(
         ("job-controller", "scheduler", "ttl-after-finished-controller", "batch-garbage-collector"),
         job,
         edits=(
@@ -214,7 +223,7 @@ def daemons() -> KubeConfig:
     log = DaemonSet(ObjectMeta("log"), DaemonSetSpec(web.selector, web.template))
     large = Container("web", "web:bad", ResourceRequirements(FrozenMap({"cpu": 9000})))
     first = FrozenMap({"kubernetes.io/hostname": "n1"})
-    return _busy(
+    return _focused_config(
         ("daemonset-controller", "scheduler", "sets-garbage-collector"),
         log,
         edits=(
@@ -240,9 +249,9 @@ def pools() -> KubeConfig:
         "stabilizationWindowSeconds": 30,
         "policies": [{"type": "Pods", "value": 1, "periodSeconds": 30}],
     }
-    config = _busy(
+    config = _focused_config(
         (
-            *ROLLING,
+            *DEPLOYMENT_CONTROLLERS,
             "daemonset-controller",
             "disruption-controller",
             "horizontal-pod-autoscaler",
@@ -252,7 +261,7 @@ def pools() -> KubeConfig:
         web,
         DaemonSet(ObjectMeta("log"), DaemonSetSpec(LabelSelector(own), template)),
         web_autoscaler(behavior=freeze({"scaleUp": slowly, "scaleDown": slowly})),
-        web_budget(min_available=1, rest=freeze({"unhealthyPodEvictionPolicy": "AlwaysAllow"})),
+        web_pdb(min_available=1, rest=freeze({"unhealthyPodEvictionPolicy": "AlwaysAllow"})),
     )
     first, second = config.nodes
     return evolve(

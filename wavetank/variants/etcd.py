@@ -15,15 +15,15 @@ from wavetank.model.raft.group.config import RaftConfig
 from wavetank.variants import raft
 
 _RAFT = EtcdConfig().raft
-_SOUND = evolve(_RAFT, terms=1, snapshots=0, faults=FrozenMap())
-_BEHIND = ServerConfig(works_behind=True)
+_FAULT_FREE = evolve(_RAFT, terms=1, snapshots=0, faults=FrozenMap())
+_BACKGROUND_WORK = ServerConfig(works_behind=True)
 
-CUT_OFF = evolve(
+LAGGING_GROUP = evolve(
     _RAFT, terms=2, snapshots=4, entries_max=8, faults=FrozenMap({"cut": 4, "crash": 1, "drop": 32})
 )
 """A Raft group whose members fall behind and are sent snapshots."""
 
-CHANGING = evolve(
+RECONFIGURED_GROUP = evolve(
     _RAFT, terms=5, spares=1, changes=4, transfers=2, pre_vote=True, check_quorum=True
 )
 """A Raft group whose membership an operator changes. As in etcd, a removed member cannot depose the
@@ -43,51 +43,55 @@ VARIANTS: Mapping[str, EtcdConfig] = {
         operator=OperatorConfig(("leader",)),
     ),
     "maintenance": EtcdConfig(
-        servers=_BEHIND,
+        servers=_BACKGROUND_WORK,
         operator=OperatorConfig(("compaction", "defragmentation", "status")),
         filters=("put", "delete"),
     ),
-    "snapshots": EtcdConfig(requests=24, keys=("a",), servers=_BEHIND, raft=CUT_OFF),
-    "members": EtcdConfig(raft=CHANGING, operator=OperatorConfig(("members", "leader"), 12)),
-    "auth": EtcdConfig(servers=_BEHIND, raft=CUT_OFF, operator=OperatorConfig(("auth",))),
+    "snapshots": EtcdConfig(requests=24, keys=("a",), servers=_BACKGROUND_WORK, raft=LAGGING_GROUP),
+    "members": EtcdConfig(
+        raft=RECONFIGURED_GROUP, operator=OperatorConfig(("members", "leader"), 12)
+    ),
+    "auth": EtcdConfig(
+        servers=_BACKGROUND_WORK, raft=LAGGING_GROUP, operator=OperatorConfig(("auth",))
+    ),
     "quota": EtcdConfig(
         servers=ServerConfig(works_behind=True, quota=330),
         operator=OperatorConfig(("alarms", "compaction", "defragmentation")),
     ),
-    "every request": EtcdConfig(requests=64, raft=evolve(_SOUND, members=1)),
+    "every request": EtcdConfig(requests=64, raft=evolve(_FAULT_FREE, members=1)),
     "slow applies": EtcdConfig(
-        requests=24, servers=ServerConfig(slow_applies=True), raft=evolve(_SOUND, members=2)
+        requests=24, servers=ServerConfig(slow_applies=True), raft=evolve(_FAULT_FREE, members=2)
     ),
     "missed changes": EtcdConfig(
         requests=24,
-        servers=_BEHIND,
+        servers=_BACKGROUND_WORK,
         operator=OperatorConfig(("alarms", "auth", "compaction"), 16),
-        raft=evolve(CUT_OFF, terms=6, stories=True, faults=raft.OUTAGES),
+        raft=evolve(LAGGING_GROUP, terms=6, stories=True, faults=raft.OUTAGES),
     ),
     "restrictions": EtcdConfig(
         requests=60,
         watches=0,
         operator=OperatorConfig(("auth",)),
-        raft=evolve(_SOUND, members=1, stories=True),
+        raft=evolve(_FAULT_FREE, members=1, stories=True),
     ),
     "many alarms": EtcdConfig(
         requests=8,
         watches=0,
         operator=OperatorConfig(("alarms", "corruption"), 32),
-        raft=evolve(_SOUND, members=2),
+        raft=evolve(_FAULT_FREE, members=2),
     ),
     "users": EtcdConfig(
         clients=1,
         requests=36,
         watches=0,
         operator=OperatorConfig(("auth", "users"), 32),
-        raft=evolve(_SOUND, members=1, stories=True),
+        raft=evolve(_FAULT_FREE, members=1, stories=True),
     ),
     "a learner": EtcdConfig(
         requests=4,
         watches=0,
         operator=OperatorConfig(("members",), 24),
-        raft=evolve(CHANGING, members=1, learners=1, spares=0, faults=FrozenMap()),
+        raft=evolve(RECONFIGURED_GROUP, members=1, learners=1, spares=0, faults=FrozenMap()),
     ),
     "one lessor": evolve(
         _LEASES,
@@ -102,21 +106,21 @@ VARIANTS: Mapping[str, EtcdConfig] = {
 """The variants, by name."""
 
 
-def drawn_group(random: Random) -> RaftConfig:
+def random_raft_config(random: Random) -> RaftConfig:
     """Return a random Raft configuration for etcd: size, options and faults."""
-    any_group, is_guarded = raft.any_group(random), random.random() < 0.5
+    any_group, is_guarded = raft.random_group_config(random), random.random() < 0.5
     return evolve(
-        random.choice((_RAFT, _RAFT, CUT_OFF, _SOUND)),
+        random.choice((_RAFT, _RAFT, LAGGING_GROUP, _FAULT_FREE)),
         members=random.choice((1, 2, 3, 3, 3, 5)),
         terms=any_group.terms + 1,
         pre_vote=is_guarded,
         check_quorum=is_guarded,
         max_inflight=any_group.max_inflight,
-        faults=random.choice((any_group.faults.discard("tear"), CUT_OFF.faults, FrozenMap())),
+        faults=random.choice((any_group.faults.discard("tear"), LAGGING_GROUP.faults, FrozenMap())),
     )
 
 
-def drawn(random: Random) -> EtcdConfig:
+def random_config(random: Random) -> EtcdConfig:
     """Return a random configuration that combines two variants, with random clients and Raft
     group.
     """
@@ -125,7 +129,7 @@ def drawn(random: Random) -> EtcdConfig:
     servers = ServerConfig(*map(max, astuple(first.servers), astuple(second.servers)))
     if servers.counts_leases:  # no lease expires under CORRUPT
         subjects = tuple(each for each in subjects if each != "corruption")
-    group = CHANGING if "members" in subjects else drawn_group(random)
+    group = RECONFIGURED_GROUP if "members" in subjects else random_raft_config(random)
     return evolve(
         first,
         clients=random.randint(1, 3),
@@ -135,5 +139,5 @@ def drawn(random: Random) -> EtcdConfig:
         stream_capacity=random.choice((1, 2, 4)),
         servers=servers,
         operator=evolve(first.operator, subjects=subjects),
-        raft=first.raft if first.raft.stories and group is not CHANGING else group,
+        raft=first.raft if first.raft.stories and group is not RECONFIGURED_GROUP else group,
     )

@@ -10,7 +10,7 @@ from wavetank.model.etcd.config import OperatorConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.full_world import FullConfig
-from wavetank.variants.etcd import CHANGING, CUT_OFF, drawn_group
+from wavetank.variants.etcd import LAGGING_GROUP, RECONFIGURED_GROUP, random_raft_config
 
 _SMALL = KubeConfig(
     nodes=(example_node("n1", "zone-a"),), objects=(web_deployment(),), api_servers=2
@@ -31,31 +31,33 @@ VARIANTS: Mapping[str, FullConfig] = {
     "maintenance": FullConfig(
         _SMALL, works_behind=True, operator=OperatorConfig(("compaction", "defragmentation"))
     ),
-    "snapshots": FullConfig(_SMALL, CUT_OFF, works_behind=True),
-    "slow watches": FullConfig(_SMALL, CUT_OFF, stream_capacity=1),
+    "snapshots": FullConfig(_SMALL, LAGGING_GROUP, works_behind=True),
+    "slow watches": FullConfig(_SMALL, LAGGING_GROUP, stream_capacity=1),
     "one member": FullConfig(
         _SMALL,
-        evolve(CUT_OFF, members=1, terms=4, faults=FrozenMap({"crash": 3})),
+        evolve(LAGGING_GROUP, members=1, terms=4, faults=FrozenMap({"crash": 3})),
         works_behind=True,
         operator=OperatorConfig(("compaction", "defragmentation"), 12),
     ),
     "power cuts": FullConfig(
         _BARE,
-        evolve(CUT_OFF, members=1, terms=32, snapshots=0, faults=FrozenMap({"crash": 24})),
+        evolve(LAGGING_GROUP, members=1, terms=32, snapshots=0, faults=FrozenMap({"crash": 24})),
         slow_applies=True,
         reboots=True,
     ),
     "slow applies": FullConfig(
         evolve(_BARE, api_servers=2, controllers=(*_BARE.controllers, "reader")),
-        evolve(CUT_OFF, members=2, terms=1, snapshots=0, faults=FrozenMap()),
+        evolve(LAGGING_GROUP, members=2, terms=1, snapshots=0, faults=FrozenMap()),
         slow_applies=True,
     ),
-    "members": FullConfig(_SMALL, CHANGING, operator=OperatorConfig(("members", "leader"), 12)),
+    "members": FullConfig(
+        _SMALL, RECONFIGURED_GROUP, operator=OperatorConfig(("members", "leader"), 12)
+    ),
 }
 """The variants, by name."""
 
 
-def drawn(random: Random) -> FullConfig:
+def random_config(random: Random) -> FullConfig:
     """Return a random variant with random sizes, options and faults in both Kubernetes and etcd."""
     base = random.choice(list(VARIANTS.values()))
     kube = evolve(
@@ -68,7 +70,7 @@ def drawn(random: Random) -> FullConfig:
     return evolve(
         base,
         kube=kube,
-        raft=base.raft if base.raft is CHANGING else drawn_group(random),
+        raft=base.raft if base.raft is RECONFIGURED_GROUP else random_raft_config(random),
         works_behind=random.random() < 0.5,
         stream_capacity=random.choice((1, 2, 4)),
         slow_applies=random.random() < 0.3,

@@ -49,11 +49,11 @@ from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.kube import STOCK
 from wavetank.variants import controllers, kubelet, scheduler
-from wavetank.variants.optional_controllers import RARITIES
+from wavetank.variants.optional_controllers import OPTIONAL_CONTROLLER_VARIANTS
 
 WEB = FrozenMap({"app": "web"})
 ZONE = "topology.kubernetes.io/zone"
-ROUGH = FrozenMap(
+FREQUENT_FAULTS = FrozenMap(
     {
         **DEFAULT_FAULTS,
         "break watch": 4,
@@ -66,7 +66,7 @@ ROUGH = FrozenMap(
 """Higher limits for faults that the default configuration allows once or not at all."""
 
 
-def _budget(name: str, **bound: Any) -> PodDisruptionBudget:
+def _pdb(name: str, **bound: Any) -> PodDisruptionBudget:
     return PodDisruptionBudget(
         ObjectMeta(name), PodDisruptionBudgetSpec(LabelSelector(WEB), **bound)
     )
@@ -76,13 +76,13 @@ def _service(namespace: str = "default", **spec: Any) -> Service:
     return Service(ObjectMeta("web", namespace), ServiceSpec(WEB, (ServicePort(80, 8080),), **spec))
 
 
-def _small(name: str, zone: str, cpu: int, memory: int) -> Node:
+def _small_node(name: str, zone: str, cpu: int, memory: int) -> Node:
     allocatable = FrozenMap({"cpu": cpu, "memory": memory, "pods": 10})
     node = example_node(name, zone)
     return evolve(node, status=NodeStatus(allocatable, node.status.conditions))
 
 
-def _with(deployment: Deployment, **spec: Any) -> Deployment:
+def _with_spec(deployment: Deployment, **spec: Any) -> Deployment:
     return evolve(deployment, spec=evolve(deployment.spec, **spec))
 
 
@@ -96,11 +96,11 @@ def _pod(name: str, cpu: int, memory: int = 0, **spec: Any) -> Pod:
 def budgets() -> KubeConfig:
     """Running pods under a PodDisruptionBudget that is edited, and node drains."""
     return KubeConfig(
-        objects=(web_deployment(), _service(), _budget("web", min_available=2)),
-        edits=(_budget("web", max_unavailable=1), _budget("web", min_available="50%")),
+        objects=(web_deployment(), _service(), _pdb("web", min_available=2)),
+        edits=(_pdb("web", max_unavailable=1), _pdb("web", min_available="50%")),
         wishes=8,
         rare_wishes=True,
-        faults=ROUGH,
+        faults=FREQUENT_FAULTS,
     )
 
 
@@ -109,8 +109,8 @@ def namesakes() -> KubeConfig:
 
     One Deployment uses the Recreate strategy and is paused; the other sets minReadySeconds.
     """
-    first = _with(web_deployment(2), strategy=DeploymentStrategy("Recreate"))
-    other = _with(web_deployment(1), min_ready_seconds=15)
+    first = _with_spec(web_deployment(2), strategy=DeploymentStrategy("Recreate"))
+    other = _with_spec(web_deployment(1), min_ready_seconds=15)
     other = evolve(other, metadata=evolve(other.metadata, namespace="other"))
     return KubeConfig(
         objects=(
@@ -120,11 +120,11 @@ def namesakes() -> KubeConfig:
             other,
             _service("other", publish_not_ready_addresses=True),
         ),
-        edits=(_with(first, paused=True), _with(web_deployment(3), paused=True)),
+        edits=(_with_spec(first, paused=True), _with_spec(web_deployment(3), paused=True)),
         flags=FrozenMap({"max-endpoints-per-slice": 2}),
         wishes=12,
         rare_wishes=True,
-        faults=ROUGH,
+        faults=FREQUENT_FAULTS,
     )
 
 
@@ -156,7 +156,7 @@ def taints() -> KubeConfig:
             ),
             _pod("log", 100, tolerations=tolerations[1:]),
         ),
-        faults=ROUGH.set("cut node", 4).set("crash node", 3).set("skew clock", 3),
+        faults=FREQUENT_FAULTS.set("cut node", 4).set("crash node", 3).set("skew clock", 3),
         wishes=6,
         rare_wishes=True,
     )
@@ -170,13 +170,13 @@ def names() -> KubeConfig:
     """
     return KubeConfig(
         controllers=(*(c.name for c in STOCK if not c.for_kinds), "pod-garbage-collector"),
-        nodes=(_small("n1", "zone-a", 2000, GIB), _small("n2", "zone-b", 600, 4 * GIB)),
+        nodes=(_small_node("n1", "zone-a", 2000, GIB), _small_node("n2", "zone-b", 600, 4 * GIB)),
         objects=(_pod("db", 200, GIB), _pod("log", 500, GIB // 2), web_deployment(1), _service()),
         edits=(_pod("cache", 200, GIB), _pod("big", 1900, GIB), _pod("cron", 1500, node_name="n1")),
         flags=FrozenMap({"terminated-pod-gc-threshold": 1}),
         wishes=12,
         rare_wishes=True,
-        faults=ROUGH,
+        faults=FREQUENT_FAULTS,
     )
 
 
@@ -215,7 +215,7 @@ def sets() -> KubeConfig:
         spare_nodes=(example_node("n4", "zone-a"),),
         wishes=8,
         rare_wishes=True,
-        faults=ROUGH,
+        faults=FREQUENT_FAULTS,
     )
 
 
@@ -233,7 +233,7 @@ def jobs() -> KubeConfig:
             CronJob(ObjectMeta("tick"), tick),
         ),
         wishes=6,
-        faults=ROUGH,
+        faults=FREQUENT_FAULTS,
     )
 
 
@@ -254,7 +254,7 @@ def loads() -> KubeConfig:
         ),
         wishes=8,
         rare_wishes=True,
-        faults=ROUGH,
+        faults=FREQUENT_FAULTS,
         gives_addresses=True,
     )
 
@@ -267,22 +267,24 @@ def priorities() -> KubeConfig:
         PriorityClass(ObjectMeta(name, ""), value) for name, value in (("high", 1000), ("mid", 100))
     )
     return KubeConfig(
-        nodes=tuple(_small(f"n{n}", f"zone-{n}", 1000, 4 * GIB) for n in (1, 2)),
-        objects=(*classes, web_deployment(4), _budget("web", min_available=3), _service()),
+        nodes=tuple(_small_node(f"n{n}", f"zone-{n}", 1000, 4 * GIB) for n in (1, 2)),
+        objects=(*classes, web_deployment(4), _pdb("web", min_available=3), _service()),
         edits=(
-            important("db", "high", 500),
-            important("queue", "mid", 500, replicas=2),
-            important("cache", "mid", 900),
+            deployment_with_priority("db", "high", 500),
+            deployment_with_priority("queue", "mid", 500, replicas=2),
+            deployment_with_priority("cache", "mid", 900),
         ),
         images=("web:2", "web:1"),
         scales=(3, 5),
         wishes=8,
-        faults=ROUGH,
+        faults=FREQUENT_FAULTS,
         warm_up=4,
     )
 
 
-def important(name: str, priority_class: str, cpu: int, replicas: int = 1) -> Deployment:
+def deployment_with_priority(
+    name: str, priority_class: str, cpu: int, replicas: int = 1
+) -> Deployment:
     """Return a Deployment whose pods have this PriorityClass and request ``cpu`` millicores."""
     labels = FrozenMap({"app": name})
     resources = ResourceRequirements(FrozenMap({"cpu": cpu}))
@@ -291,7 +293,7 @@ def important(name: str, priority_class: str, cpu: int, replicas: int = 1) -> De
         rest=Rest({"priorityClassName": priority_class}),
     )
     return evolve(
-        _with(
+        _with_spec(
             web_deployment(replicas),
             selector=LabelSelector(labels),
             template=pod_template(labels, spec),
@@ -306,7 +308,7 @@ VARIANTS: Mapping[str, KubeConfig] = {
         for make in (budgets, namesakes, taints, names, sets, jobs, loads, priorities)
     },
     **kubelet.VARIANTS,
-    **RARITIES,
+    **OPTIONAL_CONTROLLER_VARIANTS,
     **controllers.VARIANTS,
     **scheduler.VARIANTS,
 }

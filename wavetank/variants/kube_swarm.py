@@ -16,38 +16,42 @@ from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.variants.kube import ROUGH
-from wavetank.variants.kubelet import MIB, object_of
-from wavetank.variants.random_yaml import chosen, with_choices
+from wavetank.variants.kube import FREQUENT_FAULTS
+from wavetank.variants.kubelet import MIB, build_object
+from wavetank.variants.random_yaml import load_yaml_with_choices, resolve_choices
 
-ROOM = FrozenMap({"cpu": 2000, "memory": GIB, "pods": 10, "ephemeral-storage": GIB})
+NODE_ALLOCATABLE = FrozenMap({"cpu": 2000, "memory": GIB, "pods": 10, "ephemeral-storage": GIB})
 """Allocatable resources of each node."""
 
-_IN_MIB = ("memory", "leaks", "disk", "writes")
+_FIELDS_IN_MIB = ("memory", "leaks", "disk", "writes")
 
 
 @cache
-def subjects() -> dict[str, Any]:
+def load_subjects() -> dict[str, Any]:
     """Return the subjects by name. Each is a set of configuration fields with random choices."""
-    data = with_choices(Path(__file__).with_suffix(".yaml"))
+    data = load_yaml_with_choices(Path(__file__).with_suffix(".yaml"))
     return {name: subject for name, subject in data.items() if name != "parts"}
 
 
-def drawn(random: Random, subject: str = "") -> KubeConfig:
+def random_config(random: Random, subject: str = "") -> KubeConfig:
     """Return a random configuration for ``subject``, or for a random subject."""
-    fields = chosen(subjects()[subject or random.choice(sorted(subjects()))], random)
+    fields = resolve_choices(
+        load_subjects()[subject or random.choice(sorted(load_subjects()))], random
+    )
     nodes = (example_node(f"n{n}", f"zone-{zone}") for n, zone in enumerate(fields.pop("zones"), 1))
-    fields["nodes"] = [evolve(each, status=evolve(each.status, allocatable=ROOM)) for each in nodes]
+    fields["nodes"] = [
+        evolve(each, status=evolve(each.status, allocatable=NODE_ALLOCATABLE)) for each in nodes
+    ]
     if "taints" in fields:
         fields["taints"] = [Taint(key, "", effect) for key, effect in fields["taints"].items()]
     for field in ("objects", "edits", "static_pods"):
-        fields[field] = [object_of(**each) for each in fields.get(field, ())]
+        fields[field] = [build_object(**each) for each in fields.get(field, ())]
     for image, behaviour in fields.get("behaviours", {}).items():
-        sizes = {name: behaviour[name] * MIB for name in _IN_MIB if name in behaviour}
-        fields["behaviours"][image] = Behaviour(**_frozen(behaviour | sizes))
-    return KubeConfig(wishes=8, rare_wishes=True, faults=ROUGH, **_frozen(fields))
+        sizes = {name: behaviour[name] * MIB for name in _FIELDS_IN_MIB if name in behaviour}
+        fields["behaviours"][image] = Behaviour(**_freeze_fields(behaviour | sizes))
+    return KubeConfig(wishes=8, rare_wishes=True, faults=FREQUENT_FAULTS, **_freeze_fields(fields))
 
 
-def _frozen(fields: dict[str, Any]) -> dict[str, Any]:
+def _freeze_fields(fields: dict[str, Any]) -> dict[str, Any]:
     kinds: dict[type, Any] = {list: tuple, dict: FrozenMap}
     return {name: kinds.get(type(v), lambda same: same)(v) for name, v in fields.items()}

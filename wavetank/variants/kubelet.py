@@ -24,7 +24,7 @@ FAULTS = FrozenMap({**DEFAULT_FAULTS, "crash process": 4, "lose answer": 2, "ref
 """Fault limits with more kubelet restarts and more failed requests than the default."""
 
 
-def object_of(kind: str, name: str, **said: Any) -> Any:
+def build_object(kind: str, name: str, **said: Any) -> Any:
     """Build an object of this kind. Labels, annotations and owner references go into its
     metadata.
     """
@@ -39,13 +39,13 @@ def object_of(kind: str, name: str, **said: Any) -> Any:
 
 
 def _pod(name: str, *containers: Mapping[str, Any], **spec: Any) -> Pod:
-    pod: Pod = object_of(
+    pod: Pod = build_object(
         "Pod", name, labels={"app": name}, spec={"containers": [*containers], **spec}
     )
     return pod
 
 
-def _asks(port: int | str = 8080, **more: Any) -> dict[str, Any]:
+def _tcp_probe(port: int | str = 8080, **more: Any) -> dict[str, Any]:
     return {"tcpSocket": {"port": port}, **more}
 
 
@@ -59,8 +59,8 @@ def lives() -> KubeConfig:
         "name": "web",
         "image": "web:1",
         "ports": [{"name": "http", "containerPort": 8080}],
-        "startupProbe": _asks(periodSeconds=5, failureThreshold=6),
-        "livenessProbe": _asks(failureThreshold=2, terminationGracePeriodSeconds=5),
+        "startupProbe": _tcp_probe(periodSeconds=5, failureThreshold=6),
+        "livenessProbe": _tcp_probe(failureThreshold=2, terminationGracePeriodSeconds=5),
         "readinessProbe": {
             "httpGet": {"port": "http"},
             "timeoutSeconds": 2,
@@ -73,7 +73,7 @@ def lives() -> KubeConfig:
     late = {
         "name": "late",
         "image": "late:1",
-        "startupProbe": _asks(periodSeconds=5),
+        "startupProbe": _tcp_probe(periodSeconds=5),
         "readinessProbe": {"exec": {"command": ["is-ready"]}, "initialDelaySeconds": 45},
     }
     setup = {"name": "setup", "image": "setup:1"}
@@ -81,7 +81,7 @@ def lives() -> KubeConfig:
     sidecar = {"name": "mesh", "image": "mesh:1", "restartPolicy": "Always"}
     limit = {"limits": {"memory": "256Mi"}}
     leak = {"name": "leak", "image": "leak:1", "resources": limit}
-    deaf = {"name": "deaf", "image": "late:1", "livenessProbe": _asks(9090, periodSeconds=20)}
+    deaf = {"name": "deaf", "image": "late:1", "livenessProbe": _tcp_probe(9090, periodSeconds=20)}
     waits = {"preStop": {"exec": {"command": ["sh", "-c", "sleep 12"]}}}
     calm = {"name": "calm", "image": "unknown:1", "lifecycle": waits}
     once, fails = {"name": "once", "image": "once:1"}, {"name": "fails", "image": "fails:1"}
@@ -146,9 +146,9 @@ def needs() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         controllers=("scheduler", "persistentvolume-binder-controller", "attachdetach-controller"),
         objects=(
-            object_of("ConfigMap", "site", data={"colour": "red"}),
-            object_of("StorageClass", "fast", provisioner="disks.example.com"),
-            object_of("PersistentVolumeClaim", "data", spec=claim),
+            build_object("ConfigMap", "site", data={"colour": "red"}),
+            build_object("StorageClass", "fast", provisioner="disks.example.com"),
+            build_object("PersistentVolumeClaim", "data", spec=claim),
             _pod("db", {"name": "db", "image": "db:1", "lifecycle": flushes}, volumes=[volume]),
             _pod("web", reads),
             _pod("show", shows, volumes=[site, roots]),
@@ -156,11 +156,11 @@ def needs() -> KubeConfig:
             _pod("new", {"name": "new", "image": "web:missing"}),
         ),
         edits=(
-            object_of("Secret", "key", data={"kay": "c2VjcmV0"}),
-            object_of("Secret", "key", data={"key": "c2VjcmV0"}),
-            object_of("ConfigMap", "site", data={"colour": "blue"}),
-            object_of("ConfigMap", "more", data={"size": "1"}),
-            object_of("PersistentVolumeClaim", "later", spec=claim),
+            build_object("Secret", "key", data={"kay": "c2VjcmV0"}),
+            build_object("Secret", "key", data={"key": "c2VjcmV0"}),
+            build_object("ConfigMap", "site", data={"colour": "blue"}),
+            build_object("ConfigMap", "more", data={"size": "1"}),
+            build_object("PersistentVolumeClaim", "later", spec=claim),
         ),
         granted=("ConfigMap default/given",),
         missing_images=("web:missing",),
@@ -220,10 +220,10 @@ def endings() -> KubeConfig:
     """
     sleeps = {"sleep": {"seconds": 6}}
     mesh = {"name": "mesh", "image": "mesh:1", "restartPolicy": "Always"}
-    slow = mesh | {"startupProbe": _asks(periodSeconds=5), "lifecycle": {"preStop": sleeps}}
+    slow = mesh | {"startupProbe": _tcp_probe(periodSeconds=5), "lifecycle": {"preStop": sleeps}}
     once = {"name": "once", "image": "once:1", "lifecycle": {"postStart": sleeps}}
-    other = {"name": "other", "image": "unknown:1", "readinessProbe": _asks()}
-    hangs = {"name": "hangs", "image": "hangs:1", "livenessProbe": _asks(periodSeconds=5)}
+    other = {"name": "other", "image": "unknown:1", "readinessProbe": _tcp_probe()}
+    hangs = {"name": "hangs", "image": "hangs:1", "livenessProbe": _tcp_probe(periodSeconds=5)}
     brief = _pod("brief", other, activeDeadlineSeconds=60, terminationGracePeriodSeconds=10)
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"),),

@@ -23,7 +23,7 @@ from wavetank.model.worlds.network import NetworkConfig
 WEB = FrozenMap({"app": "web"})
 
 
-def service(
+def build_service(
     name: str, port: ServicePort, labels: FrozenMap[str, str] = WEB, **spec: Any
 ) -> Service:
     """Build a Service with one port. Other keyword arguments are spec fields, as in a manifest."""
@@ -31,28 +31,30 @@ def service(
     return Service(ObjectMeta(name), ServiceSpec(labels, (port,), rest=FrozenMap(spec), **typed))
 
 
-def on_nodes(number: int) -> ServicePort:
+def node_port(number: int) -> ServicePort:
     """Return service port 80 with the nodePort ``number``."""
     return ServicePort(80, 8080, rest=FrozenMap({"nodePort": number}))
 
 
 def doors() -> NetworkConfig:
     """Services with session affinity, and with Local internal and external traffic policies."""
-    near = service("near", ServicePort(80, 8080), internalTrafficPolicy="Local")
+    near = build_service("near", ServicePort(80, 8080), internalTrafficPolicy="Local")
     sticky = FrozenMap({"clientIP": FrozenMap({"timeoutSeconds": 60})})
     return NetworkConfig(
         objects=(
             web_deployment(2),
-            service(
+            build_service(
                 "web",
                 ServicePort(80, 8080),
                 sessionAffinity="ClientIP",
                 sessionAffinityConfig=sticky,
             ),
-            service("shop", on_nodes(30080), type="LoadBalancer", externalTrafficPolicy="Local"),
+            build_service(
+                "shop", node_port(30080), type="LoadBalancer", externalTrafficPolicy="Local"
+            ),
             near,
         ),
-        edits=(service("near", ServicePort(81, 8080), internalTrafficPolicy="Local"),),
+        edits=(build_service("near", ServicePort(81, 8080), internalTrafficPolicy="Local"),),
         wishes=8,
     )
 
@@ -67,10 +69,10 @@ def names() -> NetworkConfig:
         ObjectMeta("db"),
         StatefulSetSpec(2, LabelSelector(labels), pod_template(labels, pod), service_name="db"),
     )
-    headless = service("db", ServicePort(5432, "sql"), labels, cluster_ip="None")
+    headless = build_service("db", ServicePort(5432, "sql"), labels, cluster_ip="None")
     return NetworkConfig(
-        objects=(db, headless, service("reads", ServicePort(80, "sql"), labels)),
-        edits=(service("more", ServicePort(80, "sql"), labels),),
+        objects=(db, headless, build_service("reads", ServicePort(80, "sql"), labels)),
+        edits=(build_service("more", ServicePort(80, "sql"), labels),),
         images=("db:2", "db:bad", "db:1"),
         bad_images=("db:bad",),
         wishes=8,
@@ -95,9 +97,9 @@ def ways() -> NetworkConfig:
         objects=(
             web_deployment(2),
             api,
-            service("web", ServicePort(80, 8080)),
-            service("api", ServicePort(80, 8080, "http"), labels),
-            ingress(
+            build_service("web", ServicePort(80, 8080)),
+            build_service("api", ServicePort(80, 8080, "http"), labels),
+            build_ingress(
                 "shop",
                 {
                     "shop.example": {
@@ -108,17 +110,17 @@ def ways() -> NetworkConfig:
                     }
                 },
             ),
-            ingress("rest", {"": {"/": ("api", 80)}, "*.example": {"/api": ("web", 80)}}),
+            build_ingress("rest", {"": {"/": ("api", 80)}, "*.example": {"/api": ("web", 80)}}),
         ),
         edits=(
-            ingress("shop", {"*.example": {"/": ("api", "http")}}),
-            ingress("other", {"shop.example": {"/api": ("web", 80), "= /api": ("api", 80)}}),
+            build_ingress("shop", {"*.example": {"/": ("api", "http")}}),
+            build_ingress("other", {"shop.example": {"/api": ("web", 80), "= /api": ("api", 80)}}),
         ),
         wishes=8,
     )
 
 
-def ingress(name: str, hosts: Mapping[str, Mapping[str, tuple[str, int | str]]]) -> Ingress:
+def build_ingress(name: str, hosts: Mapping[str, Mapping[str, tuple[str, int | str]]]) -> Ingress:
     """Build an Ingress from a map of host to path to Service name and port (number or name).
 
     Paths are prefixes; ``= /cart`` is an exact match.
@@ -158,8 +160,8 @@ def zones() -> NetworkConfig:
     return NetworkConfig(
         objects=(
             web_deployment(3),
-            service("web", ServicePort(80, 8080), trafficDistribution="PreferClose"),
-            service("near", ServicePort(80, 8080), trafficDistribution="PreferSameNode"),
+            build_service("web", ServicePort(80, 8080), trafficDistribution="PreferClose"),
+            build_service("near", ServicePort(80, 8080), trafficDistribution="PreferSameNode"),
         ),
         wishes=8,
     )

@@ -62,12 +62,12 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.sorts import NodeName
-from wavetank.variants.building_blocks import owned, web_replica_set, with_metadata, with_spec
-from wavetank.variants.kubelet import object_of
+from wavetank.variants.building_blocks import web_replica_set, with_metadata, with_owners, with_spec
+from wavetank.variants.kubelet import build_object
 
 WEB = FrozenMap({"app": "web"})
-OF_JOBS = ("job-controller", "scheduler", "batch-garbage-collector")
-ALONE = ("ReadWriteOnce",)
+JOB_CONTROLLERS = ("job-controller", "scheduler", "batch-garbage-collector")
+READ_WRITE_ONCE = ("ReadWriteOnce",)
 """Access modes of a volume that only one node can mount at a time."""
 
 
@@ -78,19 +78,21 @@ def _faults(**more: int) -> FrozenMap[str, int]:
 
 def _claim(name: str, size: int, storage_class: str | None) -> PersistentVolumeClaim:
     resources = ResourceRequirements(FrozenMap({"storage": size}))
-    rest = Rest({"accessModes": ALONE})
+    rest = Rest({"accessModes": READ_WRITE_ONCE})
     return PersistentVolumeClaim(
         ObjectMeta(name), PersistentVolumeClaimSpec(resources, storage_class, rest)
     )
 
 
-def _disk(name: str, size: int, modes: tuple[str, ...] = ALONE) -> PersistentVolume:
+def _persistent_volume(
+    name: str, size: int, modes: tuple[str, ...] = READ_WRITE_ONCE
+) -> PersistentVolume:
     capacity = FrozenMap({"storage": size})
     rest = Rest({"accessModes": modes, "hostPath": FrozenMap({"path": f"/disks/{name}"})})
     return PersistentVolume(ObjectMeta(name, ""), PersistentVolumeSpec(capacity, "", rest))
 
 
-def _class(name: str, mode: str) -> StorageClass:
+def _storage_class(name: str, mode: str) -> StorageClass:
     is_default = {"storageclass.kubernetes.io/is-default-class": "true"} if name == "fast" else {}
     return StorageClass(
         ObjectMeta(name, "", annotations=FrozenMap(is_default)),
@@ -99,7 +101,7 @@ def _class(name: str, mode: str) -> StorageClass:
     )
 
 
-def _using(name: str, claim: str) -> Pod:
+def _pod_with_claim(name: str, claim: str) -> Pod:
     volume_list = freeze([{"name": "data", "persistentVolumeClaim": {"claimName": claim}}])
     return Pod(
         ObjectMeta(name), PodSpec((Container("db", "db:1"),), rest=Rest({"volumes": volume_list}))
@@ -108,7 +110,7 @@ def _using(name: str, claim: str) -> Pod:
 
 def volumes() -> KubeConfig:
     """Pods that wait for existing or provisioned volumes, which are attached to the pods' nodes."""
-    claim_spec = {"accessModes": [*ALONE], "resources": {"requests": {"storage": "1Gi"}}}
+    claim_spec = {"accessModes": [*READ_WRITE_ONCE], "resources": {"requests": {"storage": "1Gi"}}}
     template = {"metadata": {"name": "data"}, "spec": claim_spec}
     web = web_deployment().spec
     numbered = StatefulSetSpec(
@@ -121,16 +123,16 @@ def volumes() -> KubeConfig:
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(
-            _class("fast", "WaitForFirstConsumer"),
-            _class("soon", "Immediate"),
-            _disk("large", 8 * GIB),
-            _disk("small", 2 * GIB),
-            _disk("tiny", GIB // 2),
-            _disk("read-only", GIB, ("ReadOnlyMany",)),
+            _storage_class("fast", "WaitForFirstConsumer"),
+            _storage_class("soon", "Immediate"),
+            _persistent_volume("large", 8 * GIB),
+            _persistent_volume("small", 2 * GIB),
+            _persistent_volume("tiny", GIB // 2),
+            _persistent_volume("read-only", GIB, ("ReadOnlyMany",)),
             _claim("old", GIB, ""),
             _claim("new", GIB, "soon"),
-            _using("old", "old"),
-            _using("new", "new"),
+            _pod_with_claim("old", "old"),
+            _pod_with_claim("new", "new"),
             StatefulSet(ObjectMeta("web"), numbered),
         ),
         faults=_faults(cut_node=2, crash_node=2),
@@ -142,20 +144,20 @@ def volumes() -> KubeConfig:
 def disks() -> KubeConfig:
     """Claims that wait for their pods, one with a nodeName. The only free volume is in zone-a."""
     in_zone_a = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["zone-a"]}
-    disk = _disk("near", GIB)
+    disk = _persistent_volume("near", GIB)
     rest = disk.spec.rest.set(
         "nodeAffinity",
         freeze({"required": {"nodeSelectorTerms": [{"matchExpressions": [in_zone_a]}]}}),
     )
-    placed = _using("placed", "first")
+    placed = _pod_with_claim("placed", "first")
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(
-            _class("fast", "WaitForFirstConsumer"),
+            _storage_class("fast", "WaitForFirstConsumer"),
             evolve(disk, spec=evolve(disk.spec, storage_class_name="fast", rest=rest)),
             *(_claim(name, GIB, "fast") for name in ("first", "second", "third", "unused")),
             evolve(placed, spec=evolve(placed.spec, node_name="n2")),
-            *(_using(name, name) for name in ("second", "third")),
+            *(_pod_with_claim(name, name) for name in ("second", "third")),
         ),
         controllers=("scheduler", "persistentvolume-binder-controller", "attachdetach-controller"),
         faults=_faults(refuse_write=3),
@@ -163,7 +165,7 @@ def disks() -> KubeConfig:
     )
 
 
-def _ending(spec: JobSpec, name: str, code: str, **pod: Any) -> Any:
+def _job_with_exit_codes(spec: JobSpec, name: str, code: str, **pod: Any) -> Any:
     """Return a Job whose containers exit with this code."""
     job = batch_job(spec, name)
     template = job.spec.template
@@ -182,12 +184,12 @@ def failures() -> KubeConfig:
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(
-            _ending(JobSpec(2, 2, backoff_limit=2), "fails", "1"),
-            _ending(JobSpec(pod_failure_policy=policy), "final", "42"),
-            _ending(late, "hangs", HANGS),
-            _ending(JobSpec(1, 2), "again", "1 0", restart_policy="OnFailure"),
+            _job_with_exit_codes(JobSpec(2, 2, backoff_limit=2), "fails", "1"),
+            _job_with_exit_codes(JobSpec(pod_failure_policy=policy), "final", "42"),
+            _job_with_exit_codes(late, "hangs", HANGS),
+            _job_with_exit_codes(JobSpec(1, 2), "again", "1 0", restart_policy="OnFailure"),
         ),
-        controllers=OF_JOBS,
+        controllers=JOB_CONTROLLERS,
         warm_up=1,
         faults=_faults(unwell_pod=4),
         wishes=6,
@@ -213,12 +215,15 @@ def indexes() -> KubeConfig:
         success_policy=SuccessPolicy((SuccessPolicyRule("0,2", 1),)),
         pod_replacement_policy="Failed",
     )
-    first, second = _ending(per_index, "each", "0"), batch_job(with_success_policy, "some")
+    first, second = (
+        _job_with_exit_codes(per_index, "each", "0"),
+        batch_job(with_success_policy, "some"),
+    )
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
-        objects=(first, second, _ending(per_index, "none", "1")),
+        objects=(first, second, _job_with_exit_codes(per_index, "none", "1")),
         edits=tuple(evolve(job, spec=evolve(job.spec, suspend=True)) for job in (first, second)),
-        controllers=OF_JOBS,
+        controllers=JOB_CONTROLLERS,
         warm_up=1,
         faults=_faults(unwell_pod=6),
         wishes=8,
@@ -352,7 +357,7 @@ def garbage() -> KubeConfig:
     collector.
     """
     dependents = [
-        owned(with_spec(web_replica_set(0, "b"), min_ready_seconds=n), a=1) for n in (0, 1)
+        with_owners(with_spec(web_replica_set(0, "b"), min_ready_seconds=n), a=1) for n in (0, 1)
     ]
     return KubeConfig(
         nodes=(),
@@ -395,7 +400,7 @@ def leavings() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"),),
         objects=(
             Namespace(ObjectMeta("shop", "")),
-            object_of("CustomResourceDefinition", "databases.example.com", spec=definition),
+            build_object("CustomResourceDefinition", "databases.example.com", spec=definition),
             with_metadata(database("db", 1, 1), namespace="shop"),
             *pods,
         ),
@@ -405,7 +410,7 @@ def leavings() -> KubeConfig:
     )
 
 
-RARITIES: Mapping[str, KubeConfig] = {
+OPTIONAL_CONTROLLER_VARIANTS: Mapping[str, KubeConfig] = {
     make.__name__: make()
     for make in (
         volumes,

@@ -16,25 +16,33 @@ from wavetank.model.raft.group.config import REPLICATION_ONLY, RaftConfig
 from wavetank.model.raft.node import ReadOnly
 
 
-def _only(**changes: Any) -> RaftConfig:
+def _replication_with(**changes: Any) -> RaftConfig:
     return evolve(REPLICATION_ONLY, **changes)
 
 
-_GUARDED = {"pre_vote": True, "check_quorum": True}
+_PRE_VOTE_AND_CHECK_QUORUM = {"pre_vote": True, "check_quorum": True}
 _LOSSY = FrozenMap({"crash": 1, "cut": 2, "drop": 6, "duplicate": 4, "reorder": 4})
-_FEW = FrozenMap({"crash": 1, "cut": 1})
+_FEW_FAULTS = FrozenMap({"crash": 1, "cut": 1})
 OUTAGES = FrozenMap({"crash": 2, "cut": 3, "drop": 64, "duplicate": 2, "reorder": 2})
 """Fault limits high enough to drop every message to a member while it is partitioned."""
 
-_BEHIND = _only(terms=8, proposals=16, snapshots=6, entries_max=4, stories=True, faults=OUTAGES)
+_LEFT_BEHIND = _replication_with(
+    terms=8, proposals=16, snapshots=6, entries_max=4, stories=True, faults=OUTAGES
+)
 
 VARIANTS = {
-    "replication": _only(entries_max=2, faults=_LOSSY.update({"crash": 2, "tear": 1})),
-    "one-leader": _only(terms=1, proposals=8, snapshots=6, reads=8, faults=_LOSSY),
-    "membership": _only(
-        members=2, learners=1, changes=12, proposals=0, terms=6, joint_demotions=True, faults=_FEW
+    "replication": _replication_with(entries_max=2, faults=_LOSSY.update({"crash": 2, "tear": 1})),
+    "one-leader": _replication_with(terms=1, proposals=8, snapshots=6, reads=8, faults=_LOSSY),
+    "membership": _replication_with(
+        members=2,
+        learners=1,
+        changes=12,
+        proposals=0,
+        terms=6,
+        joint_demotions=True,
+        faults=_FEW_FAULTS,
     ),
-    "small-membership": _only(
+    "small-membership": _replication_with(
         members=2,
         spares=1,
         changes=12,
@@ -43,28 +51,34 @@ VARIANTS = {
         transfers=4,
         snapshots=2,
         terms=2,
-        faults=_FEW,
+        faults=_FEW_FAULTS,
     ),
-    "snapshots": _only(snapshots=6, proposals=8, terms=3, faults=_LOSSY),
-    "slow-learners": _only(
+    "snapshots": _replication_with(snapshots=6, proposals=8, terms=3, faults=_LOSSY),
+    "slow-learners": _replication_with(
         members=1, learners=2, snapshots=12, proposals=16, max_inflight=2, faults=_LOSSY
     ),
-    "one-learner": _only(
+    "one-learner": _replication_with(
         members=1,
         learners=1,
         snapshots=12,
         proposals=16,
         faults=FrozenMap({"drop": 8, "duplicate": 8, "reorder": 3}),
     ),
-    "transfers": _only(learners=1, transfers=4, forgets=2, terms=2, **_GUARDED),
-    "reads": _only(reads=10, terms=2, minority_stays_down=True, faults=_LOSSY),
-    "lease-reads": _only(reads=6, check_quorum=True, read_only=ReadOnly.LEASE_BASED, clock_skew=1),
-    "pre-votes": _only(clock_skew=2, faults=_LOSSY.set("break", 2), **_GUARDED),
-    "asynchronous-writes": _only(async_storage_writes=True, snapshots=3, terms=3),
-    "asynchronous-elections": _only(
+    "transfers": _replication_with(
+        learners=1, transfers=4, forgets=2, terms=2, **_PRE_VOTE_AND_CHECK_QUORUM
+    ),
+    "reads": _replication_with(reads=10, terms=2, minority_stays_down=True, faults=_LOSSY),
+    "lease-reads": _replication_with(
+        reads=6, check_quorum=True, read_only=ReadOnly.LEASE_BASED, clock_skew=1
+    ),
+    "pre-votes": _replication_with(
+        clock_skew=2, faults=_LOSSY.set("break", 2), **_PRE_VOTE_AND_CHECK_QUORUM
+    ),
+    "asynchronous-writes": _replication_with(async_storage_writes=True, snapshots=3, terms=3),
+    "asynchronous-elections": _replication_with(
         async_storage_writes=True, proposals=0, faults=FrozenMap({"crash": 3})
     ),
-    "asynchronous-learner": _only(
+    "asynchronous-learner": _replication_with(
         members=1,
         learners=1,
         snapshots=12,
@@ -72,7 +86,7 @@ VARIANTS = {
         async_storage_writes=True,
         faults=FrozenMap(dict.fromkeys(_LOSSY, 10)),
     ),
-    "asynchronous-snapshots": _only(
+    "asynchronous-snapshots": _replication_with(
         members=1,
         learners=1,
         snapshots=12,
@@ -81,11 +95,13 @@ VARIANTS = {
         async_storage_writes=True,
         faults=FrozenMap({"crash": 8, "drop": 8}),
     ),
-    "limits": _only(
+    "limits": _replication_with(
         proposals=8, terms=2, max_inflight=2, max_uncommitted_size=4, minority_stays_down=True
     ),
-    "small-messages": _only(members=2, terms=2, proposals=8, entries_max=8, max_size_per_msg=16),
-    "few-bytes": _only(
+    "small-messages": _replication_with(
+        members=2, terms=2, proposals=8, entries_max=8, max_size_per_msg=16
+    ),
+    "few-bytes": _replication_with(
         members=2,
         terms=2,
         proposals=12,
@@ -94,16 +110,16 @@ VARIANTS = {
         heartbeat_timeout=2,
         election_timeout=5,
     ),
-    "large-and-small-values": _only(
+    "large-and-small-values": _replication_with(
         members=1,
         learners=1,
         proposals=16,
         value_sizes=(1, 130, 1, 100),
         max_inflight_bytes=64,
         max_committed_size_per_ready=200,
-        faults=_FEW,
+        faults=_FEW_FAULTS,
     ),
-    "exact-fits": _only(
+    "exact-fits": _replication_with(
         members=1,
         learners=1,
         proposals=16,
@@ -114,10 +130,10 @@ VARIANTS = {
         max_committed_size_per_ready=242,
         faults=FrozenMap({"drop": 2}),
     ),
-    "single-bytes": _only(
+    "single-bytes": _replication_with(
         members=1, learners=1, changes=8, proposals=9, value_sizes=(1, 3, 1), max_uncommitted_size=3
     ),
-    "late-reports": _only(
+    "late-reports": _replication_with(
         members=1,
         learners=1,
         snapshots=16,
@@ -127,7 +143,7 @@ VARIANTS = {
         max_inflight=1,
         faults=FrozenMap({"drop": 8}),
     ),
-    "catch-up": _only(
+    "catch-up": _replication_with(
         members=1,
         learners=1,
         snapshots=12,
@@ -137,7 +153,7 @@ VARIANTS = {
         check_quorum=True,
         faults=FrozenMap({"crash": 4, "drop": 4}),
     ),
-    "joint-reads": _only(
+    "joint-reads": _replication_with(
         members=2,
         terms=1,
         proposals=0,
@@ -146,36 +162,36 @@ VARIANTS = {
         joint_demotions=True,
         faults=FrozenMap(),
     ),
-    "torn-writes": _only(
+    "torn-writes": _replication_with(
         members=1, learners=1, terms=8, proposals=16, faults=FrozenMap({"tear": 6})
     ),
-    "left-behind": _BEHIND,
-    "left-behind-writing": evolve(_BEHIND, async_storage_writes=True),
-    "silent-learner": evolve(_BEHIND, members=1, learners=1, check_quorum=True),
-    "amid-changes": _only(
+    "left-behind": _LEFT_BEHIND,
+    "left-behind-writing": evolve(_LEFT_BEHIND, async_storage_writes=True),
+    "silent-learner": evolve(_LEFT_BEHIND, members=1, learners=1, check_quorum=True),
+    "amid-changes": _replication_with(
         terms=8,
         changes=8,
         reads=12,
         transfers=8,
         joint_demotions=True,
         stories=True,
-        faults=_FEW,
+        faults=_FEW_FAULTS,
     ),
 }
 """The variants, by name."""
 
 
-def drawn(random: Random) -> RaftConfig:
+def random_config(random: Random) -> RaftConfig:
     """Return a random configuration, occasionally with compound actions and the bounds they
     need.
     """
-    group = any_group(random)
+    group = random_group_config(random)
     if group.members + group.learners == 1 or random.random() > 0.05:
         return group
     return evolve(group, terms=8, proposals=16, snapshots=6, stories=True, faults=OUTAGES)
 
 
-def any_group(random: Random) -> RaftConfig:
+def random_group_config(random: Random) -> RaftConfig:
     """Return a configuration with each option, request type and fault type randomly on or off.
 
     Torn writes are never combined with membership changes, because that is anomaly W5.

@@ -20,20 +20,22 @@ class _Loader(yaml.SafeLoader):
     pass
 
 
-def _choice(loader: Any, node: Any) -> _Choice:
+def _construct_choice(loader: Any, node: Any) -> _Choice:
     return _Choice(node.tag, loader.construct_sequence(node, deep=True))
 
 
-_Loader.add_constructor("!or", _choice)
-_Loader.add_constructor("!some", _choice)
+_Loader.add_constructor("!or", _construct_choice)
+_Loader.add_constructor("!some", _construct_choice)
 
 
-def with_choices(path: Path) -> Any:
-    """Load one of wavetank's YAML files, keeping the choices for :func:`chosen` to resolve."""
+def load_yaml_with_choices(path: Path) -> Any:
+    """Load one of wavetank's YAML files, keeping the choices for :func:`resolve_choices` to
+    resolve.
+    """
     return yaml.load(path.read_text(encoding="utf-8"), _Loader)
 
 
-def chosen(data: Any, random: Random) -> Any:
+def resolve_choices(data: Any, random: Random) -> Any:
     """Resolve all choices in ``data``, and return JSON data.
 
     ``!or`` becomes one of its values, and ``!some`` a non-empty list of them in random order. A
@@ -41,8 +43,8 @@ def chosen(data: Any, random: Random) -> Any:
     """
     if isinstance(data, _Choice):
         sample = random.sample(data.among, random.randint(1, len(data.among)))
-        return chosen(sample[0] if data.tag == "!or" else sample, random)
+        return resolve_choices(sample[0] if data.tag == "!or" else sample, random)
     if isinstance(data, dict):
-        fields = {key: chosen(value, random) for key, value in data.items()}
+        fields = {key: resolve_choices(value, random) for key, value in data.items()}
         return {key: value for key, value in fields.items() if value != "omit"}
-    return [chosen(each, random) for each in data] if isinstance(data, list) else data
+    return [resolve_choices(each, random) for each in data] if isinstance(data, list) else data

@@ -18,13 +18,13 @@ from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
 from wavetank.model.scheduler.spread import HOSTNAME
 
 WEB = web_deployment().spec.selector
-APART = Affinity(pod_anti_affinity=PodAffinity((PodAffinityTerm(WEB, HOSTNAME),)))
-OVER_ZONES = TopologySpreadConstraint(ZONE, label_selector=WEB)
+ONE_PER_NODE = Affinity(pod_anti_affinity=PodAffinity((PodAffinityTerm(WEB, HOSTNAME),)))
+SPREAD_OVER_ZONES = TopologySpreadConstraint(ZONE, label_selector=WEB)
 TWO_SCHEDULERS = (SchedulerConfig(), SchedulerConfig((ProfileConfig("batch"),)))
-MAKERS = ("deployment-controller", "replicaset-controller", "scheduler")
+DEFAULT_CONTROLLERS = ("deployment-controller", "replicaset-controller", "scheduler")
 
 
-def web_with(replicas: int, **said: Any) -> Deployment:
+def web_with_pod_spec(replicas: int, **said: Any) -> Deployment:
     """Return the ``web`` Deployment with these fields in its pod spec."""
     web = web_deployment(replicas)
     template = evolve(web.spec.template, spec=evolve(web.spec.template.spec, **said))
@@ -33,11 +33,11 @@ def web_with(replicas: int, **said: Any) -> Deployment:
 
 def web_pod(name: str, **said: Any) -> Pod:
     """Return a ``web`` pod without an owner."""
-    template = web_with(1, **said).spec.template
+    template = web_with_pod_spec(1, **said).spec.template
     return Pod(ObjectMeta(name, labels=template.labels), template.spec)
 
 
-def in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
+def config_in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
     """Return a configuration with one node per letter of ``zones``, in that zone.
 
     It has no faults and no user operations unless ``changes`` adds them.
@@ -50,7 +50,7 @@ def in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
         scales=(),
         wishes=0,
         faults=FrozenMap(),
-        controllers=MAKERS,
+        controllers=DEFAULT_CONTROLLERS,
     )
     return evolve(quiet, **changes)
 
@@ -62,18 +62,20 @@ def neighbours() -> KubeConfig:
     near = Affinity(pod_affinity=PodAffinity((PodAffinityTerm(WEB, ZONE),)))
     port = (Container("cache", "cache:1", ports=(ContainerPort(80, host_port=80),)),)
     spec = web_pod("cache", affinity=near, containers=port).spec
-    web = web_with(2, affinity=APART, topology_spread_constraints=(OVER_ZONES,))
+    web = web_with_pod_spec(
+        2, affinity=ONE_PER_NODE, topology_spread_constraints=(SPREAD_OVER_ZONES,)
+    )
     caches = (Pod(ObjectMeta(f"cache-{number}"), spec) for number in (1, 2))
-    return KubeConfig(in_zones("aab").nodes, objects=(web, *caches))
+    return KubeConfig(config_in_zones("aab").nodes, objects=(web, *caches))
 
 
 def queues() -> KubeConfig:
     """Only the scheduler, with pods that wait for each other's node, finish and are relabelled."""
-    pods = [web_pod(name, affinity=APART, restart_policy="Never") for name in "abc"]
+    pods = [web_pod(name, affinity=ONE_PER_NODE, restart_policy="Never") for name in "abc"]
     labels = pods[0].metadata.labels.set("tier", "front")
     edits = tuple(evolve(pod, metadata=evolve(pod.metadata, labels=labels)) for pod in pods)
     faults = DEFAULT_FAULTS.set("refuse write", 2)
-    return in_zones(
+    return config_in_zones(
         "ab",
         *pods,
         edits=edits,

@@ -16,7 +16,9 @@ from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig, web_deploy
 from wavetank.model.evolve import evolve
 
 
-def _within(deployment: Deployment, seconds: int, *, paused: bool = False) -> Deployment:
+def _with_progress_deadline(
+    deployment: Deployment, seconds: int, *, paused: bool = False
+) -> Deployment:
     """Return the Deployment with a progress deadline of ``seconds``."""
     spec = evolve(deployment.spec, progress_deadline_seconds=seconds, paused=paused)
     return evolve(deployment, spec=evolve(spec, revision_history_limit=1))
@@ -28,8 +30,8 @@ def rollouts() -> KubeConfig:
     quota = ResourceQuota(ObjectMeta("all"), Unread(freeze({"hard": hard})))
     web = web_deployment(2)
     return KubeConfig(
-        objects=(_within(web, 60), quota),
-        edits=(_within(web, 60, paused=True), _within(web, 200)),
+        objects=(_with_progress_deadline(web, 60), quota),
+        edits=(_with_progress_deadline(web, 60, paused=True), _with_progress_deadline(web, 200)),
         wishes=8,
         faults=DEFAULT_FAULTS.update({"unwell pod": 4, "refuse write": 4}),
         rare_wishes=True,

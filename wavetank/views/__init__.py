@@ -17,12 +17,12 @@ def scene_of(name: str) -> Scene:
     if isinstance(scene, Scene):
         return scene
     if not scene:
-        return PLAIN
+        return DEFAULT_SCENE
     found: Scene = import_module(scene).SCENE
     return found
 
 
-def plain_cards(world: Any) -> tuple[Card, ...]:
+def default_cards(world: Any) -> tuple[Card, ...]:
     """Return a single card that lists the fields of the state."""
     lane = Lane("world", "world")
     if not attrs.has(type(world)):
@@ -34,5 +34,5 @@ def plain_cards(world: Any) -> tuple[Card, ...]:
     return (Card(lane, tuple(facts)),)
 
 
-PLAIN = Scene(plain_cards)
+DEFAULT_SCENE = Scene(default_cards)
 """The default scene, for a model that defines none."""

@@ -22,10 +22,10 @@ from wavetank.views.raft import (
     raft_cards,
     raft_in_flight,
 )
-from wavetank.views.raft import raft_said as etcd_said
+from wavetank.views.raft import describe_raft_observation as etcd_said
 from wavetank.views.scene import Arrow, Card, Fact, Lane, Scene
 
-KEYS_MAX = 60
+MAX_KEYS_TEXT = 60
 """Maximum number of characters of keys and values that fit in the chart."""
 
 
@@ -36,12 +36,12 @@ def client_lane(name: str) -> Lane:
 
 def etcd_cards(world: EtcdWorld) -> tuple[Card, ...]:
     """Return the client cards, then the Raft cards extended with each member's store."""
-    clients = tuple(_client(world, name) for name in world.clients)
+    clients = tuple(_client_card(world, name) for name in world.clients)
     servers = {member_lane(number): number for number in world.group.members}
     return (
         *clients,
         *(
-            evolve(card, facts=(*_server(world, servers[card.lane]), *card.facts))
+            evolve(card, facts=(*_server_facts(world, servers[card.lane]), *card.facts))
             if card.lane in servers
             else card
             for card in raft_cards(world.group)
@@ -49,13 +49,15 @@ def etcd_cards(world: EtcdWorld) -> tuple[Card, ...]:
     )
 
 
-def _server(world: EtcdWorld, number: MemberId) -> tuple[Fact, ...]:
+def _server_facts(world: EtcdWorld, number: MemberId) -> tuple[Fact, ...]:
     server = world.server(number)
     if server is None:
         return ()
     store = server.store
-    keys = " ".join(f"{k}={_value(kv.value)}@{kv.mod_revision}" for k, kv in store.keys.items())
-    brief = f"revision {store.revision}" if len(keys) > KEYS_MAX else ""
+    keys = " ".join(
+        f"{k}={_format_value(kv.value)}@{kv.mod_revision}" for k, kv in store.keys.items()
+    )
+    brief = f"revision {store.revision}" if len(keys) > MAX_KEYS_TEXT else ""
     facts = [Fact("store", f"revision {store.revision}: {keys or 'empty'}", brief=brief)]
     backend = world.backend(number)
     if backend.consistent_index:
@@ -67,11 +69,11 @@ def _server(world: EtcdWorld, number: MemberId) -> tuple[Fact, ...]:
     return tuple(facts)
 
 
-def _value(value: Any) -> str:
+def _format_value(value: Any) -> str:
     return value if isinstance(value, str) else type(value).__name__
 
 
-def _client(world: EtcdWorld, name: str) -> Card:
+def _client_card(world: EtcdWorld, name: str) -> Card:
     client = world.clients[name]
     facts = [Fact("waits for", ", ".join(client.calls) or "nothing")]
     for watch_id, known in client.watches.items():
@@ -82,11 +84,15 @@ def _client(world: EtcdWorld, name: str) -> Card:
             about = f" for {watch.key}" if watch.key else ""
             facts.append(Fact("watches", f"server {known.server}{about}"))
             if watch.stream:
-                facts.append(Fact("on the stream", " | ".join(_response(r) for r in watch.stream)))
+                facts.append(
+                    Fact(
+                        "on the stream", " | ".join(_format_watch_response(r) for r in watch.stream)
+                    )
+                )
     return Card(client_lane(name), tuple(facts))
 
 
-def _response(response: Progress | Cancelled | tuple[Event, ...]) -> str:
+def _format_watch_response(response: Progress | Cancelled | tuple[Event, ...]) -> str:
     if isinstance(response, Progress):
         return f"progress {response.revision}"
     if isinstance(response, Cancelled):

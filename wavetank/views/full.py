@@ -19,7 +19,7 @@ from wavetank.model.raft.group.observed import Applied, Committed, Promised
 from wavetank.model.world import Action, Observation
 from wavetank.model.worlds.full_world import FullWorld
 from wavetank.views.etcd import client_lane, etcd_actors, etcd_arrow, etcd_cards
-from wavetank.views.kube import kube_actors, kube_arrow, kube_cards, kube_said
+from wavetank.views.kube import describe_kube_observation, kube_actors, kube_arrow, kube_cards
 from wavetank.views.objects import object_name
 from wavetank.views.raft import LEGEND, raft_in_flight
 from wavetank.views.scene import Arrow, Card, Scene
@@ -47,47 +47,50 @@ def full_actors(action: Action) -> tuple[str, ...]:
     return kube_actors(action) or etcd_actors(action)
 
 
-def full_said(observation: Observation) -> str:
+def describe_full_observation(observation: Observation) -> str:
     """Describe a control plane observation, or an etcd request or response. Hide etcd internals."""
     if isinstance(observation, Promised | Committed | Applied | Executed):
         return ""
     if isinstance(observation, Invoked):
         call = observation.request
-        return f"{call.client} {asked(call.request)}, through server {observation.server} of etcd"
+        return (
+            f"{call.client} {describe_etcd_request(call.request)}, "
+            f"through server {observation.server} of etcd"
+        )
     if isinstance(observation, Returned):
-        return f"etcd answers {observation.request.client}: {_answer(observation.result)}"
-    return kube_said(observation)
+        return f"etcd answers {observation.request.client}: {_describe_reply(observation.result)}"
+    return describe_kube_observation(observation)
 
 
-def asked(request: Request) -> str:
+def describe_etcd_request(request: Request) -> str:
     """Describe an etcd request: ``writes Pod default/web-1 (create)``."""
     if not isinstance(request, Txn):
-        return _operation(request, ())
+        return _describe_operation(request, ())
     absent = {c.key for c in request.compares if c.target.endswith("_revision") and not c.value}
-    return ", ".join(_operation(operation, absent) for operation in request.success)
+    return ", ".join(_describe_operation(operation, absent) for operation in request.success)
 
 
-def _operation(request: Request, absent: Container[str]) -> str:
+def _describe_operation(request: Request, absent: Container[str]) -> str:
     match request:
         case Put():
             verb = "create" if request.key in absent else "update"
-            return f"writes {_named(request)} ({verb})"
+            return f"writes {_put_target(request)} ({verb})"
         case DeleteRange():
-            return f"deletes {_key(request.key)}"
+            return f"deletes {_short_key(request.key)}"
         case Range():
-            return f"reads {_key(request.key)}"
+            return f"reads {_short_key(request.key)}"
     return request.sentence()
 
 
-def _named(put: Put) -> str:
-    return object_name(put.value) if hasattr(put.value, "metadata") else _key(put.key)
+def _put_target(put: Put) -> str:
+    return object_name(put.value) if hasattr(put.value, "metadata") else _short_key(put.key)
 
 
-def _key(key: str) -> str:
+def _short_key(key: str) -> str:
     return key.removeprefix("/registry/")
 
 
-def _answer(reply: Reply) -> str:
+def _describe_reply(reply: Reply) -> str:
     match reply:
         case Refused():
             return reply.error
@@ -96,4 +99,6 @@ def _answer(reply: Reply) -> str:
     return f"done, revision {reply.revision}"
 
 
-SCENE = Scene(full_cards, full_arrow, full_in_flight, full_actors, full_said, LEGEND)
+SCENE = Scene(
+    full_cards, full_arrow, full_in_flight, full_actors, describe_full_observation, LEGEND
+)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.coordination import Lease
 from wavetank.model.apiserver.requests import describe
 from wavetank.model.client.observed import Answered, Notified, OfElection, ReconcileRan
@@ -19,10 +19,10 @@ from wavetank.model.world import Action, Observation
 from wavetank.views.objects import object_fact
 from wavetank.views.scene import Arrow, Card, Fact, Fate, Lane, Scene, Standing
 
-OBJECTS = Lane("objects", "API objects")
+OBJECTS_LANE = Lane("objects", "API objects")
 """The lane for the stored objects, independent of any API server's cache."""
 
-USERS = Lane("users", "users", ("user", KUBECTL))
+USERS_LANE = Lane("users", "users", ("user", KUBECTL))
 
 
 def kube_cards(plane: ControlPlane) -> tuple[Card, ...]:
@@ -32,7 +32,7 @@ def kube_cards(plane: ControlPlane) -> tuple[Card, ...]:
     others = [_process_card(plane, each) for each in processes if each.name != KUBECTL]
     nodes = [_node_card(plane, name) for name in plane.nodes]
     servers = [_server_card(plane, name) for name in plane.servers]
-    return (*users, Card(OBJECTS, tuple(_objects(plane))), *servers, *others, *nodes)
+    return (*users, Card(OBJECTS_LANE, tuple(_object_facts(plane))), *servers, *others, *nodes)
 
 
 def server_lane(name: str) -> Lane:
@@ -56,50 +56,58 @@ def _server_card(plane: ControlPlane, name: str) -> Card:
 def process_lane(process: ProcessName) -> Lane:
     """Return the lane for a process. A kubelet uses its node's lane."""
     if process == KUBECTL:
-        return USERS
+        return USERS_LANE
     if _is_kubelet(process):
-        return node_lane(process.removeprefix(KUBELET))
+        return node_lane(process.removeprefix(KUBELET_PREFIX))
     return Lane(f"process/{process}", process)
 
 
 def node_lane(name: str) -> Lane:
     """Return the lane for a node and its kubelet."""
-    return Lane(f"node/{name}", f"node {name}", (name, KUBELET + name))
+    return Lane(f"node/{name}", f"node {name}", (name, KUBELET_PREFIX + name))
 
 
-KUBELET = "kubelet-"
+KUBELET_PREFIX = "kubelet-"
 
 
 def _is_kubelet(name: str) -> bool:
-    return name.startswith(KUBELET)
+    return name.startswith(KUBELET_PREFIX)
 
 
 def kube_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
     """Return the arrow for a watch event, request or response that the action carries."""
     if isinstance(action, Receive | Relist | BreakWatch):
         name, stream = process_and_stream(action.informer)
-        return _event(plane, action, name, stream)
+        return _watch_arrow(plane, action, name, stream)
     if isinstance(action, Send | LoseAnswer | RefuseWrite | SlowAnswer):
         number = ASKING.number(plane, action)
         running = None if number is None else plane.processes[action.process].running[number]
         request = "write" if running is None else describe(running.request)
         lane = process_lane(action.process)
-        return Arrow(lane.identity, _asked(plane, action.process), request, request, is_news=True)
+        return Arrow(
+            lane.identity,
+            _connected_server_lane(plane, action.process),
+            request,
+            request,
+            is_news=True,
+        )
     if isinstance(action, ReceiveAnswer):
         lane = process_lane(action.process)
-        return Arrow(_asked(plane, action.process), lane.identity, "answer", "answer")
+        return Arrow(
+            _connected_server_lane(plane, action.process), lane.identity, "answer", "answer"
+        )
     if isinstance(action, ServerReceives):
         server = server_lane(action.server).identity
-        return Arrow(OBJECTS.identity, server, "what has changed in etcd", "events")
+        return Arrow(OBJECTS_LANE.identity, server, "what has changed in etcd", "events")
     return None
 
 
-def _asked(plane: ControlPlane, process: ProcessName) -> str:
+def _connected_server_lane(plane: ControlPlane, process: ProcessName) -> str:
     """Return the lane ID of the API server that a process is connected to."""
     return server_lane(plane.connections[process]).identity
 
 
-def _event(
+def _watch_arrow(
     plane: ControlPlane, action: Receive | Relist | BreakWatch, name: ProcessName, stream: str
 ) -> Arrow:
     lane = process_lane(name)
@@ -115,10 +123,10 @@ def _event(
         verb = "deleted" if change.deleted else "now"
         message = f"{change.obj.kind} {change.key} {verb} at {change.resource_version}"
         fate = Fate.DELIVERED
-    return Arrow(_asked(plane, name), lane.identity, message, word, fate)
+    return Arrow(_connected_server_lane(plane, name), lane.identity, message, word, fate)
 
 
-def _objects(plane: ControlPlane) -> Iterator[Fact]:
+def _object_facts(plane: ControlPlane) -> Iterator[Fact]:
     yield Fact("clock", f"{plane.clock} s, revision {plane.store.revision}", minor=True)
     if plane.cut:
         yield Fact.listing("cut off", plane.cut)
@@ -129,10 +137,10 @@ def _objects(plane: ControlPlane) -> Iterator[Fact]:
 
 def _process_card(plane: ControlPlane, process: Process) -> Card:
     standing = Standing.PLAIN if process.up else Standing.DOWN
-    return Card(process_lane(process.name), tuple(_process(plane, process)), standing)
+    return Card(process_lane(process.name), tuple(_process_facts(plane, process)), standing)
 
 
-def _process(plane: ControlPlane, process: Process) -> Iterator[Fact]:
+def _process_facts(plane: ControlPlane, process: Process) -> Iterator[Fact]:
     if not process.up:
         yield Fact("process", "down")
     if process.candidacy is not None:
@@ -157,7 +165,7 @@ def _process(plane: ControlPlane, process: Process) -> Iterator[Fact]:
         if not plane.is_watching(process.name, stream) and process.up:
             yield Fact(f"{stream} informer", "watch closed")
         elif events:
-            behind = f"{counted(events, 'event')} behind"
+            behind = f"{format_count(events, 'event')} behind"
             yield Fact(f"{stream} informer", behind, minor=True)
 
 
@@ -180,7 +188,7 @@ def _node_card(plane: ControlPlane, name: str) -> Card:
             )
         )
     standing = Standing.PLAIN if process.up else Standing.DOWN
-    return Card(node_lane(name), (*facts, *_process(plane, process)), standing)
+    return Card(node_lane(name), (*facts, *_process_facts(plane, process)), standing)
 
 
 def kube_actors(action: Action) -> tuple[str, ...]:
@@ -198,11 +206,11 @@ def kube_actors(action: Action) -> tuple[str, ...]:
     return (node_lane(node).identity,) if isinstance(node, str) else ()
 
 
-def kube_said(observation: Observation) -> str:
+def describe_kube_observation(observation: Observation) -> str:
     """Describe an observation. Hide successful responses, notifications and routine reconciles."""
     match observation:
         case OfElection(seen):
-            return kube_said(seen)
+            return describe_kube_observation(seen)
         case Answered() if observation.response.ok:
             return ""
         case ReconcileRan() if not observation.note:
@@ -212,4 +220,4 @@ def kube_said(observation: Observation) -> str:
     return observation.sentence()
 
 
-SCENE = Scene(kube_cards, kube_arrow, actors=kube_actors, said=kube_said)
+SCENE = Scene(kube_cards, kube_arrow, actors=kube_actors, said=describe_kube_observation)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import AskFromOutside, Browse
 from wavetank.model.machines.forwarding import Chain
@@ -19,7 +19,7 @@ from wavetank.views.kube import SCENE as KUBE
 from wavetank.views.kube import node_lane, process_lane
 from wavetank.views.scene import Arrow, Card, Fact, Lane
 
-OUTSIDE = Lane("clients", "clients outside", ("client",))
+EXTERNAL_CLIENTS_LANE = Lane("clients", "clients outside", ("client",))
 
 
 def network_cards(plane: ControlPlane) -> tuple[Card, ...]:
@@ -31,23 +31,23 @@ def network_cards(plane: ControlPlane) -> tuple[Card, ...]:
             continue
         name = nodes.get(card.lane.identity)
         if name is not None:
-            card = evolve(card, facts=(*card.facts, *_forwarding(plane, name)))
+            card = evolve(card, facts=(*card.facts, *_forwarding_facts(plane, name)))
         cards.append(card)
-    return (Card(OUTSIDE), *cards)
+    return (Card(EXTERNAL_CLIENTS_LANE), *cards)
 
 
-def _forwarding(plane: ControlPlane, node: str) -> Iterator[Fact]:
+def _forwarding_facts(plane: ControlPlane, node: str) -> Iterator[Fact]:
     proxy = plane.processes[ProcessName(KUBE_PROXY + node)]
     if not proxy.up:
         yield Fact("proxy", "down")
     behind = sum(plane.behind(proxy.name, each) for each in ("Service", "EndpointSlice"))
     if behind:
-        yield Fact("proxy", f"{counted(behind, 'event')} behind", minor=True)
+        yield Fact("proxy", f"{format_count(behind, 'event')} behind", minor=True)
     for at, chain in plane.machines[node].forwarding.chains.items():
-        yield Fact(f"sends {at} to", _ends(chain), about=chain.service)
+        yield Fact(f"sends {at} to", _format_backends(chain), about=chain.service)
 
 
-def _ends(chain: Chain) -> str:
+def _format_backends(chain: Chain) -> str:
     return ", ".join(f"{each.address}:{each.port}" for each in chain.backends) or "nobody"
 
 
@@ -56,24 +56,26 @@ def network_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
     ``kube``'s.
     """
     if isinstance(action, AskFromOutside):
-        return Arrow(OUTSIDE.identity, node_lane(action.node).identity, action.to, "request")
+        return Arrow(
+            EXTERNAL_CLIENTS_LANE.identity, node_lane(action.node).identity, action.to, "request"
+        )
     if isinstance(action, Browse):
         controller = process_lane(INGRESS_CONTROLLER.name).identity
-        return Arrow(OUTSIDE.identity, controller, action.url, "request")
+        return Arrow(EXTERNAL_CLIENTS_LANE.identity, controller, action.url, "request")
     return KUBE.arrow(plane, action)
 
 
 def network_actors(action: Action) -> tuple[str, ...]:
     """Return the lane ID of the external clients or a kube-proxy's node, else as in ``kube``."""
     if isinstance(action, AskFromOutside | Browse):
-        return (OUTSIDE.identity,)
+        return (EXTERNAL_CLIENTS_LANE.identity,)
     process = getattr(action, "process", "") or getattr(action, "informer", "")
     if isinstance(process, str) and process.startswith(KUBE_PROXY):
         return (node_lane(process.partition("/")[0].removeprefix(KUBE_PROXY)).identity,)
     return KUBE.actors(action)
 
 
-def network_said(observation: Observation) -> str:
+def describe_network_observation(observation: Observation) -> str:
     """Describe an observation as ``kube`` does, hiding DNS lookups: the request shows the
     result.
     """
@@ -81,5 +83,9 @@ def network_said(observation: Observation) -> str:
 
 
 SCENE = evolve(
-    KUBE, cards=network_cards, arrow=network_arrow, actors=network_actors, said=network_said
+    KUBE,
+    cards=network_cards,
+    arrow=network_arrow,
+    actors=network_actors,
+    said=describe_network_observation,
 )

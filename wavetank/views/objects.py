@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -27,7 +27,7 @@ def brief_name(obj: Any) -> str:
 
 def object_fact(obj: Any) -> Fact:
     """Return the object's summary as one line of a card."""
-    words = [word for word in _words(obj) if word]
+    words = [word for word in _summarize_object(obj) if word]
     if obj.metadata.deletion_timestamp is not None:
         words.append(f"deleting at {obj.metadata.deletion_timestamp} s")
     brief = ", ".join(words[:3])
@@ -40,7 +40,7 @@ def object_fact(obj: Any) -> Fact:
     )
 
 
-def _words(obj: Any) -> Iterator[str]:
+def _summarize_object(obj: Any) -> Iterator[str]:
     match obj:
         case Pod():
             yield f"on {obj.spec.node_name or 'no node'}"
@@ -48,11 +48,11 @@ def _words(obj: Any) -> Iterator[str]:
             yield "ready" if obj.status.ready else "not ready"
             yield ", ".join(container.image for container in obj.spec.containers)
         case Deployment():
-            yield f"{counted(obj.spec.replicas, 'replica')}"
+            yield f"{format_count(obj.spec.replicas, 'replica')}"
             yield ", ".join(c.image for c in obj.spec.template.spec.containers)
             yield f"{obj.status.available_replicas} available"
         case ReplicaSet():
-            yield f"{counted(obj.spec.replicas, 'replica')}"
+            yield f"{format_count(obj.spec.replicas, 'replica')}"
             yield f"{obj.status.replicas} counted"
             yield f"{obj.status.available_replicas} available"
         case Node():
@@ -62,4 +62,4 @@ def _words(obj: Any) -> Iterator[str]:
         case EndpointSlice():
             yield ", ".join(e.pod for e in obj.endpoints if e.ready) or "nobody ready"
         case PodDisruptionBudget():
-            yield f"{counted(obj.status.disruptions_allowed, 'disruption')} allowed"
+            yield f"{format_count(obj.status.disruptions_allowed, 'disruption')} allowed"

@@ -14,7 +14,7 @@ from wavetank.model.raft.node import Node, Role, Stable
 from wavetank.model.world import Action, Observation
 from wavetank.views.scene import Arrow, Card, Fact, Fate, Lane, Scene, Standing
 
-NETWORK = Lane("network", "network")
+NETWORK_LANE = Lane("network", "network")
 
 
 def member_lane(number: int) -> Lane:
@@ -31,14 +31,14 @@ def raft_cards(group: RaftGroup) -> tuple[Card, ...]:
     )
     cut = ", ".join(f"{source} to {target}" for source, target in group.network.cut)
     facts = (*flying, *((Fact("cut", cut),) if cut else ()))
-    return (*members, Card(NETWORK, facts, drawn=False))
+    return (*members, Card(NETWORK_LANE, facts, drawn=False))
 
 
 def member_card(number: int, member: Member) -> Card:
     """Return a member's card, showing its volatile and persistent state."""
     lane = member_lane(number)
     written, synced = member.disk.written, member.disk.synced
-    log = Fact("log", entries=tuple(_log(written.log)))
+    log = Fact("log", entries=tuple(_format_log(written.log)))
     if member.memory is None:
         return Card(
             lane, (Fact("role", "down"), log, Fact("term", str(synced.term))), Standing.DOWN
@@ -68,7 +68,7 @@ def _role(node: Node) -> str:
     return "learner" if node.is_learner else node.role.value
 
 
-def _log(log: Log) -> Iterator[str]:
+def _format_log(log: Log) -> Iterator[str]:
     """Yield ``..3`` for a log compacted to index 3, then each entry's term and data or conf
     change.
     """
@@ -97,16 +97,16 @@ def raft_arrow(group: RaftGroup, action: Action) -> Arrow | None:
     if position >= len(queue):
         return None
     fate = {Drop: Fate.LOST, Duplicate: Fate.DOUBLED}.get(type(action), Fate.DELIVERED)
-    return _arrow(action.source, action.target, queue[position], fate)
+    return _message_arrow(action.source, action.target, queue[position], fate)
 
 
 def raft_in_flight(group: RaftGroup) -> Iterator[Arrow]:
     """Yield an arrow for each message in flight, oldest first on each link."""
     for (source, target), _, message in group.network.in_flight():
-        yield _arrow(source, target, message, Fate.FLYING)
+        yield _message_arrow(source, target, message, Fate.FLYING)
 
 
-def _arrow(source: int, target: int, message: Message, fate: Fate) -> Arrow:
+def _message_arrow(source: int, target: int, message: Message, fate: Fate) -> Arrow:
     return Arrow(
         member_lane(source).identity,
         member_lane(target).identity,
@@ -123,7 +123,7 @@ def raft_actors(action: Action) -> tuple[str, ...]:
     return tuple(member_lane(n).identity for n in numbers if isinstance(n, int))
 
 
-def raft_said(observation: Observation) -> str:
+def describe_raft_observation(observation: Observation) -> str:
     """Describe an observation. Hide ``Promised`` and ``Handled``, which only invariants use."""
     return "" if isinstance(observation, Promised | Handled) else observation.sentence()
 
@@ -131,4 +131,6 @@ def raft_said(observation: Observation) -> str:
 LEGEND = "entries: 2/5 x has term 2, index 5, data x; 2/5 - is an empty one"
 """Explains the notation for log entries in messages and evidence."""
 
-SCENE = Scene(raft_cards, raft_arrow, raft_in_flight, raft_actors, raft_said, LEGEND)
+SCENE = Scene(
+    raft_cards, raft_arrow, raft_in_flight, raft_actors, describe_raft_observation, LEGEND
+)

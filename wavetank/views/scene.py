@@ -120,7 +120,7 @@ class Arrow:
 
 
 @frozen
-class Change:
+class FactChange:
     """A changed line of a lane. ``was`` is None for an added line, and ``now`` for a removed
     one.
     """
@@ -146,12 +146,12 @@ def none_in_flight(_world: Any) -> Iterable[Arrow]:
     return ()
 
 
-def nobody(_action: Action) -> tuple[str, ...]:
+def no_actors(_action: Action) -> tuple[str, ...]:
     """Return no lanes. The default for models whose actions belong to no lane."""
     return ()
 
 
-def as_it_says(observation: Observation) -> str:
+def describe_observation(observation: Observation) -> str:
     """Return the observation's own description."""
     return observation.sentence()
 
@@ -171,8 +171,8 @@ class Scene:
     cards: Callable[[Any], tuple[Card, ...]]
     arrow: Callable[[Any, Action], Arrow | None] = no_arrow
     in_flight: Callable[[Any], Iterable[Arrow]] = none_in_flight
-    actors: Callable[[Action], tuple[str, ...]] = nobody
-    said: Callable[[Observation], str] = as_it_says
+    actors: Callable[[Action], tuple[str, ...]] = no_actors
+    said: Callable[[Observation], str] = describe_observation
     legend: str = ""
 
     def told(self, world: Any, action: Action) -> str:
@@ -182,13 +182,13 @@ class Scene:
         return told if moved is None or not moved.is_news else f"{told}: {moved.message}"
 
 
-def changes(before: Iterable[Card], after: Iterable[Card]) -> Iterator[Change]:
+def diff_cards(before: Iterable[Card], after: Iterable[Card]) -> Iterator[FactChange]:
     """Yield each line that differs, in the order of ``after``, then the removed lines."""
     was = {(card.lane, fact.label): fact for card in before for fact in card.facts}
     for card in after:
         for fact in card.facts:
             old = was.pop((card.lane, fact.label), None)
             if old != fact:
-                yield Change(card.lane, fact.label, old, fact)
+                yield FactChange(card.lane, fact.label, old, fact)
     for (lane, label), old in was.items():
-        yield Change(lane, label, old, None)
+        yield FactChange(lane, label, old, None)

@@ -11,10 +11,10 @@ from wavetank.views.kube import SCENE as KUBE
 from wavetank.views.kube import process_lane, server_lane
 from wavetank.views.scene import Arrow
 
-OUTSIDE = process_lane(CLIENTS).identity
+EXTERNAL_CLIENTS_ID = process_lane(CLIENTS).identity
 
 
-OF_CLIENTS = (Bookmark, Call, Deliver, HangUp)
+CLIENT_ACTIONS = (Bookmark, Call, Deliver, HangUp)
 """The action types that involve external clients."""
 
 
@@ -24,17 +24,17 @@ def served_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
     if isinstance(action, Call):
         server = server_lane(action.server or connected_to).identity
         request = f"{action.method} {action.path}"
-        return Arrow(OUTSIDE, server, request, action.method)
+        return Arrow(EXTERNAL_CLIENTS_ID, server, request, action.method)
     if isinstance(action, Deliver):
         opened = watches_of(plane).get(action.watch)
         server = server_lane((opened and opened.server) or connected_to).identity
-        return Arrow(server, OUTSIDE, f"events for {action.watch}", "events")
+        return Arrow(server, EXTERNAL_CLIENTS_ID, f"events for {action.watch}", "events")
     return KUBE.arrow(plane, action)
 
 
 def served_actors(action: Action) -> tuple[str, ...]:
     """Return the external clients' lane ID for a client action, else as in ``kube``."""
-    return (OUTSIDE,) if isinstance(action, OF_CLIENTS) else KUBE.actors(action)
+    return (EXTERNAL_CLIENTS_ID,) if isinstance(action, CLIENT_ACTIONS) else KUBE.actors(action)
 
 
 SCENE = evolve(KUBE, arrow=served_arrow, actors=served_actors)

@@ -8,11 +8,11 @@ from time import monotonic
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
-    Problem,
-    Storage,
-    after_losing,
-    feasible,
-    problem_of,
+    PlacementProblem,
+    StorageIndex,
+    build_problem,
+    check_node_loss,
+    decide_feasibility,
 )
 from wavetank.inventory.assumptions import is_replaced_by_another
 from wavetank.model.api.meta import key_of
@@ -21,13 +21,13 @@ from wavetank.model.scheduler.spread import HARD
 from wavetank.whatif.answer import some
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.inquiry import Inquiry
-from wavetank.worlds import own_plugins
+from wavetank.worlds import custom_plugins
 
 SECONDS_MOST = 10.0
 """For a look that only explains a verdict."""
 
 
-def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Problem:
+def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> PlacementProblem:
     """To place the ``loose`` pods beside the others; those that waited in ``base`` are left out."""
     facts, storage, infos = base.facts, base.snapshot.storage, cluster.snapshot.nodes
     assert storage is not None
@@ -38,11 +38,11 @@ def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Problem
             is_loose = key in loose and not facts.stays(key)
             pods.append(evolve(pod, spec=evolve(pod.spec, node_name="")) if is_loose else pod)
     stored = (*storage.claims.values(), *storage.volumes.values(), *storage.classes)
-    return problem_of(
+    return build_problem(
         (info.node for info in infos),
         pods,
         whole=True,
-        storage=Storage((*stored, *facts.objects["CSINode"])),
+        storage=StorageIndex((*stored, *facts.objects["CSINode"])),
         admit=lambda group, _: facts.admission.admit(group, is_new=False),
     )
 
@@ -50,7 +50,7 @@ def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Problem
 def _has_other_filters(cluster: Cluster) -> bool:
     """Whether a plugin or a profile decides otherwise than feasibility where a pod may be."""
     configs = cluster.facts.config.profiles
-    return any(p.filter or p.pre_enqueue for p in own_plugins()) or any(
+    return any(p.filter or p.pre_enqueue for p in custom_plugins()) or any(
         each.added_affinity.required is not None
         or each.ignored_resources
         or any(c.when_unsatisfiable == HARD for c in each.default_constraints or ())
@@ -86,7 +86,7 @@ def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
     inquiry.tell("looking for any placement")
     loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
     problem = _problem(inquiry.base, after, loose)
-    found = feasible(problem, int(1000 * min(SECONDS_MOST, inquiry.left() / 2)))
+    found = decide_feasibility(problem, int(1000 * min(SECONDS_MOST, inquiry.left() / 2)))
     if isinstance(found, Infeasible):
         reasons = "".join(f"\n  - {reason}" for reason in found.reasons)
         remark = f"no placement exists, because together:{reasons}"
@@ -109,7 +109,7 @@ def any_loss(inquiry: Inquiry, lose: int | str) -> tuple[str, ...] | None:
         return None
     inquiry.tell("looking for a placement after each loss")
     problem, end = _problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
-    found = after_losing(problem, lose, lambda: end - monotonic())
+    found = check_node_loss(problem, lose, lambda: end - monotonic())
     if not isinstance(found.answer, Feasible):
         return found.nodes or None
     inquiry.answer.remarks.append(

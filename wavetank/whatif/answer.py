@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from attrs import define, field, frozen
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.traces.trace import Trace
 
 SENTENCES = {
@@ -72,8 +72,13 @@ class Ran:
     unreplaced: int
 
     def __str__(self) -> str:
-        waiting = f", {counted(self.unreplaced, 'pod')} not replaced" if self.unreplaced else ""
-        return f"{counted(self.evictions, 'eviction')} in {counted(self.steps, 'step')}{waiting}"
+        waiting = (
+            f", {format_count(self.unreplaced, 'pod')} not replaced" if self.unreplaced else ""
+        )
+        return (
+            f"{format_count(self.evictions, 'eviction')} in "
+            f"{format_count(self.steps, 'step')}{waiting}"
+        )
 
 
 @define

@@ -10,7 +10,7 @@ from random import Random
 
 from attrs import define, evolve, field
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.pod_index import Owner
 from wavetank.model.api.meta import key_of
 from wavetank.whatif import events
@@ -83,9 +83,9 @@ def _other_orders(names: Sequence[str], steps: int) -> Iterable[Sequence[str]]:
 
 
 def _figures(steps: Sequence[Step], after: Cluster) -> str:
-    evicted = counted(sum(each.verb == "evict" for each in steps), "eviction")
+    evicted = format_count(sum(each.verb == "evict" for each in steps), "eviction")
     refused = f", {len(after.refused):,} refused" if after.refused else ""
-    return f"{evicted}{refused}, {counted(len(after.pending), 'pod')} pending"
+    return f"{evicted}{refused}, {format_count(len(after.pending), 'pod')} pending"
 
 
 @define
@@ -213,8 +213,8 @@ def _run(inquiry: Inquiry, names: Sequence[str], waves: list[list[str]], surge: 
 
 
 def _come(so_far: _Upgrade, names: Sequence[str]) -> str:
-    done, waves = sum(map(len, so_far.waves)), counted(len(so_far.waves), "wave")
-    return f"{done:,} of {counted(len(names), 'node')} in {waves}"
+    done, waves = sum(map(len, so_far.waves)), format_count(len(so_far.waves), "wave")
+    return f"{done:,} of {format_count(len(names), 'node')} in {waves}"
 
 
 def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> None:
@@ -251,7 +251,7 @@ def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> No
     inquiry.conclude([*found.steps, *last.steps], found.outages)
     inquiry.has_run(last)
     left = some(name for wave in found.blocked for name in wave)
-    answer.remarks.append(f"not upgraded: {left}; tried in {counted(orders, 'order')}")
+    answer.remarks.append(f"not upgraded: {left}; tried in {format_count(orders, 'order')}")
     if stranded(base, last):
         look_ahead(inquiry, last)
     others = dict.fromkeys(((size, size), (1, 0), (1, 1)))
@@ -271,7 +271,7 @@ def _fails_at_once(inquiry: Inquiry, plan: _Upgrade, surge: int) -> bool:
     if goes_well(base, after):
         return False
     left = [name for wave in plan.blocked for name in wave]
-    answer.figures = f"{counted(len(plan.blocked), 'wave')} blocked"
+    answer.figures = f"{format_count(len(plan.blocked), 'wave')} blocked"
     inquiry.judge(base, after, event)
     inquiry.conclude(after.steps, after.outages)
     inquiry.has_run(after)
@@ -347,6 +347,6 @@ def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:
             inquiry.record(after)
     blocked = sorted({name for nodes in held.values() for name in nodes})
     if inquiry.answer.problems:
-        inquiry.answer.figures = f"{len(blocked):,} of {counted(len(names), 'node')} blocked"
+        inquiry.answer.figures = f"{len(blocked):,} of {format_count(len(names), 'node')} blocked"
         inquiry.answer.remarks.append(f"no order and no surge gets past {some(blocked, 12)}")
     return bool(inquiry.answer.problems)

@@ -24,7 +24,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.kubelet import HEARTBEAT, kubelet_of
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Observation
-from wavetank.worlds import ORDINARY_DAYS, layer_named
+from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 KEPT = 3_000
 """Steps up to which a run keeps them, for a trace."""
@@ -39,7 +39,7 @@ class Driver:
     """
 
     def __init__(self, config: KubeConfig, see: Callable[[Observation], None]) -> None:
-        self.layer, self.see = layer_named(ORDINARY_DAYS), see
+        self.layer, self.see = layer_named(OPERATIONS_WORLD), see
         self.config = evolve(config, wishes=KEPT)
         # Only who draws actions needs a bound on wishes, and the names of all pods that ever were.
         self.plane: ControlPlane = evolve(self.layer.start(self.config), wishes=10**9, pods=())

@@ -8,7 +8,7 @@ from typing import TypeAlias
 
 from attrs import define, evolve, field
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.assumptions import MADE_BY_HAND
 from wavetank.inventory.pod_index import Owner
 from wavetank.whatif import events
@@ -167,7 +167,7 @@ class Inquiry:
         number = fewest(works, max(waiting + len(after.refused), len(likes)))
         if number is not None and (self._running is None or works(number, self._running)):
             self.answer.remedies.append(
-                f"{counted(number, 'more node')} like {some(likes[:number])}"
+                f"{format_count(number, 'more node')} like {some(likes[:number])}"
             )
 
 

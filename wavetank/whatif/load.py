@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.assumptions import GONE_IN_TIME, STAYS_UNREADY, gaps
 from wavetank.inventory.creation import is_unapplied
@@ -39,7 +39,7 @@ from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.support.errors import BadInput
 from wavetank.whatif.cluster import FAILS, RUNS, SAMPLE, WAITS, Cluster
-from wavetank.worlds import own_plugins
+from wavetank.worlds import custom_plugins
 
 WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
 NOT_READY = Taint("node.kubernetes.io/not-ready")
@@ -50,7 +50,7 @@ def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Clust
     objects: dict[str, list[Any]] = defaultdict(list)
     for obj in manifests.objects:
         objects[obj.kind].append(obj)
-    facts = Facts(config, profiles(config, Same(own_plugins())), objects, Admission(manifests))
+    facts = Facts(config, profiles(config, Same(custom_plugins())), objects, Admission(manifests))
     if manifests.skipped:
         facts.assume("objects of kinds that are not known do nothing", *sorted(manifests.skipped))
     if manifests.passed_over:
@@ -264,7 +264,7 @@ def _note_the_rest(cluster: Cluster) -> None:
             facts.assume("an ephemeral volume can be made on every node", str(owner))
     for sentence, about in gaps(facts.objects[Node.kind], list(facts.pods.values())):
         facts.assume(sentence, about)
-    for plugin in own_plugins():
+    for plugin in custom_plugins():
         if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
             facts.assume(
                 "in looking ahead, a plugin lets a pod pass once it has a node", plugin.name
@@ -276,7 +276,7 @@ def _note_the_rest(cluster: Cluster) -> None:
     for kind, names in facts.admission.missing.items():
         facts.assume(f"a {kind} that is not in the input adds nothing to its pods", *sorted(names))
     for owner, creation in facts.rejected.items():
-        lacking = f"{counted(creation.wanted - creation.admitted, 'pod')} of {owner}"
+        lacking = f"{format_count(creation.wanted - creation.admitted, 'pod')} of {owner}"
         facts.assume(
             "pods that the API server rejects stay missing",
             f"{owner if owner.kind == Pod.kind else lacking} ({creation.rejections[0].message})",

@@ -8,7 +8,7 @@ from functools import partial
 from itertools import combinations, islice, takewhile
 from math import comb
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.pod_index import Owner
 from wavetank.model.scheduler.volumes import TOPOLOGY
 from wavetank.support.errors import BadInput
@@ -40,7 +40,9 @@ def lose_any(inquiry: Inquiry, number: int) -> None:
     unsure = beyond_feasibility(inquiry.base)
     nodes.sort(key=lambda info: info.name not in unsure)
     if not 1 <= number <= len(nodes):
-        raise BadInput(f"lose {number}: expected from 1 to the {counted(len(nodes), 'node')} there")
+        raise BadInput(
+            f"lose {number}: expected from 1 to the {format_count(len(nodes), 'node')} there"
+        )
     every = comb(len(nodes), number)
     moves = every * number * (1 + len(inquiry.base.facts.pods) // len(nodes))
 
@@ -91,7 +93,7 @@ def _each(inquiry: Inquiry, cases: Iterable[Case], every: int) -> None:
         if not goes_well(base, after) or (number <= FULLEST and not answer.warnings):
             after = inquiry.play(event, f" without {words}", after)
         if not goes_well(base, after):
-            answer.figures = f"without {words}, {counted(len(after.pending), 'pod')} pending"
+            answer.figures = f"without {words}, {format_count(len(after.pending), 'pod')} pending"
             inquiry.judge(base, after, event)
             inquiry.conclude(after.steps, after.outages)
             look_ahead(inquiry, after)

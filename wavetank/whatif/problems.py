@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.budgets import describe_limit
 from wavetank.inventory.pod_index import Facts, Owner
 from wavetank.inventory.quotas import format_quota_amount
@@ -98,7 +98,7 @@ def unschedulable(cluster: Cluster, pending: Iterable[str]) -> Iterator[Problem]
         wanted = pod_requests(cluster.pending[keys[0]]).discard("pods")
         asks = ", ".join(f"{name} {format_amount(name, n)}" for name, n in wanted.items())
         whose = "like" if owner.kind == Pod.kind else "of"
-        title = f"no node for {counted(len(keys), 'pod')} {whose} {owner}"
+        title = f"no node for {format_count(len(keys), 'pod')} {whose} {owner}"
         why = f"each requests {asks or 'nothing'}"
         yield Problem("unschedulable", str(owner), title, why, _advice(last), tuple(keys), (last,))
 
@@ -115,7 +115,7 @@ def rejected_pods(facts: Facts, owner: Owner, existing: int) -> Iterator[Problem
     """Yield a problem for each reason why the owner cannot grow beyond its ``existing`` pods."""
     creation, quotas = facts.rejected[owner], facts.creator.quotas
     for rejection in creation.rejections:
-        stops = f"stops {owner} at {counted(existing + rejection.admitted, 'replica')}"
+        stops = f"stops {owner} at {format_count(existing + rejection.admitted, 'replica')}"
         why, advice = rejection.message, _advice_for(f"cannot be created: {rejection.message}")
         if rejection.quota is None:
             yield Problem("admission", str(owner), f"admission {stops}", why, advice)
@@ -172,9 +172,10 @@ def _for_ever(cluster: Cluster, name: str, key: str, waiting: Sequence[Step]) ->
             "a number in minAvailable",
         )
     if status.desired_healthy >= status.expected_pods:
-        more = f", or more than {counted(status.desired_healthy, 'replica')}"
+        more = f", or more than {format_count(status.desired_healthy, 'replica')}"
         return (
-            f"{rule} of {counted(status.expected_pods, 'pod')} lets none go, even if all are up",
+            f"{rule} of {format_count(status.expected_pods, 'pod')} lets none go, "
+            "even if all are up",
             "maxUnavailable 1" + (more if isinstance(spec.min_available, int) else ""),
         )
     if waiting:

@@ -15,7 +15,7 @@ from wavetank.inventory.pod_index import Owner
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.selecting import BadSelector, parse_labels
 from wavetank.model.controllers.scaling import resolve_int_or_percent
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.whatif import drains, losses, sizes
 from wavetank.whatif.answer import some
 from wavetank.whatif.cluster import Cluster
@@ -59,7 +59,8 @@ def check(question: Question) -> None:
     verb = question.verb
     if verb not in VERBS:
         raise BadInput(
-            f"whatif {shortened(verb)!r}{nearest(verb, VERBS)}; expected {', '.join(VERBS)}"
+            f"whatif {truncate_name(verb)!r}{did_you_mean(verb, VERBS)}; "
+            f"expected {', '.join(VERBS)}"
         )
     for option, verbs in GOES_WITH.items():
         if getattr(question, option) and verb not in verbs:
@@ -110,7 +111,7 @@ def work_of(question: Question, cluster: Cluster) -> Callable[[Inquiry], None]:
 
 def _number(what: str, text: str, most: int) -> int:
     if not re.fullmatch(r"[0-9]{1,9}", text) or int(text) > most:
-        raise BadInput(f"{what} {shortened(text)}: expected a whole number from 0 to {most:,}")
+        raise BadInput(f"{what} {truncate_name(text)}: expected a whole number from 0 to {most:,}")
     return int(text)
 
 
@@ -128,7 +129,8 @@ def _nodes(cluster: Cluster, words: Sequence[str], selector: str) -> list[str]:
         found = [word] if word in every else [name for name in every if fnmatchcase(name, word)]
         if not found:
             raise BadInput(
-                f"no node {shortened(word)!r}{nearest(word, every)}; there are: {some(every)}"
+                f"no node {truncate_name(word)!r}{did_you_mean(word, every)}; "
+                f"there are: {some(every)}"
             )
         names += found
     if selector:
@@ -138,7 +140,7 @@ def _nodes(cluster: Cluster, words: Sequence[str], selector: str) -> list[str]:
             raise BadInput(f"--selector: {error}") from None
         names = [name for name in names if matches(wanted, cluster.node(name).node.metadata.labels)]
         if not names:
-            raise BadInput(f"--selector {shortened(selector)}: no node has such labels")
+            raise BadInput(f"--selector {truncate_name(selector)}: no node has such labels")
     return list(dict.fromkeys(names))
 
 
@@ -151,7 +153,9 @@ def _scales(question: Question, cluster: Cluster) -> dict[Owner, int]:
     for word in re.sub(r" (-?[0-9]+)(?= |$)", r"=\1", " ".join(question.words)).split():
         said, _, replicas = word.partition("=")
         if not (replicas or question.replicas):
-            raise BadInput(f"scale {shortened(word)}: to how many? expected {shortened(said)}=10")
+            raise BadInput(
+                f"scale {truncate_name(word)}: to how many? expected {truncate_name(said)}=10"
+            )
         *before, name = said.split("/")
         parts = {SHORT.get(each, each).lower().removesuffix(".apps") for each in before}
         found = [
@@ -164,6 +168,6 @@ def _scales(question: Question, cluster: Cluster) -> dict[Owner, int]:
         if len(found) != 1:
             names = some(f"{o.kind.lower()}/{o.namespace}/{o.name}" for o in found or known)
             how = "several workloads" if found else "no workload"
-            raise BadInput(f"scale: {how} {shortened(said)!r}; there are: {names or 'none'}")
+            raise BadInput(f"scale: {how} {truncate_name(said)!r}; there are: {names or 'none'}")
         wanted[found[0]] = _number(f"scale {said} to", replicas or question.replicas, PODS_MOST)
     return wanted

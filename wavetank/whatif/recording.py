@@ -18,7 +18,7 @@ from wavetank.model.cluster.users import Cordon, Drain
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import NodeInfo, only_with
 from wavetank.runs.run import Run
-from wavetank.traces.record import trace_of
+from wavetank.traces.record import build_trace
 from wavetank.whatif import events
 from wavetank.whatif.answer import Answer, Problem
 from wavetank.whatif.cluster import Cluster
@@ -58,7 +58,7 @@ def record(base: Cluster, after: Running, answer: Answer) -> None:
     short.follow(each for each in after.driver.actions if isinstance(each, Cordon | Drain))
     if [e.evidence for e in short.settle()] == [e.evidence for e in run.findings]:
         run = short  # the fair rounds do the rest
-    answer.trace = trace_of(run, None, "whatif", None)
+    answer.trace = build_trace(run, None, "whatif", None)
 
 
 def _size(cluster: Cluster) -> int:

@@ -50,7 +50,7 @@ from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.sorts import Uid
 from wavetank.whatif.cluster import FAILS, RUNS, WAITS, Cluster
 from wavetank.whatif.lean import lean, pinned, with_all_resources
-from wavetank.worlds import own_plugins
+from wavetank.worlds import custom_plugins
 
 GROUP = "wavetank.example/workload"
 """The label by which a workload selects its pods, and no others."""
@@ -240,7 +240,7 @@ class Seeding:
         if key_of(pod) in self.facts.unwell and not is_well:
             spec = _with_first(spec, image=UNWELL, readiness_probe=PROBE)
         labels = meta.labels.update(own.match_labels)
-        notes = meta.annotations if own_plugins() else FrozenMap[str, str]()
+        notes = meta.annotations if custom_plugins() else FrozenMap[str, str]()
         return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=notes), spec)
 
     def _needs_all_resources(self, pod: Pod) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Container, Mapping, Sequence
 from functools import partial
 
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.budgets import Owned, blocks_drains, describe_limit
 from wavetank.inventory.new_pods import missing_daemon_pods, more_pods
 from wavetank.inventory.pod_index import Owner
@@ -136,12 +136,12 @@ def add(inquiry: Inquiry, number: int | None, like: str = "") -> None:
     added = needed()[0] if number is None else number
     after = with_more(added)
     answer.figures = (
-        f"{counted(added, 'node')} like {like}, "
-        f"{counted(len(after.pending), 'pod')} pending, {len(base.pending):,} before"
+        f"{format_count(added, 'node')} like {like}, "
+        f"{format_count(len(after.pending), 'pod')} pending, {len(base.pending):,} before"
     )
     answer.problems += unschedulable(after, after.pending)
     inquiry.conclude(after.steps, ())
     if after.pending and number is not None:
         enough, left = needed()
         if not left:
-            answer.remedies.append(f"{counted(enough, 'node')} like {like}")
+            answer.remedies.append(f"{format_count(enough, 'node')} like {like}")

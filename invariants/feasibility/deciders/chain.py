@@ -11,27 +11,36 @@ from math import inf
 
 from attrs import frozen
 
-from wavetank.invariants.feasibility.answers import Infeasible
-from wavetank.invariants.feasibility.deadline import Left, OutOfTime, share
-from wavetank.invariants.feasibility.deciders.counting import count
-from wavetank.invariants.feasibility.deciders.exact import PAIRS_MAX, pairs_of, solve_exactly
-from wavetank.invariants.feasibility.deciders.filters import Filters
+from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, share_of_deadline
+from wavetank.invariants.feasibility.deciders.counting import refute_by_counting
+from wavetank.invariants.feasibility.deciders.exact import MAX_Z3_PAIRS, count_pairs, solve_exactly
+from wavetank.invariants.feasibility.deciders.filters import FilterConstraints
 from wavetank.invariants.feasibility.deciders.greedy import (
-    is_plain,
+    is_per_node_limit,
+    place_by_squeaky_wheel,
     place_greedily,
-    place_losers_first,
 )
-from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, Refuted, with_helpers
-from wavetank.invariants.feasibility.deciders.integers import by_integers
-from wavetank.invariants.feasibility.deciders.relaxation import relax
-from wavetank.invariants.feasibility.deciders.repacking import by_parts, by_patterns, by_sums_alone
-from wavetank.invariants.feasibility.problem import PODS_MAX, Problem
-from wavetank.invariants.feasibility.words import demand_reason
+from wavetank.invariants.feasibility.deciders.instance import (
+    PlacementPlan,
+    ProblemInstance,
+    Refutation,
+    add_enabling_groups,
+)
+from wavetank.invariants.feasibility.deciders.integer_program import solve_integer_program
+from wavetank.invariants.feasibility.deciders.relaxation import refute_by_relaxation
+from wavetank.invariants.feasibility.deciders.repacking import (
+    refute_by_node_limits,
+    repack_all_nodes,
+    repack_node_subsets,
+)
+from wavetank.invariants.feasibility.messages import format_demand
+from wavetank.invariants.feasibility.problem import MAX_PLACED_PODS, PlacementProblem
+from wavetank.invariants.feasibility.results import Infeasible
 
-SETS_MAX = 8
+MAX_REASON_SETS = 8
 """So many independent sets of reasons are looked for at most."""
 
-READABLE = 12
+MAX_READABLE_GROUPS = 12
 """Reasons about more groups than this get a second at most to be made minimal."""
 
 
@@ -44,84 +53,94 @@ class Decider:
     """
 
     name: str
-    decide: Callable[[Instance, Left], Plan | Refuted | None]
+    decide: Callable[[ProblemInstance, TimeLeft], PlacementPlan | Refutation | None]
     part: float = 1.0
     seconds: float = inf
     pairs: tuple[float, float] = (0, inf)
     is_for_rules: bool = False
 
 
-CHAIN = (
-    Decider("counting", count),
+DECIDER_CHAIN = (
+    Decider("counting", refute_by_counting),
     Decider("greedy", place_greedily),
     Decider("z3", solve_exactly, 0.2, 0.1, pairs=(0, 12)),
-    Decider("relaxation", relax, 0.15),
-    Decider("patterns", by_patterns, 0.7),
+    Decider("relaxation", refute_by_relaxation, 0.15),
+    Decider("patterns", repack_all_nodes, 0.7),
     Decider("z3", solve_exactly, 0.1, 0.2, pairs=(0, 400)),
-    Decider("greedy", place_losers_first, 0.25, is_for_rules=True),
-    Decider("patterns", by_sums_alone, 0.2, is_for_rules=True),
-    Decider("parts", by_parts, 0.2, 600),
+    Decider("greedy", place_by_squeaky_wheel, 0.25, is_for_rules=True),
+    Decider("patterns", refute_by_node_limits, 0.2, is_for_rules=True),
+    Decider("parts", repack_node_subsets, 0.2, 600),
     Decider("z3", solve_exactly, 0.1, 2, pairs=(0, 400)),
-    Decider("integers", by_integers, 0.6, 600, pairs=(0, 100_000), is_for_rules=True),
-    Decider("parts", by_parts, 0.3, 600, pairs=(0, PAIRS_MAX)),
-    Decider("z3", solve_exactly, pairs=(0, PAIRS_MAX)),
-    Decider("parts", by_parts, pairs=(PAIRS_MAX + 1, inf)),
+    Decider("integers", solve_integer_program, 0.6, 600, pairs=(0, 100_000), is_for_rules=True),
+    Decider("parts", repack_node_subsets, 0.3, 600, pairs=(0, MAX_Z3_PAIRS)),
+    Decider("z3", solve_exactly, pairs=(0, MAX_Z3_PAIRS)),
+    Decider("parts", repack_node_subsets, pairs=(MAX_Z3_PAIRS + 1, inf)),
 )
 
-Placed = Iterator[tuple[int, str, int]]
+Placements = Iterator[tuple[int, str, int]]
 """In order: the number of a group, a node, and how many of its pods go there."""
 
 Reason = int | str
 """That the group of this number must be placed, or the words of a rule."""
 
 
-def decide(instance: Instance, left: Left) -> tuple[Plan | Refuted | None, str]:
+def run_deciders(
+    instance: ProblemInstance, left: TimeLeft
+) -> tuple[PlacementPlan | Refutation | None, str]:
     """The first answer, and who gave it."""
-    pairs, has_rules = pairs_of(instance), not all(map(is_plain, instance.rules))
-    for each in CHAIN if sum(instance.counts) <= PODS_MAX else CHAIN[:1]:
+    pairs, has_rules = count_pairs(instance), not all(map(is_per_node_limit, instance.rules))
+    for each in DECIDER_CHAIN if sum(instance.counts) <= MAX_PLACED_PODS else DECIDER_CHAIN[:1]:
         if (
             each.pairs[0] <= pairs <= each.pairs[1]
             and has_rules >= each.is_for_rules
             and left() > 0
         ):
             with suppress(OutOfTime):
-                found = each.decide(instance, share(left, each.part, each.seconds))
+                found = each.decide(instance, share_of_deadline(left, each.part, each.seconds))
                 if found is not None:
                     return found, each.name
     return None, ""
 
 
-def place(problem: Problem, left: Left, explain: bool) -> tuple[Placed, str] | Infeasible:
+def solve_placement(
+    problem: PlacementProblem, left: TimeLeft, explain: bool
+) -> tuple[Placements, str] | Infeasible:
     """As many pods as were placed, and by whom; or why not all can be. Raises ``OutOfTime``."""
-    filters = Filters(problem, left)
-    instance = Instance(filters, filters.groups, filters.reasons, left)
+    filters = FilterConstraints(problem, left)
+    instance = ProblemInstance(filters, filters.groups, filters.reasons, left)
     for_the_checker = 0.05 + 0.2 * min(problem.pods / 100_000, 1)
-    found, by = decide(instance, share(left, 1 - for_the_checker))
-    if not isinstance(found, Refuted):
-        return by_group(instance, instance.best if found is None else found), by
-    summary, out = found.summary, _stay_out(instance, found)
+    found, by = run_deciders(instance, share_of_deadline(left, 1 - for_the_checker))
+    if not isinstance(found, Refutation):
+        return decode_plan(instance, instance.best if found is None else found), by
+    summary, out = found.summary, _min_unplaced_pods(instance, found)
     sets: list[tuple[str, ...]] = []
     minimal, wanted = explain, set(filters.groups)
     with suppress(OutOfTime):
-        while isinstance(found, Refuted):
-            core = _core(filters, instance, found)
-            is_short = sum(isinstance(each, int) for each in core) <= READABLE
+        while isinstance(found, Refutation):
+            core = _extract_core(filters, instance, found)
+            is_short = sum(isinstance(each, int) for each in core) <= MAX_READABLE_GROUPS
             if explain:
-                core, is_proved = _minimal(filters, core, share(left, 0.5, inf if is_short else 1))
+                core, is_proved = _minimize_core(
+                    filters, core, share_of_deadline(left, 0.5, inf if is_short else 1)
+                )
                 minimal &= is_proved
             sets.append(
-                tuple(r if isinstance(r, str) else demand_reason(problem.groups[r]) for r in core)
+                tuple(r if isinstance(r, str) else format_demand(problem.groups[r]) for r in core)
             )
             wanted.difference_update(core)
-            if not explain or not wanted or len(sets) == SETS_MAX:
+            if not explain or not wanted or len(sets) == MAX_REASON_SETS:
                 break
-            instance = Instance(filters, sorted(wanted), filters.reasons, left)
-            is_small = pairs_of(instance) <= 100
-            found = decide(instance, share(left, 0.25))[0] if is_small else count(instance, left)
+            instance = ProblemInstance(filters, sorted(wanted), filters.reasons, left)
+            is_small = count_pairs(instance) <= 100
+            found = (
+                run_deciders(instance, share_of_deadline(left, 0.25))[0]
+                if is_small
+                else refute_by_counting(instance, left)
+            )
     return Infeasible(sets[0], tuple(sets[1:]), minimal, summary, max(out, len(sets)), by)
 
 
-def by_group(instance: Instance, plan: Plan) -> Placed:
+def decode_plan(instance: ProblemInstance, plan: PlacementPlan) -> Placements:
     """The plan in groups and names of nodes again."""
     names = [room.name for room in instance.problem.nodes]
     waiting = [group.count for group in instance.problem.groups]
@@ -137,7 +156,7 @@ def by_group(instance: Instance, plan: Plan) -> Placed:
                     groups[kind].pop()
 
 
-def _stay_out(instance: Instance, refuted: Refuted) -> int:
+def _min_unplaced_pods(instance: ProblemInstance, refuted: Refutation) -> int:
     """So many pods have to go, the heaviest first, before the rest is within the bound."""
     if refuted.bound is None:
         return 1
@@ -148,7 +167,9 @@ def _stay_out(instance: Instance, refuted: Refuted) -> int:
     return out
 
 
-def _core(filters: Filters, instance: Instance, refuted: Refuted) -> list[Reason]:
+def _extract_core(
+    filters: FilterConstraints, instance: ProblemInstance, refuted: Refutation
+) -> list[Reason]:
     """The fewest groups that break the bound, and the rules that bear on them."""
     weights = {
         g: weight * filters.groups[g].count
@@ -162,12 +183,14 @@ def _core(filters: Filters, instance: Instance, refuted: Refuted) -> list[Reason
             together += weights[g]
     if refuted.reason:
         return [*sorted(groups), refuted.reason]
-    present, rules = with_helpers(filters, groups, instance.reasons)
+    present, rules = add_enabling_groups(filters, groups, instance.reasons)
     said = {rule.reason for rule in rules} | {b.reason for g in present for b in filters.bars[g]}
     return [*sorted(groups), *sorted(said & instance.reasons, key=filters.reasons.__getitem__)]
 
 
-def _minimal(filters: Filters, core: Sequence[Reason], left: Left) -> tuple[list[Reason], bool]:
+def _minimize_core(
+    filters: FilterConstraints, core: Sequence[Reason], left: TimeLeft
+) -> tuple[list[Reason], bool]:
     """Without each reason that can be left out; and whether all others were shown to be needed.
 
     A reason is needed when there is a placement without it. One whose check ends without an answer
@@ -181,10 +204,10 @@ def _minimal(filters: Filters, core: Sequence[Reason], left: Left) -> tuple[list
                     continue
                 groups = [each for each in kept if isinstance(each, int) and each != reason]
                 rules = {each for each in kept if isinstance(each, str) and each != reason}
-                instance = Instance(filters, groups, rules, left)
-                found = decide(instance, share(left, part))[0] if groups else []
-                if isinstance(found, Refuted):
-                    kept = _core(filters, instance, found)
+                instance = ProblemInstance(filters, groups, rules, left)
+                found = run_deciders(instance, share_of_deadline(left, part))[0] if groups else []
+                if isinstance(found, Refutation):
+                    kept = _extract_core(filters, instance, found)
                 elif found is not None:
                     needed.add(reason)
     return kept, needed.issuperset(kept)

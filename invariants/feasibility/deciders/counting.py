@@ -12,157 +12,173 @@ from itertools import chain, product
 
 import numpy as np
 
-from wavetank.invariants.counted import counted
-from wavetank.invariants.feasibility.deadline import Left, go_on
-from wavetank.invariants.feasibility.deciders.instance import Instance, Refuted
-from wavetank.invariants.feasibility.deciders.rules import (
-    ANY_NUMBER,
+from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deciders.constraints import (
     COUNTS,
     OWNS,
-    Apart,
+    UNLIMITED_PODS,
+    AffinityRule,
+    AntiAffinityRule,
     Array,
-    Limit,
-    Near,
-    Spread,
+    CapacityLimit,
+    SpreadRule,
     Topology,
-    having,
+    kinds_with_role,
 )
-from wavetank.invariants.feasibility.words import some
+from wavetank.invariants.feasibility.deciders.instance import ProblemInstance, Refutation
+from wavetank.invariants.feasibility.messages import format_names
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.quantity import format_amount
 
-POOLS_MAX = 32
+MAX_NODE_POOLS = 32
 """So many sets of nodes that pods are confined to are counted apart, those with most pods."""
 
 
-def count(instance: Instance, left: Left) -> Refuted | None:
+def refute_by_counting(instance: ProblemInstance, left: TimeLeft) -> Refutation | None:
     """The first count that does not come out."""
     counts = chain(
-        _kinds(instance, left),
-        _sums(instance, left),
-        _never_first(instance),
-        _enemies(instance, left),
+        _refute_single_kinds(instance, left),
+        _refute_by_totals(instance, left),
+        _refute_affinity_cycles(instance),
+        _refute_by_anti_affinity(instance, left),
     )
     return next(counts, None)
 
 
-def _kinds(instance: Instance, left: Left) -> Iterator[Refuted]:
+def _refute_single_kinds(instance: ProblemInstance, left: TimeLeft) -> Iterator[Refutation]:
     for kind, needed in enumerate(instance.needed):
-        go_on(left)
-        places = min(_places(instance, kind))
-        if places < min(needed, ANY_NUMBER):
+        check_deadline(left)
+        places = min(_slot_bounds(instance, kind))
+        if places < min(needed, UNLIMITED_PODS):
             names = dict.fromkeys(instance.problem.groups[g].name for g in instance.groups[kind])
-            said = f"{counted(needed, 'pod')} of {some(list(names))}, and places for {places:,}"
-            yield Refuted({kind: 1}, places, summary=said)
+            said = (
+                f"{format_count(needed, 'pod')} of {format_names(list(names))}, "
+                f"and places for {places:,}"
+            )
+            yield Refutation({kind: 1}, places, summary=said)
 
 
-def _places(instance: Instance, kind: int) -> Iterator[int]:
+def _slot_bounds(instance: ProblemInstance, kind: int) -> Iterator[int]:
     """Bounds on how many pods of the kind can be placed: by node, and by each of its rules."""
     fits = instance.fits(kind)
     yield int(fits.sum())
     for rule in instance.rules_of[kind]:
         role = rule.roles[kind]
-        if isinstance(rule, Limit) and rule.topology is not None and role:
+        if isinstance(rule, CapacityLimit) and rule.topology is not None and role:
             yield int(np.minimum(rule.topology.sums(fits), rule.room // role).sum())
-        elif isinstance(rule, Spread) and role == OWNS | COUNTS and len(rule.roles) <= POOLS_MAX:
+        elif (
+            isinstance(rule, SpreadRule)
+            and role == OWNS | COUNTS
+            and len(rule.roles) <= MAX_NODE_POOLS
+        ):
             (topology,), (running,) = rule.topologies, rule.running
-            most = running + sum(topology.sums(instance.fits(k)) for k in having(rule, COUNTS))
+            most = running + sum(
+                topology.sums(instance.fits(k)) for k in kinds_with_role(rule, COUNTS)
+            )
             level = rule.skew + (0 if rule.few else most[:-1].min())
             own = topology.sums(fits)
             yield int(np.clip(level - running, 0, own)[:-1].sum() + own[-1])
-        elif isinstance(rule, Near) and role & OWNS and COUNTS not in rule.roles.values():
+        elif isinstance(rule, AffinityRule) and role & OWNS and COUNTS not in rule.roles.values():
             for topology, running in zip(rule.topologies, rule.running, strict=True):
                 own = topology.sums(fits)
                 yield int(own[running > 0].sum() if running[:-1].any() else own.max())
 
 
-def _sums(instance: Instance, left: Left) -> Iterator[Refuted]:
+def _refute_by_totals(instance: ProblemInstance, left: TimeLeft) -> Iterator[Refutation]:
     """Each limit, over all nodes and over each set of nodes that some pods cannot leave."""
     masks = {id(mask): mask for mask in instance.allowed}
     pods: Counter[int] = Counter()
     for mask, needed in zip(instance.allowed, instance.needed, strict=True):
         pods[id(mask)] += needed
     limits = [limit for limit in instance.limits if limit.resource or len(limit.roles) > 1]
-    pools = [masks[key] for key, _ in pods.most_common(POOLS_MAX) if not masks[key].all()]
+    pools = [masks[key] for key, _ in pods.most_common(MAX_NODE_POOLS) if not masks[key].all()]
     for pool in (np.ones(instance.nodes, bool), *pools):
         inside = {key for key, mask in masks.items() if not (mask > pool).any()}
         for limit in limits:
-            go_on(left)
+            check_deadline(left)
             weights = {
                 kind: weight
                 for kind, weight in limit.roles.items()
                 if weight and instance.needed[kind] and id(instance.allowed[kind]) in inside
             }
             if weights:
-                yield from _against(instance, limit, weights, pool)
+                yield from _refute_limit(instance, limit, weights, pool)
 
 
-def _against(
-    instance: Instance, limit: Limit, weights: Mapping[int, int], pool: Array
-) -> Iterator[Refuted]:
+def _refute_limit(
+    instance: ProblemInstance, limit: CapacityLimit, weights: Mapping[int, int], pool: Array
+) -> Iterator[Refutation]:
     room = limit.room[pool if limit.topology is None else np.unique(limit.at(pool))]
     name, reason = limit.resource, limit.reason if pool.all() else ""
-    where = "" if reason else f" on the {counted(int(pool.sum()), 'node')} open to these pods"
+    where = "" if reason else f" on the {format_count(int(pool.sum()), 'node')} open to these pods"
     pods: Counter[int] = Counter()
     for kind, weight in weights.items():
         pods[weight] += instance.needed[kind]
     asked, free = sum(size * number for size, number in pods.items()), int(room.sum())
-    if asked > free and (name or free < ANY_NUMBER // 2):
+    if asked > free and (name or free < UNLIMITED_PODS // 2):
         said = f"{format_amount(name, asked)} asked, {format_amount(name, free)} free{where}"
-        yield Refuted(weights, free, reason, f"{name or 'places'}: {said}")
+        yield Refutation(weights, free, reason, f"{name or 'places'}: {said}")
     larger = 0
     for size in sorted(pods, reverse=True) if name else ():
         larger += pods[size]
         if (larger + len(room)) * size > free and larger > (places := int((room // size).sum())):
             said = (
-                f"{counted(larger, 'pod')} of at least {name} {format_amount(name, size)}, and "
-                f"{counted(places, 'place')} of that size{where}"
+                f"{format_count(larger, 'pod')} of at least "
+                f"{name} {format_amount(name, size)}, and "
+                f"{format_count(places, 'place')} of that size{where}"
             )
-            yield Refuted({k: 1 for k in weights if weights[k] >= size}, places, reason, said)
+            yield Refutation({k: 1 for k in weights if weights[k] >= size}, places, reason, said)
 
 
-def _enemies(instance: Instance, left: Left) -> Iterator[Refuted]:
+def _refute_by_anti_affinity(instance: ProblemInstance, left: TimeLeft) -> Iterator[Refutation]:
     """Kinds of which no two share a domain need more domains together than are open to them."""
     enemies: dict[Topology, dict[int, set[int]]] = defaultdict(lambda: defaultdict(set))
     for rule in instance.rules:
-        if isinstance(rule, Apart):
-            go_on(left)
-            for one, other in product(having(rule, OWNS)[:POOLS_MAX], having(rule, COUNTS)):
+        if isinstance(rule, AntiAffinityRule):
+            check_deadline(left)
+            for one, other in product(
+                kinds_with_role(rule, OWNS)[:MAX_NODE_POOLS], kinds_with_role(rule, COUNTS)
+            ):
                 if one != other:
                     enemies[rule.topologies[0]][one].add(other)
                     enemies[rule.topologies[0]][other].add(one)
     for topology, of in enemies.items():
         needs, open_to = {}, {}
         for kind in of:
-            go_on(left)
+            check_deadline(left)
             fits = topology.sums(instance.fits(kind))
             for rule in instance.rules_of[kind]:
-                if isinstance(rule, Limit) and rule.topology is topology and rule.roles[kind]:
+                if (
+                    isinstance(rule, CapacityLimit)
+                    and rule.topology is topology
+                    and rule.roles[kind]
+                ):
                     fits = np.minimum(fits, rule.room // rule.roles[kind])
             held = np.cumsum(np.append(fits[-1], -np.sort(-fits[:-1])))
-            needs[kind] = int((held < min(instance.needed[kind], ANY_NUMBER)).sum())
+            needs[kind] = int((held < min(instance.needed[kind], UNLIMITED_PODS)).sum())
             open_to[kind] = fits[:-1] > 0
         for first in filter(needs.get, of):
-            go_on(left)
+            check_deadline(left)
             clique, domains = {first}, open_to[first]
             for kind in sorted(filter(needs.get, of[first]), key=lambda k: (-needs[k], k)):
                 if clique <= of[kind]:
                     clique, domains = clique | {kind}, domains | open_to[kind]
                     if (asked := sum(needs[each] for each in clique)) > domains.sum():
-                        places = counted(asked, "node" if topology.is_fine else "domain")
+                        places = format_count(asked, "node" if topology.is_fine else "domain")
                         said = f"to keep apart they need {places}, and have {domains.sum():,}"
-                        yield Refuted(dict.fromkeys(sorted(clique), 1), summary=said)
+                        yield Refutation(dict.fromkeys(sorted(clique), 1), summary=said)
 
 
-def _never_first(instance: Instance) -> Iterator[Refuted]:
+def _refute_affinity_cycles(instance: ProblemInstance) -> Iterator[Refutation]:
     """Pods that wait for each other: each must be near one that cannot come before it."""
     waits = [
-        (kind, set(having(rule, COUNTS)))
+        (kind, set(kinds_with_role(rule, COUNTS)))
         for rule in instance.rules
-        if isinstance(rule, Near) and not any(each.any() for each in rule.running)
+        if isinstance(rule, AffinityRule) and not any(each.any() for each in rule.running)
         for kind, role in rule.roles.items()
         if role == OWNS
     ]
     stuck = {kind for kind, _ in waits}
     while (still := {kind for kind, awaited in waits if awaited <= stuck}) != stuck:
         stuck = still
-    yield from (Refuted({kind: 1}, 0) for kind in sorted(stuck) if instance.needed[kind])
+    yield from (Refutation({kind: 1}, 0) for kind in sorted(stuck) if instance.needed[kind])

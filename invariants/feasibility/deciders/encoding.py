@@ -16,44 +16,44 @@ from typing import Any
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on
-from wavetank.invariants.feasibility.deciders.instance import Instance, Refuted
-from wavetank.invariants.feasibility.deciders.rules import (
+from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deciders.constraints import (
     COUNTS,
     OWNS,
-    Apart,
+    AffinityRule,
+    AntiAffinityRule,
     Array,
-    Limit,
-    Near,
-    Spread,
+    CapacityLimit,
+    SpreadRule,
     Topology,
-    having,
-    only,
+    kinds_with_exact_role,
+    kinds_with_role,
 )
+from wavetank.invariants.feasibility.deciders.instance import ProblemInstance, Refutation
 
 Pair = tuple[int, int]
 """A kind of pod and a class of nodes."""
 
-Row = tuple[list[tuple[int, Pair]], int]
+ConstraintRow = tuple[list[tuple[int, Pair]], int]
 """Pairs, each with its weight, and what they may weigh together."""
 
 
-def total(terms: Iterable[str]) -> str:
+def smt_sum(terms: Iterable[str]) -> str:
     """Their sum."""
     return f"(+ 0 0 {' '.join(terms)})"
 
 
-def name_of(pair: Pair) -> str:
+def variable_name(pair: Pair) -> str:
     """The variable that says how many pods of the kind go to the class."""
     return f"x_{pair[0]}_{pair[1]}"
 
 
-def weighed(terms: Iterable[tuple[int, Pair]]) -> str:
+def smt_weighted_sum(terms: Iterable[tuple[int, Pair]]) -> str:
     """The sum of the pairs, each at its weight."""
-    return total(f"(* {weight} {name_of(pair)})" for weight, pair in terms)
+    return smt_sum(f"(* {weight} {variable_name(pair)})" for weight, pair in terms)
 
 
-class Solver:
+class Z3Solver:
     """z3, with a number of a ``sort`` (Int, Real) for each pair, from 0 to its ``most``."""
 
     def __init__(self, most: Mapping[Pair, int], sort: str) -> None:
@@ -64,7 +64,7 @@ class Solver:
         self.sort = sort
         self.text: list[str] = []
         for pair, bound in most.items():
-            self.add(f"(<= 0 {self.declare(name_of(pair))} {bound})")
+            self.add(f"(<= 0 {self.declare(variable_name(pair))} {bound})")
 
     def declare(self, name: str, sort: str = "") -> str:
         """A new variable."""
@@ -75,12 +75,12 @@ class Solver:
         """One more constraint."""
         self.text.append(f"(assert {formula})")
 
-    def holds(self, left: Left, *switches: str) -> bool:
+    def holds(self, left: TimeLeft, *switches: str) -> bool:
         """Whether all can hold with these switches on. Raises ``OutOfTime`` where z3 gives up."""
-        go_on(left)
+        check_deadline(left)
         self.solver.from_string("\n".join(self.text))
         self.text = []
-        go_on(left)
+        check_deadline(left)
         self.solver.set("timeout", int(min(max(left() * 950, 1), 2**31)))
         answer = self.solver.check(*map(self.z3.Bool, switches))
         if answer == self.z3.unknown:
@@ -99,17 +99,17 @@ class Solver:
         return dict(sorted(found.items()))
 
 
-class Pairs:
+class PairVariables:
     """An instance over ``classes`` of nodes: the ``most`` pods of each pair, and sums of pairs."""
 
-    def __init__(self, instance: Instance, classes: Array, left: Left) -> None:
+    def __init__(self, instance: ProblemInstance, classes: Array, left: TimeLeft) -> None:
         self.instance = instance
         self.first = np.unique(classes, return_index=True)[1]
         self.classes = Topology(classes, len(self.first))
         self.most: dict[Pair, int] = {}
         self.of_kind: list[list[Pair]] = []
         for kind in instance.kinds:
-            go_on(left)
+            check_deadline(left)
             fits = self.classes.sums(instance.fits(kind))
             own = {(kind, c): int(fits[c]) for c in np.flatnonzero(fits).tolist()}
             self.most.update(own)
@@ -134,7 +134,7 @@ class Pairs:
         found.pop(-1 if topology is None else topology.size, None)
         return found
 
-    def rows(self, limit: Limit) -> Iterator[tuple[int, Row]]:
+    def rows(self, limit: CapacityLimit) -> Iterator[tuple[int, ConstraintRow]]:
         """The limit in each domain or class in which it might be broken, in lowest terms."""
         if not self.knows(limit.topologies):
             return
@@ -149,68 +149,70 @@ class Pairs:
                 yield at, (terms, int(room[at]))
 
 
-class Encoding(Solver):
+class Z3Encoding(Z3Solver):
     """A solver that knows an instance. That a kind must be placed stands under a switch."""
 
-    def __init__(self, pairs: Pairs, sort: str, left: Left) -> None:
+    def __init__(self, pairs: PairVariables, sort: str, left: TimeLeft) -> None:
         super().__init__(pairs.most, sort)
         self.pairs, instance = pairs, pairs.instance
         self.switches = {f"must_{k}": k for k in instance.kinds if instance.needed[k]}
         for kind in instance.kinds:
-            pods, count = total(map(name_of, pairs.of_kind[kind])), instance.counts[kind]
+            pods, count = smt_sum(map(variable_name, pairs.of_kind[kind])), instance.counts[kind]
             self.add(f"(<= {pods} {count})")
             self.add(f"(=> {self.declare(f'must_{kind}', 'Bool')} (>= {pods} {count}))")
         for number, rule in enumerate(instance.rules):
-            go_on(left)
-            if isinstance(rule, Limit):
+            check_deadline(left)
+            if isinstance(rule, CapacityLimit):
                 self._limit(rule)
             elif not pairs.knows(rule.topologies):
                 continue
-            elif isinstance(rule, Apart):
+            elif isinstance(rule, AntiAffinityRule):
                 self._apart(rule)
-            elif isinstance(rule, Near):
+            elif isinstance(rule, AffinityRule):
                 self._near(rule)
             else:
                 self._spread(rule, self.declare(f"least_{number}"))
 
-    def refuted(self, left: Left) -> Refuted | None:
+    def refuted(self, left: TimeLeft) -> Refutation | None:
         """The kinds that cannot all be placed, None when there is a model. Raises ``OutOfTime``."""
         if self.holds(left, *self.switches):
             return None
-        return Refuted({self.switches[each.decl().name()]: 1 for each in self.solver.unsat_core()})
+        return Refutation(
+            {self.switches[each.decl().name()]: 1 for each in self.solver.unsat_core()}
+        )
 
     def _pods(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, str]:
         """How many pods of these kinds there are in each domain."""
         found = self.pairs.in_domains(kinds, topology).items()
-        return {at: total(map(name_of, pairs)) for at, pairs in found}
+        return {at: smt_sum(map(variable_name, pairs)) for at, pairs in found}
 
-    def _limit(self, rule: Limit) -> None:
+    def _limit(self, rule: CapacityLimit) -> None:
         shared = rule.shared if self.sort == "Int" else ()
         users = [(self._pods(sorted(who), rule.topology), paid) for who, paid in shared]
         for at, (terms, room) in self.pairs.rows(rule):
             once = (
                 f"(ite (> {pods[at]} 0) 1 0)" for pods, paid in users if at in pods and not paid[at]
             )
-            self.add(f"(<= {total((weighed(terms), *once))} {room})")
+            self.add(f"(<= {smt_sum((smt_weighted_sum(terms), *once))} {room})")
 
-    def _apart(self, rule: Apart) -> None:
+    def _apart(self, rule: AntiAffinityRule) -> None:
         """Of the three roles one alone is in a domain; a limit sees to those that have both."""
         roles = [
-            self._pods(only(rule, role), rule.topologies[0])
+            self._pods(kinds_with_exact_role(rule, role), rule.topologies[0])
             for role in (OWNS, COUNTS, OWNS | COUNTS)
         ]
         for one, other in combinations(roles, 2):
             for at in sorted(one.keys() & other.keys()):
                 self.add(f"(or (<= {one[at]} 0) (<= {other[at]} 0))")
 
-    def _near(self, rule: Near) -> None:
+    def _near(self, rule: AffinityRule) -> None:
         """Where there are owners, one that counts came without the rule; but for the very first."""
         may_begin = not any(each[:-1].any() for each in rule.running)
         for topology, running in zip(rule.topologies, rule.running, strict=True):
-            others = self._pods(only(rule, COUNTS), topology)
-            first = self._pods(having(rule, OWNS | COUNTS) if may_begin else (), topology)
+            others = self._pods(kinds_with_exact_role(rule, COUNTS), topology)
+            first = self._pods(kinds_with_role(rule, OWNS | COUNTS) if may_begin else (), topology)
             begun = []
-            for at, owners in self._pods(having(rule, OWNS), topology).items():
+            for at, owners in self._pods(kinds_with_role(rule, OWNS), topology).items():
                 if not running[at]:
                     alone = f"(and (> {owners} 0) (< {others.get(at, 0)} 1))"
                     self.add(f"(=> {alone} (>= {first.get(at, 0)} 1))")
@@ -218,16 +220,16 @@ class Encoding(Solver):
             if begun:
                 self.add(f"((_ at-most 1) {' '.join(begun)})")
 
-    def _spread(self, rule: Spread, least: str) -> None:
+    def _spread(self, rule: SpreadRule, least: str) -> None:
         """Pods that count and do not own it may come first or last: they count where they help."""
         (topology,), (running,) = rule.topologies, rule.running
-        every = self._pods(having(rule, COUNTS), topology)
-        both = self._pods(having(rule, OWNS | COUNTS), topology)
+        every = self._pods(kinds_with_role(rule, COUNTS), topology)
+        both = self._pods(kinds_with_role(rule, OWNS | COUNTS), topology)
         at_first = 0 if rule.few else int(running[:-1].min())
         self.add(f"({'=' if rule.few else '>='} {least} {at_first})")
         for at in range(topology.size):
             self.add(f"(<= {least} (+ {running[at]} {every.get(at, 0)}))")
-        for at, owners in self._pods(having(rule, OWNS), topology).items():
+        for at, owners in self._pods(kinds_with_role(rule, OWNS), topology).items():
             even = f"(<= (+ {running[at]} {both.get(at, 0)}) (+ {least} {rule.skew}))"
             is_over = running[at] > at_first + rule.skew
             self.add(f"(or (<= {owners} 0) {even})" if is_over else even)

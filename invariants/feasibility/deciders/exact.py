@@ -6,68 +6,89 @@ from collections.abc import Generator, Mapping
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deadline import Left, OutOfTime, share
-from wavetank.invariants.feasibility.deciders.encoding import Encoding, Pair, Pairs, name_of
-from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, Refuted
-from wavetank.invariants.feasibility.deciders.rules import Ordered
-from wavetank.invariants.feasibility.search import some_order
+from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, share_of_deadline
+from wavetank.invariants.feasibility.deciders.constraints import OrderDependentRule
+from wavetank.invariants.feasibility.deciders.encoding import (
+    Pair,
+    PairVariables,
+    Z3Encoding,
+    variable_name,
+)
+from wavetank.invariants.feasibility.deciders.instance import (
+    PlacementPlan,
+    ProblemInstance,
+    Refutation,
+)
+from wavetank.invariants.feasibility.search import find_order
 
-PAIRS_MAX = 6_000
+MAX_Z3_PAIRS = 6_000
 """So many pairs of a kind and a node are given to z3 at most; with more it overruns its limit."""
 
 
-def solve_exactly(instance: Instance, left: Left) -> Plan | Refuted | None:
+def solve_exactly(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | Refutation | None:
     """A model that no order leads to is forbidden, and z3 is asked again."""
-    if pairs_of(instance) > PAIRS_MAX:
+    if count_pairs(instance) > MAX_Z3_PAIRS:
         return None
-    pairs = Pairs(instance, np.arange(instance.nodes), left)
-    encoding = Encoding(pairs, "Int", left)
-    ordered = {kind for rule in instance.rules if isinstance(rule, Ordered) for kind in rule.roles}
+    pairs = PairVariables(instance, np.arange(instance.nodes), left)
+    encoding = Z3Encoding(pairs, "Int", left)
+    ordered = {
+        kind
+        for rule in instance.rules
+        if isinstance(rule, OrderDependentRule)
+        for kind in rule.roles
+    }
     is_sure = True
     while (refuted := encoding.refuted(left)) is None:
         numbers = encoding.numbers()
         try:
-            plan = in_order(instance, numbers, share(left, 0.25))
+            plan = order_placements(instance, numbers, share_of_deadline(left, 0.25))
         except OutOfTime:
             plan, is_sure = None, False
         if plan is not None:
             return plan
-        same = (f"(= {name_of(p)} {numbers.get(p, 0)})" for p in pairs.most if p[0] in ordered)
+        same = (
+            f"(= {variable_name(p)} {numbers.get(p, 0)})" for p in pairs.most if p[0] in ordered
+        )
         encoding.add(f"(not (and true {' '.join(same)}))")
     return refuted if is_sure else None
 
 
-def pairs_of(instance: Instance) -> int:
+def count_pairs(instance: ProblemInstance) -> int:
     """How many pairs of a kind and a node there are to choose from."""
     return sum(int(np.count_nonzero(allowed)) for allowed in instance.allowed)
 
 
-def in_order(instance: Instance, numbers: Mapping[Pair, int], left: Left) -> Plan | None:
+def order_placements(
+    instance: ProblemInstance, numbers: Mapping[Pair, int], left: TimeLeft
+) -> PlacementPlan | None:
     """The pods, by kind and node, in an order in which affinity and spread let each in.
 
     None where there is none. Kinds that no rule joins are ordered apart. Raises ``OutOfTime``.
     """
     joined = {kind: frozenset((kind,)) for kind in instance.kinds}
     for rule in instance.rules:
-        if isinstance(rule, Ordered):
+        if isinstance(rule, OrderDependentRule):
             together = frozenset[int]().union(*(joined[kind] for kind in rule.roles))
             joined.update(dict.fromkeys(together, together))
     parts: dict[frozenset[int], dict[Pair, int]] = {}
     for pair, number in numbers.items():
         parts.setdefault(joined[pair[0]], {})[pair] = number
-    plan: Plan = []
+    plan: PlacementPlan = []
     for part in parts.values():
-        order = _order_of(instance, part, left)
+        order = _order_component(instance, part, left)
         if order is None:
             return None
         plan += [(kind, np.array([node]), np.array([pods])) for (kind, node), pods in order]
     return plan
 
 
-def _order_of(
-    instance: Instance, waiting: dict[Pair, int], left: Left
+def _order_component(
+    instance: ProblemInstance, waiting: dict[Pair, int], left: TimeLeft
 ) -> list[tuple[Pair, int]] | None:
-    rules = {k: [r for r in instance.rules_of[k] if isinstance(r, Ordered)] for k, _ in waiting}
+    rules = {
+        k: [r for r in instance.rules_of[k] if isinstance(r, OrderDependentRule)]
+        for k, _ in waiting
+    }
     states = {rule: rule.start() for own in rules.values() for rule in own}
     if not states:
         return list(waiting.items())
@@ -86,5 +107,5 @@ def _order_of(
                 finally:
                     put(kind, node, -1)
 
-    order = some_order(moves, lambda: not any(waiting.values()), left)
+    order = find_order(moves, lambda: not any(waiting.values()), left)
     return None if order is None else [(pair, 1) for pair in order]

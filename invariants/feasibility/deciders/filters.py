@@ -11,49 +11,49 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 
 import numpy as np
 
-from wavetank.invariants.counted import counted
-from wavetank.invariants.feasibility.deadline import Left, go_on
-from wavetank.invariants.feasibility.deciders.nodes import Nodes
-from wavetank.invariants.feasibility.deciders.rules import (
-    ANY_NUMBER,
+from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deciders.constraints import (
     COUNTS,
     OWNS,
-    Apart,
+    UNLIMITED_PODS,
+    AffinityRule,
+    AntiAffinityRule,
     Array,
-    Bar,
-    Limit,
-    Near,
-    Rule,
-    Spread,
+    CapacityLimit,
+    NodeRestriction,
+    PlacementRule,
+    SpreadRule,
     Topology,
 )
+from wavetank.invariants.feasibility.deciders.node_masks import NodeMasks
+from wavetank.invariants.feasibility.messages import format_capacity, format_names
 from wavetank.invariants.feasibility.problem import (
     HostPort,
     Label,
+    PlacementProblem,
     PodGroup,
-    Problem,
-    anchors,
     anti_affinity_of,
-    applies,
-    spread_counts,
+    counts_for_spread,
+    index_labels,
+    term_matches,
 )
-from wavetank.invariants.feasibility.volumes import Claim, Volume, only_on
-from wavetank.invariants.feasibility.words import capacity_reason, some
+from wavetank.invariants.feasibility.volumes import Claim, Volume, node_name_terms
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector
 
-Made = Iterator[Bar | Rule]
+Constraints = Iterator[NodeRestriction | PlacementRule]
 
 
-class Filters:
+class FilterConstraints:
     """The ``bars`` and ``rules`` of each group, and all ``reasons`` in the order of telling.
 
     Raises ``OutOfTime`` when it is made.
     """
 
-    def __init__(self, problem: Problem, left: Left) -> None:
-        self.problem, self.nodes, self.left = problem, Nodes(problem), left
+    def __init__(self, problem: PlacementProblem, left: TimeLeft) -> None:
+        self.problem, self.nodes, self.left = problem, NodeMasks(problem), left
         self.groups = {g: group for g, group in enumerate(problem.groups) if group.count}
         self.running: dict[PodGroup, list[int]] = defaultdict(list)
         for n, room in enumerate(problem.nodes):
@@ -63,31 +63,33 @@ class Filters:
         for g, group in (*self.groups.items(), *((None, each) for each in self.running)):
             for label in (None, *group.labels.items()):
                 self._with[label].append((g, group))
-        self.bars: list[list[Bar]] = [[] for _ in problem.groups]
-        self.rules: list[list[Rule]] = [[] for _ in problem.groups]
+        self.bars: list[list[NodeRestriction]] = [[] for _ in problem.groups]
+        self.rules: list[list[PlacementRule]] = [[] for _ in problem.groups]
         self.reasons: dict[str, int] = {}
         for plugin in (
             *(self._access, self._resources, self._ports, self._claims, self._attach_limits),
             *(self._anti_affinity, self._repelled, self._affinity, self._spread),
         ):
             for made in plugin():
-                go_on(left)
+                check_deadline(left)
                 self.reasons.setdefault(made.reason, len(self.reasons))
-                if not isinstance(made, Bar):
+                if not isinstance(made, NodeRestriction):
                     for member in made.roles:
                         self.rules[member].append(made)
                 elif not made.allowed.all():
                     self.bars[made.group].append(made)
 
     def _names(self, groups: Iterable[int]) -> str:
-        return some(list(dict.fromkeys(self.groups[g].name for g in groups)))
+        return format_names(list(dict.fromkeys(self.groups[g].name for g in groups)))
 
     def _selected(
         self, selector: LabelSelector | None, counts: Callable[[PodGroup], bool]
     ) -> tuple[list[int], Array]:
         """The groups to be placed that count, and by node the pods that run and count."""
-        go_on(self.left)
-        found = [each for key in anchors(selector) for each in self._with[key] if counts(each[1])]
+        check_deadline(self.left)
+        found = [
+            each for key in index_labels(selector) for each in self._with[key] if counts(each[1])
+        ]
         on = [n for g, group in found if g is None for n in self.running[group]]
         running = np.bincount(np.array(on, np.int64), minlength=len(self.nodes.all))
         return [g for g, _ in found if g is not None], running
@@ -95,25 +97,29 @@ class Filters:
     def _about(self, terms: Sequence[PodAffinityTerm], space: str) -> tuple[list[int], Array]:
         return self._selected(
             terms[0].label_selector,
-            lambda it: all(applies(term, space, it.namespace, it.labels) for term in terms),
+            lambda it: all(term_matches(term, space, it.namespace, it.labels) for term in terms),
         )
 
-    def _access(self) -> Made:
+    def _access(self) -> Constraints:
         """NodeUnschedulable, TaintToleration, NodeAffinity, NodeName."""
         nodes = self.nodes
         for g, group in self.groups.items():
             for taint, allowed in nodes.untolerated(group.spec):
                 said = f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
                 reason = f"{group.name} does not tolerate the taint {said} of {nodes.but(allowed)}"
-                yield Bar(reason, g, allowed)
+                yield NodeRestriction(reason, g, allowed)
             allowed = nodes.wanted(group.spec)
             if allowed is not nodes.all:
                 whose = f"the node selector or affinity of {group.name}"
-                yield Bar(f"{whose} does not match {nodes.but(allowed)}", g, allowed)
+                yield NodeRestriction(f"{whose} does not match {nodes.but(allowed)}", g, allowed)
             if name := group.spec.node_name:
-                yield Bar(f"{group.name} names the node {name}", g, nodes.reached((only_on(name),)))
+                yield NodeRestriction(
+                    f"{group.name} names the node {name}",
+                    g,
+                    nodes.reached((node_name_terms(name),)),
+                )
 
-    def _resources(self) -> Made:
+    def _resources(self) -> Constraints:
         """NodeResourcesFit; with Python's own integers where 64 bits might not do."""
         asked: dict[str, dict[int, int]] = defaultdict(dict)
         for g, group in self.groups.items():
@@ -123,9 +129,9 @@ class Filters:
             free = [max(room.free.get(resource, 0), 0) for room in self.problem.nodes]
             is_huge = max(sum(free), *roles.values()) >= 2**62
             room = np.array(free, object if is_huge else np.int64)
-            yield Limit(capacity_reason(resource, free), roles, room, resource=resource)
+            yield CapacityLimit(format_capacity(resource, free), roles, room, resource=resource)
 
-    def _ports(self) -> Made:
+    def _ports(self) -> Constraints:
         """NodePorts: each address of a port is had once; who has all addresses has each."""
         users: dict[HostPort, list[int]] = defaultdict(list)
         for g, group in self.groups.items():
@@ -138,7 +144,7 @@ class Filters:
             free = ~self.nodes.mask(n for other, on in taken if port.clashes(other) for n in on)
             if not free.all():
                 reason += f", and it is taken on {self.nodes.but(free)}"
-            yield Limit(reason, dict.fromkeys(every, 1), free.astype(np.int64))
+            yield CapacityLimit(reason, dict.fromkeys(every, 1), free.astype(np.int64))
 
     # -- volumes ----------------------------------------------------------------------------------
 
@@ -152,7 +158,7 @@ class Filters:
     def _is_shared(self, claim: Claim, users: Iterable[int]) -> bool:
         return not claim.each and sum(self.groups[g].count for g in users) > 1
 
-    def _claims(self) -> Made:
+    def _claims(self) -> Constraints:
         """VolumeBinding, VolumeZone, VolumeRestrictions."""
         nodes, users = self.nodes, self._users()
         held = {claim for group in self.running for claim in group.claims if not claim.each}
@@ -160,20 +166,22 @@ class Filters:
             whose = f"claim {claim.key.removeprefix('default/')} of {self._names(own)}"
             allowed = ~nodes.all if claim.refusal else nodes.reached(claim.reach)
             why = claim.refusal or f"cannot have its volume on {nodes.but(allowed)}"
-            yield from (Bar(f"{whose} {why}", g, allowed) for g in own)
+            yield from (NodeRestriction(f"{whose} {why}", g, allowed) for g in own)
             if claim.one_pod and (claim in held or self._is_shared(claim, own)):
                 reason = f"{whose} is for one pod (ReadWriteOncePod)"
                 reason += ", and one that runs has it" if claim in held else ""
                 cluster = Topology(np.zeros(len(nodes.all), np.int64), 1)
                 room = np.array([claim not in held, 0], np.int64)
-                yield Limit(reason, dict.fromkeys(own, 1), room, cluster)
+                yield CapacityLimit(reason, dict.fromkeys(own, 1), room, cluster)
         unbound = {c: own for c, own in users.items() if c.choices is not None and c not in held}
         for choices in dict.fromkeys(claim.choices or () for claim in unbound):
             among = set(choices)
             inside = {c: own for c, own in unbound.items() if among.issuperset(c.choices or ())}
             yield from self._free_volumes(choices, inside)
 
-    def _free_volumes(self, volumes: Sequence[Volume], users: Mapping[Claim, list[int]]) -> Made:
+    def _free_volumes(
+        self, volumes: Sequence[Volume], users: Mapping[Claim, list[int]]
+    ) -> Constraints:
         """Claims that only these volumes suit are no more than they, wherever they can be had.
 
         Nodes that a volume joins are one domain. That is exact where volumes are by node or by zone
@@ -189,20 +197,22 @@ class Filters:
         homes = np.array([topology.of[mask.argmax()] for mask in reached], np.int64)
         room = np.bincount(homes, minlength=topology.size + 1)
         whose = self._names(g for own in users.values() for g in own)
-        reason = f"the claims of {whose} find {counted(len(volumes), 'free volume')} to suit them"
-        reason += f": {some([volume.name for volume in volumes])}" if volumes else ""
+        reason = (
+            f"the claims of {whose} find {format_count(len(volumes), 'free volume')} to suit them"
+        )
+        reason += f": {format_names([volume.name for volume in volumes])}" if volumes else ""
         yield self._of_volumes(reason, users, room, topology, {})
         for claim, own in users.items():
-            yield from (Bar(reason, g, topology.of < topology.size) for g in own)
+            yield from (NodeRestriction(reason, g, topology.of < topology.size) for g in own)
             if self._is_shared(claim, own):
-                yield Near(reason, _roles(own, own), (topology,), (room * 0,))
+                yield AffinityRule(reason, _build_roles(own, own), (topology,), (room * 0,))
 
-    def _attach_limits(self) -> Made:
+    def _attach_limits(self) -> Constraints:
         """NodeVolumeLimits: a volume counts once on a node, however many pods use it there."""
         users = self._users()
         for driver in sorted({claim.driver for claim in users}):
-            most = [room.attachable.get(driver, ANY_NUMBER) for room in self.problem.nodes]
-            if min(most, default=ANY_NUMBER) == ANY_NUMBER:
+            most = [room.attachable.get(driver, UNLIMITED_PODS) for room in self.problem.nodes]
+            if min(most, default=UNLIMITED_PODS) == UNLIMITED_PODS:
                 continue
             attached: dict[Claim, list[int]] = defaultdict(list)
             for group, on in self.running.items():
@@ -211,8 +221,8 @@ class Filters:
             for claim, on in attached.items():
                 for n in on if claim.each else set(on):
                     most[n] = max(most[n] - 1, 0)
-            limited = [each for each in most if each < ANY_NUMBER // 2]
-            reason = capacity_reason(f"attachments for volumes of {driver}", limited)
+            limited = [each for each in most if each < UNLIMITED_PODS // 2]
+            reason = format_capacity(f"attachments for volumes of {driver}", limited)
             own = {claim: groups for claim, groups in users.items() if claim.driver == driver}
             yield self._of_volumes(reason, own, np.array(most), None, attached)
 
@@ -223,7 +233,7 @@ class Filters:
         room: Array,
         topology: Topology | None,
         paid: Mapping[Claim, list[int]],
-    ) -> Limit:
+    ) -> CapacityLimit:
         roles: Counter[int] = Counter()
         shared = []
         for claim, own in users.items():
@@ -231,11 +241,11 @@ class Filters:
             roles.update(dict.fromkeys(own, int(not is_shared)))
             if is_shared:
                 shared.append((frozenset(own), np.isin(np.arange(len(room)), paid.get(claim, []))))
-        return Limit(reason, roles, room, topology, shared=tuple(shared))
+        return CapacityLimit(reason, roles, room, topology, shared=tuple(shared))
 
     # -- pods about pods --------------------------------------------------------------------------
 
-    def _anti_affinity(self) -> Made:
+    def _anti_affinity(self) -> Constraints:
         owners: dict[tuple[PodAffinityTerm, str], list[int]] = defaultdict(list)
         for g, group in self.groups.items():
             for term in anti_affinity_of(group.spec):
@@ -243,7 +253,7 @@ class Filters:
         for (term, space), own in owners.items():
             topology = self.nodes.topology(term.topology_key)
             selected, running = self._about((term,), space)
-            roles, allowed = _roles(own, selected), _away_from(running, topology)
+            roles, allowed = _build_roles(own, selected), _nodes_outside_domains(running, topology)
             both = {g: 1 for g, role in roles.items() if role == OWNS | COUNTS}
             who = "no two of the pods it selects" if both else "none of the pods it selects with it"
             reason = (
@@ -252,16 +262,16 @@ class Filters:
             )
             if taken := np.count_nonzero(topology.sums(running)[:-1]):
                 reason += f", {taken:,} of them taken"
-            yield from (Bar(reason, g, allowed) for g in own)
-            room = np.append(np.ones(topology.size, np.int64), ANY_NUMBER)
+            yield from (NodeRestriction(reason, g, allowed) for g in own)
+            room = np.append(np.ones(topology.size, np.int64), UNLIMITED_PODS)
             if topology.is_fine:
-                yield Limit(reason, both, room[topology.of])
+                yield CapacityLimit(reason, both, room[topology.of])
             else:
-                yield Limit(reason, both, room, topology)
+                yield CapacityLimit(reason, both, room, topology)
             if selected and len(both) < len(roles):
-                yield Apart(reason, roles, (topology,))
+                yield AntiAffinityRule(reason, roles, (topology,))
 
-    def _repelled(self) -> Made:
+    def _repelled(self) -> Constraints:
         """The anti-affinity of pods that run."""
         owners: dict[tuple[PodAffinityTerm, str], list[PodGroup]] = defaultdict(list)
         for group in self.running:
@@ -270,14 +280,17 @@ class Filters:
         for (term, space), own in owners.items():
             if selected := self._about((term,), space)[0]:
                 on = self.nodes.mask(n for group in own for n in self.running[group])
-                allowed = _away_from(on.astype(np.int64), self.nodes.topology(term.topology_key))
+                allowed = _nodes_outside_domains(
+                    on.astype(np.int64), self.nodes.topology(term.topology_key)
+                )
                 reason = (
-                    f"the anti-affinity of running pods of {some(sorted({g.name for g in own}))} "
+                    "the anti-affinity of running pods of "
+                    f"{format_names(sorted({g.name for g in own}))} "
                     f"keeps {self._names(selected)} off {self.nodes.but(allowed)}"
                 )
-                yield from (Bar(reason, g, allowed) for g in selected)
+                yield from (NodeRestriction(reason, g, allowed) for g in selected)
 
-    def _affinity(self) -> Made:
+    def _affinity(self) -> Constraints:
         owners: dict[tuple[tuple[PodAffinityTerm, ...], str], list[int]] = defaultdict(list)
         for g, group in self.groups.items():
             if terms := self.problem.terms(group):
@@ -295,17 +308,17 @@ class Filters:
             has_begun = any(each[:-1].any() for each in running)
             if not selected or (has_begun and set(selected) <= set(own)):
                 for topology in topologies:  # nobody can open another domain
-                    allowed = allowed & ~_away_from(on, topology)
+                    allowed = allowed & ~_nodes_outside_domains(on, topology)
             else:
-                yield Near(reason, _roles(own, selected), topologies, running)
-            yield from (Bar(reason, g, allowed) for g in own)
+                yield AffinityRule(reason, _build_roles(own, selected), topologies, running)
+            yield from (NodeRestriction(reason, g, allowed) for g in own)
 
-    def _spread(self) -> Made:
+    def _spread(self) -> Constraints:
         owners: dict[tuple[TopologySpreadConstraint, Topology, Hashable], list[int]] = {}
         for g, group in self.groups.items():
             spreads = self.problem.spreads(group)
             for spread in spreads:
-                go_on(self.left)
+                check_deadline(self.left)
                 over = self.nodes.labelled(each.topology_key for each in spreads)
                 if spread.node_affinity_policy == "Honor":
                     over = over & self.nodes.wanted(group.spec)
@@ -317,27 +330,33 @@ class Filters:
         for (spread, topology, _), own in owners.items():
             yield from self._spread_of(spread, topology, own)
 
-    def _spread_of(self, spread: TopologySpreadConstraint, over: Topology, own: list[int]) -> Made:
+    def _spread_of(
+        self, spread: TopologySpreadConstraint, over: Topology, own: list[int]
+    ) -> Constraints:
         first, few = self.groups[own[0]], over.size < (spread.min_domains or 1)
         selected, on = self._selected(
             spread.label_selector,
-            lambda it: not it.stopping and spread_counts(spread, it.namespace, it.labels, first),
+            lambda it: (
+                not it.stopping and counts_for_spread(spread, it.namespace, it.labels, first)
+            ),
         )
         reason = (
             f"topology spread of {self._names(own)}: at most {spread.max_skew} more in one "
             f"{spread.topology_key} than in another, of which there are {over.size:,}"
         )
         reason += f", fewer than minDomains {spread.min_domains}" if few and over.size else ""
-        yield Spread(reason, _roles(own, selected), (over,), (over.sums(on),), spread.max_skew, few)
+        yield SpreadRule(
+            reason, _build_roles(own, selected), (over,), (over.sums(on),), spread.max_skew, few
+        )
         labelled = self.nodes.labelled((spread.topology_key,))
-        yield from (Bar(reason, g, labelled) for g in own)
+        yield from (NodeRestriction(reason, g, labelled) for g in own)
 
 
-def _roles(owners: Iterable[int], selected: Iterable[int]) -> dict[int, int]:
+def _build_roles(owners: Iterable[int], selected: Iterable[int]) -> dict[int, int]:
     roles = dict.fromkeys(owners, OWNS)
     return roles | {g: roles.get(g, 0) | COUNTS for g in selected}
 
 
-def _away_from(pods: Array, topology: Topology) -> Array:
+def _nodes_outside_domains(pods: Array, topology: Topology) -> Array:
     """The nodes that share no domain with any of these pods, which are given by node."""
     return np.asarray((topology.sums(pods)[topology.of] == 0) | (topology.of == topology.size))

@@ -11,65 +11,73 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deadline import Left, go_on
-from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, pods_of
-from wavetank.invariants.feasibility.deciders.rules import (
+from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deciders.constraints import (
     OWNS,
-    Apart,
+    AffinityRule,
+    AntiAffinityRule,
     Array,
-    Limit,
-    Near,
-    Ordered,
-    Rule,
-    Spread,
+    CapacityLimit,
+    OrderDependentRule,
+    PlacementRule,
+    SpreadRule,
+)
+from wavetank.invariants.feasibility.deciders.instance import (
+    PlacementPlan,
+    ProblemInstance,
+    count_placed_pods,
 )
 
-TRIES = 60
+MAX_ATTEMPTS = 60
 
 
-def place_greedily(instance: Instance, left: Left) -> Plan | None:
+def place_greedily(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
     """The first of a few ways that places all. The best of the others is kept to go on from."""
-    sizes, least = sizes_of(instance), np.inf
-    for order in _orders(instance, sizes):
+    sizes, least = dominant_shares(instance), np.inf
+    for order in _candidate_orders(instance, sizes):
         for levels in (True, False):
-            filling = _Filling(instance, np.full(len(order), levels), left)
+            filling = _GreedyPlacer(instance, np.full(len(order), levels), left)
             filling.fill(order)
             out = [kind for kind in order if filling.waiting[kind] and instance.needed[kind]]
             if not out:
                 return filling.plan
             instance.keep(filling.plan)
             size = sum(sizes[kind] * filling.waiting[kind] for kind in out)
-            if size < least and all(is_plain(r) for k in out for r in instance.rules_of[k]):
+            if size < least and all(
+                is_per_node_limit(r) for k in out for r in instance.rules_of[k]
+            ):
                 instance.start, least = filling.plan, size
     return None
 
 
-def place_losers_first(instance: Instance, left: Left) -> Plan | None:
+def place_by_squeaky_wheel(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
     """Again and again, with the kinds that were left out moved ahead, each filled in a way by lot.
 
     Source: Joslin and Clements, "Squeaky wheel optimization" (1999).
     """
     dice, kinds = np.random.default_rng(0), len(instance.kinds)
-    ranks = np.argsort(next(_orders(instance, sizes_of(instance)))) / kinds
-    for _ in range(TRIES):
-        filling = _Filling(instance, dice.random(kinds) < dice.random(), left, dice)
+    ranks = np.argsort(next(_candidate_orders(instance, dominant_shares(instance)))) / kinds
+    for _ in range(MAX_ATTEMPTS):
+        filling = _GreedyPlacer(instance, dice.random(kinds) < dice.random(), left, dice)
         filling.fill(np.argsort(ranks, kind="stable").tolist())
         out = np.minimum(filling.waiting, instance.needed) > 0
         if not out.any():
             return filling.plan
         instance.keep(filling.plan)
-        if all(is_plain(rule) for k in np.flatnonzero(out) for rule in instance.rules_of[k]):
-            instance.start = max(instance.start or [], filling.plan, key=pods_of)
+        if all(
+            is_per_node_limit(rule) for k in np.flatnonzero(out) for rule in instance.rules_of[k]
+        ):
+            instance.start = max(instance.start or [], filling.plan, key=count_placed_pods)
         ranks = 0.8 * ranks - dice.random(kinds) * (out + 0.2)
     return None
 
 
-def is_plain(rule: Rule) -> bool:
+def is_per_node_limit(rule: PlacementRule) -> bool:
     """Whether it is a sum on each node, and no more."""
-    return isinstance(rule, Limit) and rule.topology is None and not rule.shared
+    return isinstance(rule, CapacityLimit) and rule.topology is None and not rule.shared
 
 
-def sizes_of(instance: Instance) -> list[float]:
+def dominant_shares(instance: ProblemInstance) -> list[float]:
     """By kind, the largest share of the cluster that a pod takes; what is scarce counts more."""
     sizes = [0.0 for _ in instance.kinds]
     for limit in instance.limits:
@@ -81,7 +89,7 @@ def sizes_of(instance: Instance) -> list[float]:
     return sizes
 
 
-def _orders(instance: Instance, sizes: Sequence[float]) -> Iterator[list[int]]:
+def _candidate_orders(instance: ProblemInstance, sizes: Sequence[float]) -> Iterator[list[int]]:
     """Those with little choice first, or the largest; who follows others tries again after them."""
     rules = instance.rules_of
     large = sorted(instance.kinds, key=lambda k: (not instance.needed[k], -sizes[k]))
@@ -89,21 +97,23 @@ def _orders(instance: Instance, sizes: Sequence[float]) -> Iterator[list[int]]:
         large,
         key=lambda k: (
             not instance.needed[k],
-            not any(isinstance(rule, Near) for rule in rules[k]),
-            any(isinstance(rule, Near) and rule.roles[k] == OWNS for rule in rules[k]),
+            not any(isinstance(rule, AffinityRule) for rule in rules[k]),
+            any(isinstance(rule, AffinityRule) and rule.roles[k] == OWNS for rule in rules[k]),
             round(float(np.log2(instance.allowed[k].sum() + 1))),
         ),
     )
-    ruled = sorted(choosy, key=lambda k: (not instance.needed[k], all(map(is_plain, rules[k]))))
-    together = _with_their_leaders(instance, large)
+    ruled = sorted(
+        choosy, key=lambda k: (not instance.needed[k], all(map(is_per_node_limit, rules[k])))
+    )
+    together = _order_by_affinity(instance, large)
     led = dict.fromkeys((*together, *ruled)) if together else choosy
     yield from map(list, dict.fromkeys(map(tuple, (led, choosy, ruled, large))))
 
 
-def _with_their_leaders(instance: Instance, kinds: Sequence[int]) -> list[int]:
+def _order_by_affinity(instance: ProblemInstance, kinds: Sequence[int]) -> list[int]:
     """Each kind that must be near others right after them, while there is room beside them."""
     near = {
-        k: [r for r in instance.rules_of[k] if isinstance(r, Near) and r.roles[k] == OWNS]
+        k: [r for r in instance.rules_of[k] if isinstance(r, AffinityRule) and r.roles[k] == OWNS]
         for k in kinds
     }
     order: dict[int, None] = {}
@@ -118,17 +128,21 @@ def _with_their_leaders(instance: Instance, kinds: Sequence[int]) -> list[int]:
     return list(order)
 
 
-class _Filling:
+class _GreedyPlacer:
     """Nodes that fill up, with the ``plan`` so far and the pods of each kind still ``waiting``."""
 
     def __init__(
-        self, instance: Instance, levels: Array, left: Left, dice: np.random.Generator | None = None
+        self,
+        instance: ProblemInstance,
+        levels: Array,
+        left: TimeLeft,
+        dice: np.random.Generator | None = None,
     ) -> None:
         self.dice = dice
         self.instance, self.levels, self.left = instance, levels, left
         self.states = {rule: rule.start() for rule in instance.rules}
         self.waiting = list(instance.counts)
-        self.plan: Plan = []
+        self.plan: PlacementPlan = []
 
     def fill(self, order: Sequence[int]) -> None:
         before = -1
@@ -136,21 +150,21 @@ class _Filling:
             before = len(self.plan)
             for kind in order:
                 if self.waiting[kind]:
-                    go_on(self.left)
+                    check_deadline(self.left)
                     self._place(kind)
 
     def _place(self, kind: int) -> None:
         rules, states = self.instance.rules_of[kind], self.states
         fits = self.instance.fits(kind, states)
         roomy = np.full(len(fits), 1e18)
-        stepwise: list[Rule] = []
+        stepwise: list[PlacementRule] = []
         levels, keeps_off = self.levels[kind], False
         for rule in rules:
             role = rule.roles[kind]
-            if isinstance(rule, Apart):
+            if isinstance(rule, AntiAffinityRule):
                 fits = fits * rule.admits(states[rule], kind, slice(None))
                 keeps_off = True  # each domain that it enters is lost for the others
-            elif isinstance(rule, Ordered):
+            elif isinstance(rule, OrderDependentRule):
                 stepwise += [rule] if role & OWNS else []
             elif rule.resource:
                 roomy = np.minimum(roomy, (states[rule][0] / role).astype(float, copy=False))
@@ -161,15 +175,15 @@ class _Filling:
             liked = roomy * (1 if self.dice is None else 1 + self.dice.random(len(fits)))
             nodes = nodes[np.argsort(-liked[nodes] if levels else liked[nodes], kind="stable")]
             for rule in rules:
-                if isinstance(rule, Apart):
-                    nodes = _by_domain(nodes, rule, np.add(*states[rule]))
+                if isinstance(rule, AntiAffinityRule):
+                    nodes = _sort_by_domain(nodes, rule, np.add(*states[rule]))
         if stepwise:
             nodes = np.array(self._one_by_one(kind, nodes, fits, stepwise), np.int64)
             counts = np.ones_like(nodes)
         elif levels and not keeps_off:
-            counts = _levelled(self.waiting[kind], fits[nodes], roomy[nodes])
+            counts = _level_counts(self.waiting[kind], fits[nodes], roomy[nodes])
         else:
-            counts = packed(self.waiting[kind], fits[nodes])
+            counts = pack_counts(self.waiting[kind], fits[nodes])
         nodes, counts = nodes[counts > 0], counts[counts > 0]
         if len(nodes):
             self.plan.append((kind, nodes, counts))
@@ -178,7 +192,9 @@ class _Filling:
                 if rule not in stepwise:
                     rule.put(states[rule], kind, nodes, counts)
 
-    def _one_by_one(self, kind: int, nodes: Array, fits: Array, rules: list[Rule]) -> list[int]:
+    def _one_by_one(
+        self, kind: int, nodes: Array, fits: Array, rules: list[PlacementRule]
+    ) -> list[int]:
         """A pod to each cell in turn: nodes to which the rules about zones all say the same."""
         coarse = [r for r in rules if r.topologies and not any(t.is_fine for t in r.topologies)]
         fine = [rule for rule in rules if rule not in coarse]
@@ -190,7 +206,7 @@ class _Filling:
         found: list[int] = []
         before = -1
         while before < len(found):
-            go_on(self.left)
+            check_deadline(self.left)
             before = len(found)
             for cell in cells:
                 if cell and all(rule.admits(self.states[rule], kind, cell[0]) for rule in coarse):
@@ -203,7 +219,9 @@ class _Filling:
                             return found
         return found
 
-    def _next_of(self, cell: deque[int], kind: int, fits: Array, rules: list[Rule]) -> int | None:
+    def _next_of(
+        self, cell: deque[int], kind: int, fits: Array, rules: list[PlacementRule]
+    ) -> int | None:
         for _ in range(len(cell)):
             node = cell.popleft()
             against = [rule for rule in rules if not rule.admits(self.states[rule], kind, node)]
@@ -212,12 +230,12 @@ class _Filling:
                 if fits[node]:
                     (cell.append if self.levels[kind] else cell.appendleft)(node)
                 return node
-            if all(isinstance(rule, Spread) for rule in against):
+            if all(isinstance(rule, SpreadRule) for rule in against):
                 cell.append(node)
         return None
 
 
-def _by_domain(nodes: Array, rule: Apart, pods: Array) -> Array:
+def _sort_by_domain(nodes: Array, rule: AntiAffinityRule, pods: Array) -> Array:
     """One domain after the other; first those that cost nothing, since friends are there."""
     of = rule.topologies[0].of[nodes]
     _, first, inverse = np.unique(of, return_index=True, return_inverse=True)
@@ -225,12 +243,12 @@ def _by_domain(nodes: Array, rule: Apart, pods: Array) -> Array:
     return np.asarray(nodes[np.lexsort((first[inverse], costs))])
 
 
-def packed(pods: int, fits: Array) -> Array:
+def pack_counts(pods: int, fits: Array) -> Array:
     """How many of the pods each node gets when they are filled one after the other."""
     return np.asarray(np.clip(pods - (np.cumsum(fits) - fits), 0, fits))
 
 
-def _levelled(pods: int, fits: Array, roomy: Array) -> Array:
+def _level_counts(pods: int, fits: Array, roomy: Array) -> Array:
     """The same when each gets its share, and those with most room the rest."""
     places = int(fits.sum())
     if places <= pods:

@@ -7,20 +7,20 @@ from __future__ import annotations
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deadline import Left, go_on
-from wavetank.invariants.feasibility.deciders.rules import Array
+from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deciders.constraints import Array
 
-ROWS_MAX = 60_000
+MAX_PARTIAL_PATTERNS = 60_000
 """So many part-filled nodes are kept at most on the way to the best pattern."""
 
 
-def times(weights: Array, room: Array, most: Array | int) -> Array:
+def max_copies(weights: Array, room: Array, most: Array | int) -> Array:
     """How often a pod fits into each room, and at ``most``; resources are the last axis."""
     fits = np.where(weights > 0, room // np.maximum(weights, 1), 2**40)
     return np.asarray(np.minimum(fits.min(axis=-1), most))
 
 
-def thinned(patterns: Array, dice: np.random.Generator) -> Array:
+def thin_patterns(patterns: Array, dice: np.random.Generator) -> Array:
     """The patterns, each with a few pods taken out; some are emptied."""
     pods = np.maximum(patterns.sum(axis=1), 1)
     part = np.minimum(dice.choice([1.5, 2.5, 4, 8, np.inf], len(pods)) / pods, 1)
@@ -30,14 +30,14 @@ def thinned(patterns: Array, dice: np.random.Generator) -> Array:
     return found
 
 
-def filled(
+def fill_patterns(
     patterns: Array,
     room: Array,
     most: Array,
     weights: Array,
     prices: Array,
     dice: np.random.Generator,
-    left: Left,
+    left: TimeLeft,
 ) -> Array:
     """Each pattern filled up, within its row of ``room`` and ``most``.
 
@@ -51,7 +51,7 @@ def filled(
     dear, squares = prices.astype(np.float32), np.square(weights.T.astype(float))
     fits, has = (now < most) & (prices > 0), worth.copy()
     while len(rows):
-        go_on(left)
+        check_deadline(left)
         for resource, asked in enumerate(weights.T):
             fits &= asked <= free[:, resource, None]
         is_open = fits.any(axis=1)
@@ -64,7 +64,7 @@ def filled(
         shares = np.einsum("nr,rk->nk", np.maximum(free, 0.5) ** -2.0, squares).astype(np.float32)
         kinds = (fits * liked / np.sqrt(shares + 1e-20)).argmax(axis=1)
         wanted = most[rows, kinds] - now[rows, kinds]
-        pods = np.clip(times(weights[kinds], free, 4 * wanted) // 4, 1, wanted)
+        pods = np.clip(max_copies(weights[kinds], free, 4 * wanted) // 4, 1, wanted)
         now[rows, kinds] += pods
         has[rows] += pods * prices[kinds]
         free -= pods[:, None] * weights[kinds]
@@ -73,7 +73,7 @@ def filled(
 
 
 def best_pattern(
-    room: Array, most: Array, weights: Array, prices: Array, known: Array, left: Left
+    room: Array, most: Array, weights: Array, prices: Array, known: Array, left: TimeLeft
 ) -> Array | None:
     """A pattern that no other is worth more than, at whole prices; None where it takes too much.
 
@@ -89,9 +89,9 @@ def best_pattern(
     yields = prices[kinds, None] / np.maximum(weights[kinds] @ mixes, 1e-60)
     free, worth, ways = room[None, :], np.zeros(1, np.int64), []
     for at, kind in enumerate(kinds, 1):
-        go_on(left)
-        choices = times(weights[kind], free, most[kind]) + 1
-        if choices.sum() > 4 * ROWS_MAX or len(free) > ROWS_MAX:
+        check_deadline(left)
+        choices = max_copies(weights[kind], free, most[kind]) + 1
+        if choices.sum() > 4 * MAX_PARTIAL_PATTERNS or len(free) > MAX_PARTIAL_PATTERNS:
             return None
         source = np.repeat(np.arange(len(free)), choices)
         pods = np.arange(len(source)) - (np.cumsum(choices) - choices)[source]

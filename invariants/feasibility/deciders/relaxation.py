@@ -10,78 +10,86 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deadline import Left, go_on
-from wavetank.invariants.feasibility.deciders.encoding import Encoding, Pairs, Row
-from wavetank.invariants.feasibility.deciders.instance import Instance, Refuted, classes_of
-from wavetank.invariants.feasibility.deciders.linear import Program
-from wavetank.invariants.feasibility.deciders.rules import Array, Limit
+from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deciders.constraints import Array, CapacityLimit
+from wavetank.invariants.feasibility.deciders.encoding import (
+    ConstraintRow,
+    PairVariables,
+    Z3Encoding,
+)
+from wavetank.invariants.feasibility.deciders.instance import (
+    ProblemInstance,
+    Refutation,
+    equivalence_classes,
+)
+from wavetank.invariants.feasibility.deciders.linear_program import LinearProgram
 
-FOR_Z3 = 600
+MAX_Z3_ONLY_PAIRS = 600
 """Pairs of a kind of pod and a kind of node up to which z3 alone is asked."""
 
-PAIRS_MAX = 20_000
+MAX_RELAXATION_PAIRS = 20_000
 """Kinds of node are told apart as long as there are no more pairs than this."""
 
-WHOLE = 2**100
+PRICE_SCALE = 2**100
 """The price 1, as an integer."""
 
 
-def relax(instance: Instance, left: Left) -> Refuted | None:
+def refute_by_relaxation(instance: ProblemInstance, left: TimeLeft) -> Refutation | None:
     """Kinds that cannot be placed even in fractions."""
-    pairs = Pairs(instance, _kinds_of_node(instance, left), left)
-    if len(pairs.most) > FOR_Z3:
-        refuted = by_prices(pairs, left)
-        is_linear = all(isinstance(rule, Limit) for rule in instance.rules)
-        if refuted or is_linear or len(pairs.most) > 10 * FOR_Z3:
+    pairs = PairVariables(instance, _node_classes(instance, left), left)
+    if len(pairs.most) > MAX_Z3_ONLY_PAIRS:
+        refuted = refute_by_dual_prices(pairs, left)
+        is_linear = all(isinstance(rule, CapacityLimit) for rule in instance.rules)
+        if refuted or is_linear or len(pairs.most) > 10 * MAX_Z3_ONLY_PAIRS:
             return refuted
-    return Encoding(pairs, "Real", left).refuted(left)
+    return Z3Encoding(pairs, "Real", left).refuted(left)
 
 
-def _kinds_of_node(instance: Instance, left: Left) -> Array:
+def _node_classes(instance: ProblemInstance, left: TimeLeft) -> Array:
     """By who may go there, by zone, by what they have at all, by how much: while it is cheap."""
     zones = (t.of for rule in instance.rules for t in rule.topologies if not t.is_fine)
     rooms = [limit.room for limit in instance.limits if limit.resource]
     features = (*instance.allowed, *zones, *(room > 0 for room in rooms), *rooms)
     found = np.zeros(instance.nodes, np.int64)
     for feature in {id(each): each for each in features}.values():
-        go_on(left)
-        finer = classes_of((found, feature), instance.nodes)
-        if (finer.max(initial=0) + 1) * len(instance.kinds) <= PAIRS_MAX:
+        check_deadline(left)
+        finer = equivalence_classes((found, feature), instance.nodes)
+        if (finer.max(initial=0) + 1) * len(instance.kinds) <= MAX_RELAXATION_PAIRS:
             found = finer
     return found
 
 
-def _most_pods(pairs: Pairs, rows: Sequence[Row]) -> Program:
+def _build_max_pods_program(pairs: PairVariables, rows: Sequence[ConstraintRow]) -> LinearProgram:
     """A column for each pair; a row for each kind, then the ``rows``, each scaled to 1."""
     kinds, column = len(pairs.of_kind), {pair: number for number, pair in enumerate(pairs.most)}
     entries = [(number, pair[0], 1.0) for pair, number in column.items()]
     for at, (terms, room) in enumerate(rows, kinds):
         entries += [(column[pair], at, weight / max(room, 1)) for weight, pair in terms]
     lower = np.full(kinds + len(rows), -np.inf)
-    program = Program(lower, np.append(pairs.instance.needed, np.ones(len(rows))))
+    program = LinearProgram(lower, np.append(pairs.instance.needed, np.ones(len(rows))))
     columns, at_rows, values = np.array(entries).reshape(-1, 3).T
     most = np.array(list(pairs.most.values()))
     program.add(np.full(len(column), -1), columns, at_rows, values, most)
     return program
 
 
-def by_prices(pairs: Pairs, left: Left) -> Refuted | None:
+def refute_by_dual_prices(pairs: PairVariables, left: TimeLeft) -> Refutation | None:
     """At any prices, what is placed is worth no more than the room plus what it underpays."""
     instance = pairs.instance
     rows = [row for limit in instance.limits for _, row in pairs.rows(limit)]
-    _, prices = _most_pods(pairs, rows).solve(left)
+    _, prices = _build_max_pods_program(pairs, rows).solve(left)
     worth = {
-        kind: int((1 + prices[kind]) * WHOLE)
+        kind: int((1 + prices[kind]) * PRICE_SCALE)
         for kind in instance.kinds
         if instance.needed[kind] and 1 + prices[kind] > 1e-9
     }
     unpaid = {pair: worth.get(pair[0], 0) for pair in pairs.most}
     bound = 0
     for (terms, room), of_all in zip(rows, prices[len(instance.kinds) :], strict=True):
-        price = int(max(-of_all, 0.0) * WHOLE) // max(room, 1)
+        price = int(max(-of_all, 0.0) * PRICE_SCALE) // max(room, 1)
         bound += price * room
         for weight, pair in terms:
             unpaid[pair] -= price * weight
     bound += sum(max(rest, 0) * pairs.most[pair] for pair, rest in unpaid.items())
     asked = sum(each * instance.needed[kind] for kind, each in worth.items())
-    return Refuted(worth, bound) if asked > bound else None
+    return Refutation(worth, bound) if asked > bound else None

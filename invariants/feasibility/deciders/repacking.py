@@ -15,54 +15,68 @@ from math import gcd
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on, share
-from wavetank.invariants.feasibility.deciders.encoding import Solver, weighed
-from wavetank.invariants.feasibility.deciders.greedy import is_plain, place_greedily
-from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, Refuted, classes_of
-from wavetank.invariants.feasibility.deciders.patterns import Packing, fill
-from wavetank.invariants.feasibility.deciders.rules import Array, Topology
+from wavetank.invariants.feasibility.deadline import (
+    OutOfTime,
+    TimeLeft,
+    check_deadline,
+    share_of_deadline,
+)
+from wavetank.invariants.feasibility.deciders.column_generation import Packing, pack_by_patterns
+from wavetank.invariants.feasibility.deciders.constraints import Array, Topology
+from wavetank.invariants.feasibility.deciders.encoding import Z3Solver, smt_weighted_sum
+from wavetank.invariants.feasibility.deciders.greedy import is_per_node_limit, place_greedily
+from wavetank.invariants.feasibility.deciders.instance import (
+    PlacementPlan,
+    ProblemInstance,
+    Refutation,
+    equivalence_classes,
+)
 
-CELLS_MAX = 20_000_000
+MAX_TABLE_CELLS = 20_000_000
 """Kinds times nodes that are held as a table at most."""
 
-ROWS_MAX = 1_500
+MAX_PROGRAM_ROWS = 1_500
 """Kinds of pod and of node together up to which one linear program is made of all."""
 
-PARTS = (300, 24, 300, 4, 80, 10)
+SUBSET_SIZES = (300, 24, 300, 4, 80, 10)
 """Nodes that are packed anew together, in turn; the fewest by z3."""
 
 
-def by_patterns(instance: Instance, left: Left) -> Plan | Refuted | None:
+def repack_all_nodes(
+    instance: ProblemInstance, left: TimeLeft
+) -> PlacementPlan | Refutation | None:
     """All nodes at once."""
-    moving = _Moving.of(instance, left)
-    if moving is None or moving.packing.classes().max() + len(moving.cells) > ROWS_MAX:
+    moving = _Repacking.of(instance, left)
+    if moving is None or moving.packing.classes().max() + len(moving.cells) > MAX_PROGRAM_ROWS:
         return None
-    is_all = all(map(is_plain, instance.rules))
-    found = fill(moving.packing, moving.placed, np.random.default_rng(0), left, refutes=is_all)
-    return found if isinstance(found, Refuted) else moving.plan(found)
+    is_all = all(map(is_per_node_limit, instance.rules))
+    found = pack_by_patterns(
+        moving.packing, moving.placed, np.random.default_rng(0), left, refutes=is_all
+    )
+    return found if isinstance(found, Refutation) else moving.plan(found)
 
 
-def by_sums_alone(instance: Instance, left: Left) -> Refuted | None:
+def refute_by_node_limits(instance: ProblemInstance, left: TimeLeft) -> Refutation | None:
     """Whether patterns refute it even without the rules that they do not know."""
     plain = copy(instance)
-    plain.rules = list(filter(is_plain, instance.rules))
-    plain.rules_of = [list(filter(is_plain, own)) for own in instance.rules_of]
-    found = place_greedily(plain, left) or by_patterns(plain, left)
-    return found if isinstance(found, Refuted) else None
+    plain.rules = list(filter(is_per_node_limit, instance.rules))
+    plain.rules_of = [list(filter(is_per_node_limit, own)) for own in instance.rules_of]
+    found = place_greedily(plain, left) or repack_all_nodes(plain, left)
+    return found if isinstance(found, Refutation) else None
 
 
-def by_parts(instance: Instance, left: Left) -> Plan | None:
+def repack_node_subsets(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
     """Some nodes at a time, those with room to spare more often, while there is time."""
-    moving = _Moving.of(instance, left)
+    moving = _Repacking.of(instance, left)
     if moving is None:
         return None
     packing, placed, dice = moving.packing, moving.placed, np.random.default_rng(1)
     out, free = packing.out(placed), packing.room - placed @ packing.weights
-    left = share(left, 0.97)
+    left = share_of_deadline(left, 0.97)
     for turn in count():
         if not out.any() or left() <= 0:
             break
-        size = PARTS[turn % len(PARTS)]
+        size = SUBSET_SIZES[turn % len(SUBSET_SIZES)]
         spare = free @ packing.scarcity + 1e-9
         helps = packing.most[:, dice.choice(np.flatnonzero(out))] > 0
         odds = (spare / spare.mean() + 0.5) * (0.2 + helps / max(helps.mean(), 1e-9))
@@ -72,26 +86,28 @@ def by_parts(instance: Instance, left: Left) -> Plan | None:
         if not more.any():
             continue
         part, at = packing.part(nodes, pods), np.ix_(nodes, np.flatnonzero(pods))
-        if size == min(PARTS):
-            found: Array | Refuted = _exactly(part, placed[at], share(left, 1, 0.05))
+        if size == min(SUBSET_SIZES):
+            found: Array | Refutation = _add_pod_with_z3(
+                part, placed[at], share_of_deadline(left, 1, 0.05)
+            )
         else:
-            found = fill(part, placed[at], dice, left)
-        assert not isinstance(found, Refuted)
+            found = pack_by_patterns(part, placed[at], dice, left)
+        assert not isinstance(found, Refutation)
         out[pods > 0] += (placed[at] - found).sum(axis=0)
         placed[at], free[nodes] = found, part.room - found @ part.weights
     return moving.plan(placed)
 
 
-def _exactly(part: Packing, placed: Array, left: Left) -> Array:
+def _add_pod_with_z3(part: Packing, placed: Array, left: TimeLeft) -> Array:
     """With one pod more, if z3 finds a way."""
     pairs = {(k, n): int(part.most[n, k]) for n, k in np.argwhere(part.most).tolist()}
-    solver = Solver(pairs, "Int")
+    solver = Z3Solver(pairs, "Int")
     for kind, (least, most) in enumerate(zip(placed.sum(axis=0), part.pods, strict=True)):
-        solver.add(f"(<= {least} {weighed((1, p) for p in pairs if p[0] == kind)} {most})")
+        solver.add(f"(<= {least} {smt_weighted_sum((1, p) for p in pairs if p[0] == kind)} {most})")
     for (node, resource), room in np.ndenumerate(part.room):
-        asked = weighed((part.weights[p[0], resource], p) for p in pairs if p[1] == node)
+        asked = smt_weighted_sum((part.weights[p[0], resource], p) for p in pairs if p[1] == node)
         solver.add(f"(<= {asked} {room})")
-    solver.add(f"(> {weighed((1, pair) for pair in pairs)} {placed.sum()})")
+    solver.add(f"(> {smt_weighted_sum((1, pair) for pair in pairs)} {placed.sum()})")
     with suppress(OutOfTime):
         if solver.holds(left):
             placed = placed * 0
@@ -100,11 +116,11 @@ def _exactly(part: Packing, placed: Array, left: Left) -> Array:
     return placed
 
 
-class _Moving:
+class _Repacking:
     """The plan to go on from, as a ``packing`` whose kinds are ``cells``: a kind, and its nodes."""
 
     @classmethod
-    def of(cls, instance: Instance, left: Left) -> _Moving | None:
+    def of(cls, instance: ProblemInstance, left: TimeLeft) -> _Repacking | None:
         if instance.start is None or any(each.room.dtype == object for each in instance.limits):
             return None
         used: dict[int, list[Array]] = defaultdict(list)
@@ -113,8 +129,8 @@ class _Moving:
         cells: list[tuple[int, Array]] = []
         known: dict[tuple[Topology, ...], Array] = {}
         for kind in instance.kinds:
-            go_on(left)
-            rules = [rule for rule in instance.rules_of[kind] if not is_plain(rule)]
+            check_deadline(left)
+            rules = [rule for rule in instance.rules_of[kind] if not is_per_node_limit(rule)]
             over = tuple(each for rule in rules for each in rule.topologies)
             if not rules:
                 cells.append((kind, instance.allowed[kind]))
@@ -122,25 +138,31 @@ class _Moving:
                 used[kind] and all(r.topologies for r in rules) and not any(t.is_fine for t in over)
             ):
                 if over not in known:
-                    known[over] = classes_of((each.of for each in over), instance.nodes)
+                    known[over] = equivalence_classes((each.of for each in over), instance.nodes)
                 of = known[over]
                 cells += [(kind, of == cell) for cell in np.unique(of[np.concatenate(used[kind])])]
-            if len(cells) * instance.nodes > CELLS_MAX:
+            if len(cells) * instance.nodes > MAX_TABLE_CELLS:
                 return None
         return cls(instance, instance.start, cells, left)
 
     def __init__(
-        self, instance: Instance, start: Plan, cells: list[tuple[int, Array]], left: Left
+        self,
+        instance: ProblemInstance,
+        start: PlacementPlan,
+        cells: list[tuple[int, Array]],
+        left: TimeLeft,
     ) -> None:
         self.instance, self.start, self.cells = instance, start, cells
         self.columns: dict[int, list[int]] = defaultdict(list)
         for column, (kind, _) in enumerate(cells):
             self.columns[kind].append(column)
-        self.plain = [kind for kind in self.columns if all(map(is_plain, instance.rules_of[kind]))]
+        self.plain = [
+            kind for kind in self.columns if all(map(is_per_node_limit, instance.rules_of[kind]))
+        ]
         states = {rule: rule.start() for rule in instance.rules}
         self.placed = np.zeros((instance.nodes, len(cells)), np.int64)
         for kind, nodes, counts in start:
-            go_on(left)
+            check_deadline(left)
             for column in self.columns.get(kind, ()):
                 np.add.at(self.placed[:, column], nodes, counts * cells[column][1][nodes])
             for rule in () if kind in self.columns else instance.rules_of[kind]:
@@ -149,11 +171,11 @@ class _Moving:
         for kind in self.plain:
             pods[self.columns[kind]] = instance.needed[kind]
         for column, (kind, cell) in enumerate(cells):
-            go_on(left)
+            check_deadline(left)
             most[:, column] = instance.fits(kind, states) * cell
         weights, rooms = [], []
         for limit in instance.limits:
-            if is_plain(limit) and (limit.resource or len(limit.roles) > 1):
+            if is_per_node_limit(limit) and (limit.resource or len(limit.roles) > 1):
                 asked = np.array([limit.roles.get(kind, 0) for kind, _ in cells])
                 if unit := gcd(*asked.tolist()):
                     weights.append(asked // unit)
@@ -164,14 +186,14 @@ class _Moving:
         full = (pods * 1.0 @ by_kind / free) ** 4 + 1e-9
         self.packing = Packing(pods, by_kind, room, most, full / full.sum() * len(room) / free)
 
-    def plan(self, placed: Array) -> Plan | None:
+    def plan(self, placed: Array) -> PlacementPlan | None:
         """The plan, if all are placed. Else it is kept to go on from, where its order holds."""
         out, plain = self.packing.out(placed), set(self.plain)
         if any(self.cells[column][0] not in plain for column in np.flatnonzero(out)):
             return None
         every = np.arange(len(placed))
         new: dict[int, Array] = {}
-        plan: Plan = []
+        plan: PlacementPlan = []
         for kind, nodes, counts in self.start:
             if kind not in self.columns:
                 plan.append((kind, nodes, counts))

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
 
-from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import always, eventually, history
 from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
@@ -35,6 +34,7 @@ from wavetank.invariants.kube.oracle.rollouts import resolve_percentage
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
 from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.kube.oracle.status_updates import find_status_mismatches, status_update_of
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import store_prefix
@@ -102,7 +102,7 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
             if never_ready and surges and most:
                 most += 1  # the old pod stays until the new one is ready, which is never
             if not fewest <= len(node_pods) <= most:
-                count = counted(len(node_pods), "pod")
+                count = format_count(len(node_pods), "pod")
                 yield f"DaemonSet {key_of(owner)} has {count} for node {name}, not {most}"
             for pod in node_pods:
                 if rolls and [c.image for c in pod.spec.containers] != images:

@@ -14,7 +14,6 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit, rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
@@ -39,7 +38,8 @@ from wavetank.invariants.kube.oracle.status_updates import (
     find_status_mismatches,
     status_update_of,
 )
-from wavetank.invariants.selection import selects
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import Condition, controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -87,7 +87,7 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
             yield f"its new ReplicaSet has {count} of {deployment.spec.replicas} replicas"
         for rs in owned:
             if rs not in new and rs.spec.replicas:
-                replicas = counted(rs.spec.replicas, "replica")
+                replicas = format_count(rs.spec.replicas, "replica")
                 yield f"old ReplicaSet {key_of(rs)} still has {replicas}"
 
 
@@ -479,7 +479,7 @@ def a_stuck_rollout_is_told(plane: ControlPlane) -> Iterator[str]:
 
 def _selected_pods(plane: ControlPlane, owner: Any) -> list[Pod]:
     pods = (pod for pod in plane.objects(Pod.kind) if not is_terminal(pod))
-    return [pod for pod in pods if selects(owner.spec.selector, pod.metadata.labels)]
+    return [pod for pod in pods if selector_matches(owner.spec.selector, pod.metadata.labels)]
 
 
 def _ready_after_scaling(plane: ControlPlane, deployment: Deployment) -> int:

@@ -23,7 +23,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_active_for,
     is_ready,
 )
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
@@ -119,7 +119,7 @@ def _event_concerns(event: WatchEvent, key: str, rs: Any) -> bool:
     return key in (_replica_set_key(event.obj), _replica_set_key(event.old)) or (
         _is_new_orphan(event)
         and metadata.namespace == rs.metadata.namespace
-        and selects(rs.spec.selector, metadata.labels)
+        and selector_matches(rs.spec.selector, metadata.labels)
     )
 
 
@@ -232,7 +232,7 @@ def _related_pod_nodes(view: View, rs: ReplicaSet) -> list[str]:
         pod.spec.node_name
         for pod in view.list(Pod, rs.metadata.namespace)
         if is_active(pod)
-        and any(selects(each.spec.selector, pod.metadata.labels) for each in siblings)
+        and any(selector_matches(each.spec.selector, pod.metadata.labels) for each in siblings)
     ]
 
 

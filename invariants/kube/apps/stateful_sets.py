@@ -28,7 +28,7 @@ from wavetank.invariants.kube.oracle.status_updates import (
     status_update_of,
 )
 from wavetank.invariants.kube.oracle.volumes import claim_keys
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
@@ -166,7 +166,9 @@ def stateful_pods_come_and_go_in_order(nothing: None, seen: Asked) -> Generator[
     elif seen.request.kind == Pod.kind:
         number = _ordinal(seen.request.key)
         owned = seen.view.managed_by(Pod, owner.metadata.uid)
-        selected = [pod for pod in owned if selects(owner.spec.selector, pod.metadata.labels)]
+        selected = [
+            pod for pod in owned if selector_matches(owner.spec.selector, pod.metadata.labels)
+        ]
         higher = [each for each, pod in pods.items() if each > number and pod in selected]
         if higher and number >= first + owner.spec.replicas:
             yield f"{seen.sentence()}, though {owner.metadata.name}-{max(higher)} is still there"

@@ -26,7 +26,7 @@ from wavetank.invariants.kube.autoscaling.scaling_rules import (
 )
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
@@ -248,7 +248,9 @@ def _apply_behavior(state: ScalingHistory, entries: tuple[Recommendation, ...], 
 
 def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     uid, spec, current = state.scaler.metadata.uid, state.scaler.spec, target.spec.replicas
-    pods = tuple(pod for pod in state.pods if selects(target.spec.selector, pod.metadata.labels))
+    pods = tuple(
+        pod for pod in state.pods if selector_matches(target.spec.selector, pod.metadata.labels)
+    )
     earlier = state.entries.get(uid, (Recommendation(state.now, current, current),)) or ()
     state = evolve(state, entries=state.entries.set(uid, earlier), pods=pods, had=current)
     bounded = current and max(spec.min_replicas, min(spec.max_replicas, current))

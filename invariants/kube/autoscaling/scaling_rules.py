@@ -14,7 +14,7 @@ from attrs import frozen
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
-from wavetank.invariants.operations.runs import an_apply_takes_no_pod_away
+from wavetank.invariants.operations.workload_lifecycle import an_apply_takes_no_pod_away
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod

@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS, created_dependent
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.batch import CronJob
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -77,7 +77,9 @@ def what_is_made_is_as_its_owner_says(nothing: None, seen: Asked) -> Generator[s
     labels = template.metadata.labels.items()
     if not labels <= metadata.labels.items():
         yield f"{prefix}: it lacks labels of its template"
-    if not isinstance(owner, CronJob) and not selects(owner.spec.selector, metadata.labels):
+    if not isinstance(owner, CronJob) and not selector_matches(
+        owner.spec.selector, metadata.labels
+    ):
         yield f"{prefix}: {owner.kind} {seen.key} does not select it"
 
 
@@ -148,10 +150,12 @@ def only_orphans_are_taken_in(nothing: None, seen: Asked) -> Iterator[str]:
     owner = view.get(reference.kind, f"{cached.metadata.namespace}/{reference.name}")
     if owner is None or is_deleting(owner):
         yield f"{seen.sentence()} for {reference.name}, which is elsewhere or on its way out"
-    elif new is None and selects(owner.spec.selector, cached.metadata.labels):
+    elif new is None and selector_matches(owner.spec.selector, cached.metadata.labels):
         yield f"{seen.sentence()}: {reference.name} selects it, and lets it go"
     elif new and (
-        old or is_deleting(cached) or not selects(owner.spec.selector, cached.metadata.labels)
+        old
+        or is_deleting(cached)
+        or not selector_matches(owner.spec.selector, cached.metadata.labels)
     ):
         yield f"{seen.sentence()}: it is not for {reference.name} to take in"
 
@@ -255,4 +259,4 @@ def _selects_object(owner: Any, obj: Any) -> bool:
         name, _, number = obj.metadata.name.rpartition("-")
         if name != owner.metadata.name or not number.isdecimal():
             return False
-    return selects(owner.spec.selector, obj.metadata.labels)
+    return selector_matches(owner.spec.selector, obj.metadata.labels)

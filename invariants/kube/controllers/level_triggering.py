@@ -18,7 +18,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.daemon_sets import may_have_missed_node_update
 from wavetank.invariants.kube.oracle.idleness import is_idle
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
-from wavetank.invariants.own.alone import started_anew
+from wavetank.invariants.own.trial_restart import run_trial_restart
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -102,7 +102,7 @@ def a_restart_finds_nothing_undone(
             and is_idle(before, each)
             and all(name != each.name for name, _ in asleep)
         ):
-            changes = started_anew(each, before, turns=1).changes
+            changes = run_trial_restart(each, before, turns=1).changes
             for seen in changes[:1] if all(c.kind != UNWATCHED_KIND for c in changes) else ():
                 if _is_missed_upstream(before, each.name, seen):
                     continue

@@ -15,7 +15,7 @@ from attrs import frozen
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import SERVER_ERROR
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.apiserver.requests import Delete, Finalize, Request, UpdateStatus
@@ -162,7 +162,7 @@ def _selects_pod(obj: Any, pod: Pod) -> bool:
         return False
     if isinstance(obj, Service):
         return bool(selector) and all(labels.get(key) == value for key, value in selector.items())
-    return selects(selector, labels)
+    return selector_matches(selector, labels)
 
 
 @transition(

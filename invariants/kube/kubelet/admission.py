@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.containers import is_static
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests, total_requests
 from wavetank.invariants.kube.oracle.state import machines
-from wavetank.invariants.selection import node_is_wanted, stands
+from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import Taint
@@ -129,7 +129,9 @@ def kubelets_refuse_what_does_not_fit(
             required = None if pod.spec.affinity is None else pod.spec.affinity.node
             if has_read_node or node is None:
                 continue
-            if node_is_wanted(pod.spec.node_selector, required, node.metadata.labels, seen.node):
+            if matches_node_affinity(
+                pod.spec.node_selector, required, node.metadata.labels, seen.node
+            ):
                 yield f"{seen.sentence()}, though the node has the labels that the pod asks for"
         elif seen.reason.startswith(OUT_OF_RESOURCE_PREFIX) and seen.uid not in without_room:
             cached = {each.metadata.uid: each for each in _cached_live_pods(before, seen.node)}
@@ -169,7 +171,7 @@ def a_node_takes_what_it_has_room_for(
         taint = Taint("node.kubernetes.io/memory-pressure", effect="NoSchedule")
         tolerates_pressure = bool(conditions - {"Ready"}) and (
             any(map(pod_requests(pod).get, ("cpu", "memory")))
-            or any(stands(each, taint) for each in pod.spec.tolerations)
+            or any(tolerates_taint(each, taint) for each in pod.spec.tolerations)
         )
         is_blocked = pod.spec.priority < CRITICAL_PRIORITY and (
             "DiskPressure" in conditions

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
-from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import SERVICE_ACCOUNT_CONTROLLER
 from wavetank.invariants.kube.oracle.state import all_objects
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
@@ -43,7 +43,7 @@ def a_deleted_namespace_goes(plane: ControlPlane) -> Iterator[str]:
         inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
         others = [each for each in namespace.spec.finalizers if each != "kubernetes"]
         if not others and not any(obj.metadata.finalizers for obj in inside):
-            yield f"the namespace {name} is still there, with {counted(len(inside), 'object')}"
+            yield f"the namespace {name} is still there, with {format_count(len(inside), 'object')}"
 
 
 @transition(

@@ -16,7 +16,7 @@ from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.kube.oracle.state import stored_keys
-from wavetank.invariants.selection import stands
+from wavetank.invariants.selection import tolerates_taint
 from wavetank.model.api.coordination import NODE_LEASES, Lease
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -105,7 +105,7 @@ def _toleration_seconds(pod: Pod, taints: Iterable[Taint]) -> int | None:
     """Return the seconds for which the pod tolerates all these taints, or None for forever."""
     found = []
     for taint in taints:
-        first = next((each for each in pod.spec.tolerations if stands(each, taint)), None)
+        first = next((each for each in pod.spec.tolerations if tolerates_taint(each, taint)), None)
         if first is None:
             found.append(
                 DEFAULT_TOLERATION_SECONDS if taint.key in CONDITION_TAINTS.values() else 0

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.kube.oracle.rollouts import resolve_percentage
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -24,7 +24,7 @@ def pods_covered_by(budget: PodDisruptionBudget, pods: Iterable[Pod]) -> list[Po
         pod
         for pod in pods
         if pod.metadata.namespace == budget.metadata.namespace
-        and selects(budget.spec.selector, pod.metadata.labels)
+        and selector_matches(budget.spec.selector, pod.metadata.labels)
     ]
 
 

@@ -10,14 +10,18 @@ from collections.abc import Callable, Mapping, Sequence
 
 from wavetank.invariants.feasibility.problem import (
     PodGroup,
-    domain,
+    counts_for_spread,
     host_ports_of,
-    spread_counts,
+    is_spread_node,
     spreads_of,
-    spreads_over,
+    topology_domain,
 )
 from wavetank.invariants.kube.oracle.pods import is_active, pod_requests, total_requests
-from wavetank.invariants.selection import first_against, node_is_wanted, selects
+from wavetank.invariants.selection import (
+    find_untolerated_taint,
+    matches_node_affinity,
+    selector_matches,
+)
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.codec import decode
 from wavetank.model.api.node import Node
@@ -49,7 +53,7 @@ def _has_untolerated_taint(
     pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
 ) -> bool:
     taints = (*node.spec.taints, *((UNSCHEDULABLE_TAINT,) if node.spec.unschedulable else ()))
-    return first_against(taints, pod.spec.tolerations) is not None
+    return find_untolerated_taint(taints, pod.spec.tolerations) is not None
 
 
 def _violates_node_affinity(
@@ -57,7 +61,7 @@ def _violates_node_affinity(
 ) -> bool:
     required = None if pod.spec.affinity is None else pod.spec.affinity.node
     labels, name = node.metadata.labels, node.metadata.name
-    return not node_is_wanted(pod.spec.node_selector, required, labels, name)
+    return not matches_node_affinity(pod.spec.node_selector, required, labels, name)
 
 
 def _lacks_resources(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods) -> bool:
@@ -79,12 +83,12 @@ def _term_matches(term: PodAffinityTerm, owner: Pod, other: Pod) -> bool:
     namespaces = term.namespaces or (
         (owner.metadata.namespace,) if namespace_selector is None else ()
     )
-    if namespace not in namespaces and not selects(
+    if namespace not in namespaces and not selector_matches(
         namespace_selector, {"kubernetes.io/metadata.name": namespace}
     ):
         return False
     owner_labels, labels = owner.metadata.labels, other.metadata.labels
-    return selects(term.label_selector, labels) and all(
+    return selector_matches(term.label_selector, labels) and all(
         (labels.get(key) == owner_labels[key]) == is_same
         for field, is_same in (("matchLabelKeys", True), ("mismatchLabelKeys", False))
         for key in term.rest.get(field) or ()
@@ -165,16 +169,18 @@ def _violates_topology_spread(
     meta = pod.metadata
     group = PodGroup(meta.name, 1, meta.namespace, meta.labels, pod.spec)
     eligible = [
-        each for each in nodes.values() if all(domain(each, s.topology_key) for s in spreads)
+        each
+        for each in nodes.values()
+        if all(topology_domain(each, s.topology_key) for s in spreads)
     ]
     for spread in spreads:
-        here = domain(node, spread.topology_key)
+        here = topology_domain(node, spread.topology_key)
         if here is None:
             return True
         domains = {
-            each.metadata.name: domain(each, spread.topology_key)
+            each.metadata.name: topology_domain(each, spread.topology_key)
             for each in eligible
-            if spreads_over(spread, group, each)
+            if is_spread_node(spread, group, each)
         }
         matches = dict.fromkeys(domains.values(), 0)
         for other, name in placed:
@@ -182,12 +188,12 @@ def _violates_topology_spread(
             if (
                 name in domains
                 and is_active(other)
-                and spread_counts(spread, namespace, labels, group)
+                and counts_for_spread(spread, namespace, labels, group)
             ):
                 matches[domains[name]] += 1
         lacks_domains = spread.min_domains is not None and len(matches) < spread.min_domains
         least = 0 if lacks_domains else min(matches.values(), default=0)
-        itself = spread_counts(spread, meta.namespace, meta.labels, group)
+        itself = counts_for_spread(spread, meta.namespace, meta.labels, group)
         if matches.get(here, 0) + itself - least > spread.max_skew:
             return True
     return False

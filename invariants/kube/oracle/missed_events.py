@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import was_fault_injected
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Notified, ReconcileBegan
@@ -96,7 +96,7 @@ def _sets_missing_an_orphan(plane: ControlPlane, seen: Notified) -> Iterator[tup
             continue
         if controller_of(pod) is None and controller_of(old) is None:
             for rs in plane.objects("ReplicaSet"):
-                if selects(rs.spec.selector, pod.metadata.labels):
+                if selector_matches(rs.spec.selector, pod.metadata.labels):
                     yield REPLICA_SET_CONTROLLER, key_of(rs)
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, TypeVar
 
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of
@@ -37,13 +37,14 @@ Obj = TypeVar("Obj")
 def selected_dependents(view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
     """Return the cached objects of this kind that the owner controls and still selects."""
     found: list[Any] = [*view.managed_by(kind, owner.metadata.uid)]
-    return [obj for obj in found if selects(owner.spec.selector, obj.metadata.labels)]
+    return [obj for obj in found if selector_matches(owner.spec.selector, obj.metadata.labels)]
 
 
 def has_orphans(view: View, owner: Any, kind: type[Any]) -> bool:
     """Return whether the owner selects a cached orphan, which it may have just adopted."""
     return any(
-        selects(owner.spec.selector, obj.metadata.labels) for obj in view.managed_by(kind, ORPHANS)
+        selector_matches(owner.spec.selector, obj.metadata.labels)
+        for obj in view.managed_by(kind, ORPHANS)
     )
 
 

@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.invariants.feasibility.problem import requests_of
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.frozen_map import FrozenMap
@@ -32,7 +32,7 @@ def is_active_for(owner: Any, pod: Pod) -> bool:
 
     An owner releases a pod that no longer matches, and does not count it.
     """
-    return is_active(pod) and selects(owner.spec.selector, pod.metadata.labels)
+    return is_active(pod) and selector_matches(owner.spec.selector, pod.metadata.labels)
 
 
 def is_ready(pod: Pod) -> bool:

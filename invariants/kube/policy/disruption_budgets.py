@@ -20,7 +20,7 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
 )
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import stored_keys
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -278,7 +278,7 @@ def evictions_are_not_forgotten(
             pod = after.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
             if name in kept or pod is None or is_deleting(pod) or now - at >= DELETION_TIMEOUT:
                 continue
-            is_selected = selects(seen.obj.spec.selector, pod.metadata.labels)
+            is_selected = selector_matches(seen.obj.spec.selector, pod.metadata.labels)
             if is_selected and key_of(pod) in paid and pod.metadata.creation_timestamp <= at:
                 yield f"{seen.sentence()}, and forgets that {name} was evicted {now - at} s ago"
 

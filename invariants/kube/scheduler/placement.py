@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
-from wavetank.invariants.feasibility import Feasible, feasible, problem_of
+from wavetank.invariants.feasibility import Feasible, build_problem, decide_feasibility
 from wavetank.invariants.feasibility.solve import first_fit
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
@@ -323,7 +323,7 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
         nodes = plane.objects("Node")
         if len(filter_nodes_by_volumes(plane, pod, nodes)) < len(nodes):
             continue  # the solver does not model volumes
-        problem = problem_of(nodes, [*running, pod], whole=True)
+        problem = build_problem(nodes, [*running, pod], whole=True)
         answer = first_fit(problem)
         if answer is not None:
             (_, node), *_ = answer.assignment
@@ -371,7 +371,7 @@ def what_is_bound_is_a_placement(
     open_nodes = [
         evolve(node, spec=evolve(node.spec, unschedulable=False, taints=())) for node in nodes
     ]
-    answer = feasible(problem_of(open_nodes, bound))
+    answer = decide_feasibility(build_problem(open_nodes, bound))
     if not isinstance(answer, Feasible):
         reasons = getattr(answer, "reasons", (getattr(answer, "why", ""),))
         yield f"the {len(bound)} pods that are bound cannot be placed: {'; '.join(reasons)}"

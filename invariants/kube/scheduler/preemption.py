@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
     scheduling_decision,
 )
 from wavetank.invariants.kube.oracle.state import processes
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -354,7 +354,9 @@ def preemption_keeps_within_budgets(nothing: None, seen: MakesRoom) -> Generator
         return
     victims = [pod for pod in (seen.view.get(Pod, key) for key in seen.victims) if pod is not None]
     for budget in seen.view.list(PodDisruptionBudget):
-        selected = [pod for pod in victims if selects(budget.spec.selector, pod.metadata.labels)]
+        selected = [
+            pod for pod in victims if selector_matches(budget.spec.selector, pod.metadata.labels)
+        ]
         spare = budget.status.disruptions_allowed
         if len(pods_covered_by(budget, selected)) > spare:
             yield f"{seen.sentence()}, though budget {key_of(budget)} can spare {spare}"

@@ -18,7 +18,7 @@ from wavetank.invariants.kube.oracle.scheduling import needs_scheduling
 from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.kube.scheduler.placement import find_conflict
 from wavetank.invariants.kube.scheduler.preemption import LOOP_THRESHOLD
-from wavetank.invariants.selection import selects
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -47,7 +47,9 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
         return
     for spread in dict.fromkeys(c for pod in pods for c in pod.spec.topology_spread_constraints):
         domain = {n.metadata.name: n.metadata.labels.get(spread.topology_key) for n in nodes}
-        matching = (pod for pod in pods if selects(spread.label_selector, pod.metadata.labels))
+        matching = (
+            pod for pod in pods if selector_matches(spread.label_selector, pod.metadata.labels)
+        )
         per_domain = Counter(domain.get(pod.spec.node_name) for pod in matching)
         layout = {each: per_domain[each] for each in domain.values() if each is not None}
         if layout and max(layout.values()) - min(layout.values()) > spread.max_skew:
@@ -104,7 +106,7 @@ def _overfull_domains(view: View) -> Iterator[list[Pod]]:
                     for each in pods
                     if domain_of.get(each.spec.node_name) == domain
                     and each.metadata.namespace == pod.metadata.namespace
-                    and selects(spread.label_selector, each.metadata.labels)
+                    and selector_matches(spread.label_selector, each.metadata.labels)
                 ]
                 for domain in dict.fromkeys(domain_of.values())
                 if domain is not None

@@ -15,16 +15,16 @@ import pytest
 import wavetank.cli.hunt
 from tests.cli.regressions.terminal import ROOT, Printed, Wavetank, saved
 from wavetank.cli import main
-from wavetank.hunts.hunt import Progress
+from wavetank.hunts.hunt import HuntProgress
 
 # Nothing that is found is lost.
 
 
 @contextmanager
-def interrupted_while_shrinking(hunted: str) -> Iterator[Callable[[Progress], None]]:
+def interrupted_while_shrinking(hunted: str) -> Iterator[Callable[[HuntProgress], None]]:
     """Ctrl-C at the first thing that shrinking has to say."""
 
-    def update(now: Progress) -> None:
+    def update(now: HuntProgress) -> None:
         if now.doing.startswith("shrinking"):
             raise KeyboardInterrupt
 
@@ -47,10 +47,10 @@ def test_an_interrupt_while_shrinking_tells_and_saves(
 
 
 @contextmanager
-def terminated_while_shrinking(hunted: str) -> Iterator[Callable[[Progress], None]]:
+def terminated_while_shrinking(hunted: str) -> Iterator[Callable[[HuntProgress], None]]:
     """The time of a CI job is up at the first thing that shrinking has to say."""
 
-    def update(now: Progress) -> None:
+    def update(now: HuntProgress) -> None:
         if now.doing.startswith("shrinking"):
             os.kill(os.getpid(), signal.SIGTERM)
 
@@ -71,10 +71,10 @@ def test_the_end_of_a_job_while_shrinking_tells_and_saves(
 
 
 @contextmanager
-def interrupted_at_once(hunted: str) -> Iterator[Callable[[Progress], None]]:
+def interrupted_at_once(hunted: str) -> Iterator[Callable[[HuntProgress], None]]:
     """Ctrl-C before anything is found."""
 
-    def update(now: Progress) -> None:
+    def update(now: HuntProgress) -> None:
         raise KeyboardInterrupt
 
     yield update

@@ -18,7 +18,12 @@ from wavetank.conform.raft_trace.read import parse_trace
 from wavetank.conform.raft_trace.record import Plan, record
 from wavetank.conform.raft_trace.tracer import Dialect
 from wavetank.conform.raft_trace.validate import Assumptions, dialect_of, validate
-from wavetank.conform.raft_trace.verdict import Outcome, Verdict, describe, summary
+from wavetank.conform.raft_trace.verdict import (
+    TraceResult,
+    TraceStatus,
+    describe_result,
+    format_summary,
+)
 from wavetank.conform.raft_trace.write import as_lines
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.defect import Defect, Replacement
@@ -72,7 +77,7 @@ PLANS = {
 def test_a_trace_of_the_model_is_explained(name: str, seed: int) -> None:
     plan = evolve(PLANS[name], seed=seed, actions=1200)
     verdict = validate(trace(plan), "t")
-    assert verdict.outcome is Outcome.EXPLAINED, "\n".join(describe(verdict))
+    assert verdict.outcome is TraceStatus.EXPLAINED, "\n".join(describe_result(verdict))
     assert verdict.explained == verdict.events
 
 
@@ -111,7 +116,7 @@ def test_the_dialect_is_recognised() -> None:
 def test_an_older_tracer_writes_one_replicate_for_an_append() -> None:
     for seed in range(4):
         verdict = validate(trace(Plan(seed=seed, dialect=Dialect(one_replicate=True))), "t")
-        assert verdict.outcome is Outcome.EXPLAINED, "\n".join(describe(verdict))
+        assert verdict.outcome is TraceStatus.EXPLAINED, "\n".join(describe_result(verdict))
 
 
 # -- one field changed ----------------------------------------------------------------------------
@@ -145,7 +150,7 @@ def test_a_changed_state_is_refused_where_it_is(name: str) -> None:
         corrupted = list(events)
         corrupted[position] = CHANGES[name](events[position])
         verdict = validate(corrupted, "t")
-        assert verdict.outcome is Outcome.NOT_EXPLAINED
+        assert verdict.outcome is TraceStatus.NOT_EXPLAINED
         assert verdict.explained == position, verdict.event
         assert verdict.event is corrupted[position]
 
@@ -164,7 +169,7 @@ def test_a_changed_message_is_refused_where_it_is(field: str) -> None:
         corrupted = list(events)
         corrupted[position] = evolve(events[position], message=changed)
         verdict = validate(corrupted, "t")
-        assert verdict.outcome is Outcome.NOT_EXPLAINED
+        assert verdict.outcome is TraceStatus.NOT_EXPLAINED
         assert verdict.event is corrupted[position]
 
 
@@ -204,7 +209,7 @@ def test_a_missing_event_is_noticed_at_the_next_of_its_node(name: str) -> None:
     position = first(events, name)
     expected = events[following(events, position)]
     verdict = validate([*events[:position], *events[position + 1 :]], "t")
-    assert verdict.outcome is Outcome.NOT_EXPLAINED
+    assert verdict.outcome is TraceStatus.NOT_EXPLAINED
     assert verdict.event is expected
 
 
@@ -213,7 +218,7 @@ def test_without_its_ready_a_message_cannot_arrive() -> None:
     asked = first(events, "SendRequestVoteRequest")
     ready = first(events, "Ready", asked, node=events[asked].node)
     verdict = validate([*events[:ready], *events[ready + 1 :]], "t")
-    assert verdict.outcome is Outcome.NOT_EXPLAINED
+    assert verdict.outcome is TraceStatus.NOT_EXPLAINED
     assert verdict.event is not None
     # The candidate counts its own vote, or somebody hears of it, before it was let out.
     assert verdict.event.message is not None
@@ -228,7 +233,7 @@ def test_swapped_events_of_a_node_are_refused_at_the_first() -> None:
     swapped = list(events)
     swapped[position], swapped[then] = events[then], events[position]
     verdict = validate(swapped, "t")
-    assert verdict.outcome is Outcome.NOT_EXPLAINED
+    assert verdict.outcome is TraceStatus.NOT_EXPLAINED
     assert verdict.explained == position
     assert verdict.event is events[then]
 
@@ -239,17 +244,17 @@ def test_the_other_state_is_told() -> None:
     event = events[position]
     events[position] = evolve(event, commit=event.commit + 2)
     verdict = validate(events, "t")
-    text = list(describe(verdict))
+    text = list(describe_result(verdict))
     assert text[0] == f"t:{position + 1}: not explained: no possible state writes this"
     assert f"commit {event.commit + 2} logged; possible: {event.commit}" in "\n".join(text)
-    assert summary(verdict).startswith(
+    assert format_summary(verdict).startswith(
         f"t: not explained: {position} of {len(events)} events explained, 3 nodes, at most "
     )
 
 
 def test_a_bound_on_the_states_makes_it_undecided() -> None:
     verdict = validate(trace(Plan(seed=2)), "t", Assumptions(states=2))
-    assert verdict.outcome is Outcome.UNDECIDED
+    assert verdict.outcome is TraceStatus.UNDECIDED
     assert "more than 2" in verdict.why
 
 
@@ -259,16 +264,16 @@ def test_a_trace_that_begins_in_the_middle_is_refused_only_where_it_is_known() -
     at = first(whole, "InitState", 40)
     node = whole[at].node
     verdict = validate([event for event in whole[at:] if event.node == node][:3], "t")
-    assert verdict.outcome is Outcome.EXPLAINED
+    assert verdict.outcome is TraceStatus.EXPLAINED
     verdict = validate([event for event in whole[at:] if event.node == node], "t")
-    assert verdict.outcome is Outcome.UNDECIDED
+    assert verdict.outcome is TraceStatus.UNDECIDED
     assert "begins with a log" in verdict.why
 
 
 def test_a_node_that_never_started_does_nothing() -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
     verdict = validate([event for event in events if event.name != "InitState"], "t")
-    assert verdict.outcome is Outcome.NOT_EXPLAINED
+    assert verdict.outcome is TraceStatus.NOT_EXPLAINED
     assert verdict.explained == 0
     assert verdict.why == "node 1 has not started"
 
@@ -341,20 +346,20 @@ DEFECTS = {
 }
 
 
-def refused(found: Defect, plan: Plan) -> Verdict | None:
+def refused(found: Defect, plan: Plan) -> TraceResult | None:
     """The verdict on a trace of the model with the defect, by the model without it."""
     with put_back(found):
         events = recorded(plan)
     verdict = validate(events, "t")
-    assert verdict.outcome is not Outcome.UNDECIDED
-    return verdict if verdict.outcome is Outcome.NOT_EXPLAINED else None
+    assert verdict.outcome is not TraceStatus.UNDECIDED
+    return verdict if verdict.outcome is TraceStatus.NOT_EXPLAINED else None
 
 
 @pytest.mark.parametrize("name", DEFECTS)
 def test_a_broken_rule_is_found_at_the_event_that_breaks_it(name: str) -> None:
     found, names, fields = DEFECTS[name]
     often = (("change_conf", 3.0),) if name == "learners count" else BUSY
-    violations: list[Verdict] = []
+    violations: list[TraceResult] = []
     for seed in range(60):
         verdict = refused(found, Plan(seed=seed, actions=1500, often=often))
         violations.extend([verdict] if verdict is not None else [])
@@ -363,8 +368,8 @@ def test_a_broken_rule_is_found_at_the_event_that_breaks_it(name: str) -> None:
     assert violations
     for verdict in violations:
         assert verdict.event is not None
-        assert verdict.event.name in names, "\n".join(describe(verdict))
-        text = "\n".join(describe(verdict))
+        assert verdict.event.name in names, "\n".join(describe_result(verdict))
+        text = "\n".join(describe_result(verdict))
         assert all(f" {field} " in text for field in fields)
 
 

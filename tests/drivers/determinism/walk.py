@@ -3,7 +3,7 @@
 import json
 from random import Random
 
-from wavetank.drivers.random_walk import episodes
+from wavetank.drivers.random_walk import generate_episodes
 from wavetank.invariants.checker import Checker
 from wavetank.model.digest import digest
 from wavetank.worlds import layer_named, world_names
@@ -14,7 +14,7 @@ EPISODES = 6
 def ends(name: str) -> list[str]:
     """The digests of the worlds at the end of the first few episodes of seed 0."""
     layer = layer_named(name)
-    walks = episodes(layer, layer.config(), Checker.of(layer, ()), Random(0))
+    walks = generate_episodes(layer, layer.config(), Checker.of(layer, ()), Random(0))
     return [digest(next(walks).world) for _ in range(EPISODES)]
 
 

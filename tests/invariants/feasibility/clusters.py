@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator
 from random import Random
 from typing import Any
 
-from wavetank.invariants.feasibility import Problem
+from wavetank.invariants.feasibility import PlacementProblem
 from wavetank.inventory.demand import Wanted
 from wavetank.manifests import Manifests
 from wavetank.model.api.objects import decode_object
@@ -140,7 +140,7 @@ def spec_of(app: str, dice: Random, filters: Collection[str]) -> dict[str, Any]:
     return spec
 
 
-def problem(objects: list[Any]) -> Problem:
+def problem(objects: list[Any]) -> PlacementProblem:
     manifests = Manifests(tuple(objects))
     return Wanted(manifests, manifests.of_kind("Node")).problem
 

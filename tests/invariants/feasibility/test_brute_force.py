@@ -25,30 +25,30 @@ from tests.invariants.feasibility.clusters import (
 )
 from wavetank.checks.placing.confirm import confirm
 from wavetank.invariants.feasibility import (
-    Budget,
+    DisruptionBudget,
     Feasible,
     Infeasible,
+    PlacementStep,
     Rollout,
-    Step,
-    after_losing,
-    during_drain,
-    during_rollouts,
-    feasible,
-    with_preemption,
+    check_drain,
+    check_node_loss,
+    check_rollouts,
+    check_with_preemption,
+    decide_feasibility,
 )
-from wavetank.invariants.feasibility.changes import cordoned, without_nodes
-from wavetank.invariants.feasibility.check import Placing
-from wavetank.invariants.feasibility.deadline import unlimited, within
-from wavetank.invariants.feasibility.deciders.chain import by_group
-from wavetank.invariants.feasibility.deciders.counting import count
+from wavetank.invariants.feasibility.deadline import no_deadline, start_deadline
+from wavetank.invariants.feasibility.deciders.chain import decode_plan
+from wavetank.invariants.feasibility.deciders.counting import refute_by_counting
 from wavetank.invariants.feasibility.deciders.exact import solve_exactly
-from wavetank.invariants.feasibility.deciders.filters import Filters
+from wavetank.invariants.feasibility.deciders.filters import FilterConstraints
 from wavetank.invariants.feasibility.deciders.greedy import place_greedily
-from wavetank.invariants.feasibility.deciders.instance import Instance, Refuted
-from wavetank.invariants.feasibility.deciders.integers import by_integers
-from wavetank.invariants.feasibility.deciders.relaxation import relax
-from wavetank.invariants.feasibility.deciders.repacking import by_patterns
-from wavetank.invariants.feasibility.words import demand_reason
+from wavetank.invariants.feasibility.deciders.instance import ProblemInstance, Refutation
+from wavetank.invariants.feasibility.deciders.integer_program import solve_integer_program
+from wavetank.invariants.feasibility.deciders.relaxation import refute_by_relaxation
+from wavetank.invariants.feasibility.deciders.repacking import repack_all_nodes
+from wavetank.invariants.feasibility.messages import format_demand
+from wavetank.invariants.feasibility.placement_checker import PlacementChecker
+from wavetank.invariants.feasibility.transforms import cordon_nodes, without_nodes
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.evolve import evolve
@@ -71,17 +71,29 @@ def test_each_filter_means_the_same_to_z3_to_each_decider_and_to_the_checker(nam
     for seed in range(12 * TIMES):
         objects = cluster(seed, () if name == "mixed" else (name,))
         truth, asked = can_be_placed(objects), problem(objects)
-        filters = Filters(asked, unlimited)
-        instance = Instance(filters, filters.groups, filters.reasons, unlimited)
-        for decider in (count, place_greedily, relax, by_patterns, solve_exactly):
-            found = decider(instance, within(60))
+        filters = FilterConstraints(asked, no_deadline)
+        instance = ProblemInstance(filters, filters.groups, filters.reasons, no_deadline)
+        for decider in (
+            refute_by_counting,
+            place_greedily,
+            refute_by_relaxation,
+            repack_all_nodes,
+            solve_exactly,
+        ):
+            found = decider(instance, start_deadline(60))
             if found is not None or decider is solve_exactly:
-                assert isinstance(found, list if truth else Refuted), (seed, decider.__name__)
+                assert isinstance(found, list if truth else Refutation), (seed, decider.__name__)
         instance.best = []
-        if truth and seed % 3 == 0 and (plan := by_integers(instance, within(60))):
-            steps = [Step(asked.groups[g], *where) for g, *where in by_group(instance, plan)]
-            assert Placing(asked).take(steps) is None, seed
-        placing, snapshot = Placing(asked), snapshot_of_objects(objects)
+        if (
+            truth
+            and seed % 3 == 0
+            and (plan := solve_integer_program(instance, start_deadline(60)))
+        ):
+            steps = [
+                PlacementStep(asked.groups[g], *where) for g, *where in decode_plan(instance, plan)
+            ]
+            assert PlacementChecker(asked).take(steps) is None, seed
+        placing, snapshot = PlacementChecker(asked), snapshot_of_objects(objects)
         for group in asked.groups:
             pod = next(p for p in pods(objects, "") if p.metadata.labels == group.labels)
             ours = [bool(placing.objection(group, info.name)) for info in snapshot.nodes]
@@ -94,18 +106,20 @@ def test_a_placement_passes_the_scheduler_and_no_reason_can_be_left_out() -> Non
     for seed in range(100, 100 + 25 * TIMES):
         objects = cluster(seed, waiting=5)
         asked = problem(objects)
-        answer: Any = feasible(asked)
+        answer: Any = decide_feasibility(asked)
         if agrees(answer, can_be_placed(objects), seed):
-            assert confirm(asked, answer.steps, unlimited) == len(answer.steps)
+            assert confirm(asked, answer.steps, no_deadline) == len(answer.steps)
             continue
         assert answer.minimal
         assert answer.stay_out <= min(len(pods(each, "")) for each in reachable(objects)), seed
-        filters = Filters(asked, unlimited)
+        filters = FilterConstraints(asked, no_deadline)
         for without in (None, *answer.reasons):
             rest = set(answer.reasons) - {without}
-            wanted = [g for g, group in filters.groups.items() if demand_reason(group) in rest]
-            found = solve_exactly(Instance(filters, wanted, rest, unlimited), within(60))
-            assert isinstance(found, Refuted) == (without is None), (seed, without)
+            wanted = [g for g, group in filters.groups.items() if format_demand(group) in rest]
+            found = solve_exactly(
+                ProblemInstance(filters, wanted, rest, no_deadline), start_deadline(60)
+            )
+            assert isinstance(found, Refutation) == (without is None), (seed, without)
 
 
 def emptied(objects: list[Any], *names: str) -> list[Any]:
@@ -125,7 +139,7 @@ def test_losses(lose: Any) -> None:
             for lost in (zones if lose == ZONE else combinations(nodes, lose))
             if (names := frozenset(node.metadata.name for node in lost))
         }
-        outcome = after_losing(problem(objects), lose)
+        outcome = check_node_loss(problem(objects), lose)
         seen.add(holds := agrees(outcome.answer, all(truths.values()), seed))
         assert outcome.cases == len(truths) if holds else not truths[frozenset(outcome.nodes)]
     assert seen == {True, False}
@@ -135,15 +149,17 @@ def test_the_short_cuts_through_losses_pass_over_no_case_that_fails() -> None:
     for seed in range(8 * TIMES):
         asked, lose = problem(cluster(seed, waiting=seed % 3, more=5)), 1 + seed % 2
         losses = combinations((room.name for room in asked.nodes), lose)
-        each = (feasible(without_nodes(asked, names), explain=False) for names in losses)
-        agrees(after_losing(asked, lose).answer, all(isinstance(a, Feasible) for a in each), seed)
+        each = (decide_feasibility(without_nodes(asked, names), explain=False) for names in losses)
+        agrees(
+            check_node_loss(asked, lose).answer, all(isinstance(a, Feasible) for a in each), seed
+        )
 
 
 def test_drains_with_a_budget_of_one() -> None:
     seen = set()
     for seed in range(20 * TIMES):
         first, *rest = (obj for obj in cluster(seed, waiting=0) if not is_deleting(obj))
-        objects = [cordoned(problem([first]), ["n0"]).nodes[0].node, *rest]
+        objects = [cordon_nodes(problem([first]), ["n0"]).nodes[0].node, *rest]
         old = {pod.metadata.name for pod in pods(objects, "n0")}
 
         def after(now: list[Any], old: set[str] = old) -> Iterator[list[Any]]:
@@ -160,11 +176,11 @@ def test_drains_with_a_budget_of_one() -> None:
             for each in reachable(objects, after)
         )
         asked = problem([first, *rest])
-        answer: Any = during_drain(
-            asked, ["n0"], [Budget("b", "default", LabelSelector(), 1)]
+        answer: Any = check_drain(
+            asked, ["n0"], [DisruptionBudget("b", "default", LabelSelector(), 1)]
         ).answer
         seen.add(agrees(answer, truth, seed))
-        confirm(cordoned(asked, ["n0"]), answer.steps if truth else (), unlimited)
+        confirm(cordon_nodes(asked, ["n0"]), answer.steps if truth else (), no_deadline)
     assert seen == {True, False}
 
 
@@ -198,9 +214,9 @@ def test_rollouts_to_another_template(surge: int, unavailable: int) -> None:
         replicas = sum(pod.metadata.labels["app"] == "a" for pod in every)
         group = attrs.evolve(group, name="new", count=replicas)
         rollout, asked = Rollout("a", APP_A, group, surge, unavailable), problem(objects)
-        answer: Any = during_rollouts(asked, [rollout]).answer
+        answer: Any = check_rollouts(asked, [rollout]).answer
         seen.add(truth := agrees(answer, rolls_out(objects, new, rollout), seed))
-        confirm(asked, answer.steps if truth else (), unlimited)
+        confirm(asked, answer.steps if truth else (), no_deadline)
     assert seen == {True, False}
 
 
@@ -232,9 +248,9 @@ def test_preemption() -> None:
         objects = [obj for obj in objects if not is_deleting(obj)]
         as_it_is, asked = can_be_placed(objects), problem(objects)
         truth = as_it_is or any(not pods(each, "") for each in reachable(objects, preemptions))
-        answer: Any = with_preemption(asked).answer
+        answer: Any = check_with_preemption(asked).answer
         if agrees(answer, truth, seed):
-            confirm(asked, answer.steps, unlimited)
+            confirm(asked, answer.steps, no_deadline)
             assert as_it_is == all(step.count > 0 for step in answer.steps)
         seen.add((as_it_is, truth))
     assert len(seen) == 3
@@ -248,4 +264,4 @@ def test_losses_with_preemption() -> None:
             can_be_placed(rest) or any(not pods(each, "") for each in reachable(rest, preemptions))
             for rest in (emptied(but(objects, node), node.metadata.name) for node in nodes)
         )
-        agrees(after_losing(problem(objects), 1, preempt=True).answer, truth, seed)
+        agrees(check_node_loss(problem(objects), 1, preempt=True).answer, truth, seed)

@@ -10,7 +10,7 @@ import yaml
 
 from tests.invariants.feasibility.clusters import HOST, REQUIRED, ZONE, problem
 from wavetank.cli import main
-from wavetank.invariants.feasibility.grouping import shape_of
+from wavetank.invariants.feasibility.grouping import scheduling_shape
 from wavetank.manifests import read_manifests
 from wavetank.manifests.dump import read_dump
 from wavetank.support.errors import BadInput
@@ -249,7 +249,9 @@ def test_a_dump_is_read_as_the_ordinary_reader_reads_it(form: str, tmp_path: Pat
     def seen(manifests: Any) -> Any:
         asked = problem(manifests.objects)
         running = [
-            (r.node, r.free, p.name, shape_of(p.group)) for r in asked.nodes for p in r.running
+            (r.node, r.free, p.name, scheduling_shape(p.group))
+            for r in asked.nodes
+            for p in r.running
         ]
         return asked.groups, running, manifests.skipped
 

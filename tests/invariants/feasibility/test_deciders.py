@@ -11,34 +11,34 @@ from tests.invariants.feasibility.test_feasibility import HOST, further, group, 
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
-    Problem,
-    Step,
+    PlacementProblem,
+    PlacementStep,
     Undecided,
-    after_losing,
-    feasible,
+    check_node_loss,
+    decide_feasibility,
 )
-from wavetank.invariants.feasibility.changes import after
-from wavetank.invariants.feasibility.deadline import unlimited
+from wavetank.invariants.feasibility.deadline import no_deadline
 from wavetank.invariants.feasibility.deciders import chain, relaxation
 from wavetank.invariants.feasibility.deciders.knapsack import best_pattern
+from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
 from wavetank.model.api.selectors import LabelSelector
 
 
-def packing(nodes: int, cpu: int, *sizes: tuple[int, int]) -> Problem:
+def packing(nodes: int, cpu: int, *sizes: tuple[int, int]) -> PlacementProblem:
     groups = [group(f"g{size}", pods, size) for pods, size in sizes]
     return whole([node(f"n{i}", cpu, zone="ab"[i % 2]) for i in range(nodes)], groups)
 
 
-def exactly_full(times: int) -> Problem:
+def exactly_full(times: int) -> PlacementProblem:
     """50 + 50, 40 + 30 + 30 and 36 + 32 + 32, so many times: no greed finds that."""
     sizes = ((2, 50), (1, 40), (1, 36), (2, 32), (2, 30))
     return packing(3 * times, 100, *((pods * times, size) for pods, size in sizes))
 
 
 def only(monkeypatch: pytest.MonkeyPatch, *names: str) -> None:
-    kept = {each.name: chain.Decider(each.name, each.decide) for each in chain.CHAIN[::-1]}
-    monkeypatch.setattr(chain, "CHAIN", tuple(kept[name] for name in names))
+    kept = {each.name: chain.Decider(each.name, each.decide) for each in chain.DECIDER_CHAIN[::-1]}
+    monkeypatch.setattr(chain, "DECIDER_CHAIN", tuple(kept[name] for name in names))
 
 
 @pytest.mark.parametrize(
@@ -50,7 +50,7 @@ def only(monkeypatch: pytest.MonkeyPatch, *names: str) -> None:
     ],
 )
 def test_counting_says_it_in_a_sentence(sizes: Any, summary: str, out: int) -> None:
-    answer: Any = feasible(packing(200, 100, *sizes))
+    answer: Any = decide_feasibility(packing(200, 100, *sizes))
     assert (answer.by, answer.summary, answer.stay_out, answer.minimal) == (
         "counting",
         summary,
@@ -65,15 +65,15 @@ def test_enemies_need_nodes_of_their_own(nodes: int) -> None:
     one, other = problem.groups
     away = PodAffinity((PodAffinityTerm(LabelSelector(other.labels), HOST),))
     one = evolve(one, count=59, spec=evolve(one.spec, affinity=Affinity(None, None, away)))
-    answer: Any = feasible(evolve(problem, groups=(one, evolve(other, count=59))))
+    answer: Any = decide_feasibility(evolve(problem, groups=(one, evolve(other, count=59))))
     assert answer.by == "greedy" if nodes == 60 else "need 60 nodes, and have 59" in answer.summary
 
 
 @pytest.mark.parametrize("for_z3", [0, 600])
 def test_the_relaxation_sees_who_can_only_use_the_large_nodes(monkeypatch, for_z3: int) -> None:
-    monkeypatch.setattr(relaxation, "FOR_Z3", for_z3)
+    monkeypatch.setattr(relaxation, "MAX_Z3_ONLY_PAIRS", for_z3)
     nodes = [node(f"n{i}", 100 if i % 2 else 9) for i in range(40)]
-    answer: Any = feasible(
+    answer: Any = decide_feasibility(
         whole(nodes, [group("a", 21, 50), group("b", 100, 10), group("c", 1, 1)])
     )
     assert (answer.by, len(answer.reasons), answer.minimal) == ("relaxation", 3, True)
@@ -84,7 +84,7 @@ def test_the_relaxation_sees_who_can_only_use_the_large_nodes(monkeypatch, for_z
 )
 def test_nodes_are_filled_to_the_brim(monkeypatch, name: str, times: int) -> None:
     only(monkeypatch, "greedy", name)
-    answer = feasible(exactly_full(times))
+    answer = decide_feasibility(exactly_full(times))
     assert isinstance(answer, Feasible)
     assert answer.by == name
 
@@ -94,12 +94,12 @@ def test_patterns_keep_a_spread_over_zones() -> None:
     spread = further("g50", 1, spread="zone").spec.topology_spread_constraints
     first, *others = problem.groups
     first = evolve(first, spec=evolve(first.spec, topology_spread_constraints=spread))
-    answer: Any = feasible(evolve(problem, groups=(first, *others)))
+    answer: Any = decide_feasibility(evolve(problem, groups=(first, *others)))
     assert (type(answer), answer.by) == (Feasible, "patterns")
 
 
 def test_patterns_refute_what_would_fit_as_a_liquid() -> None:
-    answer: Any = feasible(packing(100, 100, (60, 70), (90, 40)))
+    answer: Any = decide_feasibility(packing(100, 100, (60, 70), (90, 40)))
     assert (type(answer), answer.by, answer.minimal) == (Infeasible, "patterns", True)
 
 
@@ -110,53 +110,59 @@ def test_no_pattern_is_worth_more_than_the_best() -> None:
         weights, prices = dice.integers(0, 8, (4, 2)), dice.integers(0, 30, 4)
         every = np.array(list(product(*(range(each + 1) for each in most))))
         every = every[(every @ weights <= room).all(axis=1)]
-        best = best_pattern(room, most, weights, prices, dice.choice(every), unlimited)
+        best = best_pattern(room, most, weights, prices, dice.choice(every), no_deadline)
         assert best.tolist() in every.tolist()
         assert best @ prices == (every @ prices).max()
 
 
 def test_undecided_says_how_many_fit(monkeypatch) -> None:
     only(monkeypatch, "greedy")
-    answer = feasible(exactly_full(10))
+    answer = decide_feasibility(exactly_full(10))
     assert isinstance(answer, Undecided)
     assert 60 <= answer.placed < 80
 
 
 def test_a_check_without_an_answer_makes_no_reason_needed(monkeypatch) -> None:
     only(monkeypatch, "counting")
-    answer = feasible(packing(3, 100, (2, 60), (2, 70)))
+    answer = decide_feasibility(packing(3, 100, (2, 60), (2, 70)))
     assert isinstance(answer, Infeasible)
     assert not answer.minimal
 
 
 def test_a_wrong_placement_does_not_pass_the_checker(monkeypatch) -> None:
     crammed = chain.Decider("a bug", lambda *_: [(0, np.array([0]), np.array([3]))])
-    monkeypatch.setattr(chain, "CHAIN", (crammed,))
+    monkeypatch.setattr(chain, "DECIDER_CHAIN", (crammed,))
     with pytest.raises(AssertionError, match="n0 has not enough cpu"):
-        feasible(packing(2, 100, (3, 60)))
+        decide_feasibility(packing(2, 100, (3, 60)))
 
 
 @pytest.mark.parametrize("looks", [0, 5, 20, 60, 150])
 def test_it_ends_when_the_time_is_up_wherever_it_is(looks: int) -> None:
     clock = count()
-    answer = feasible(exactly_full(30), left=lambda: 100.0 * (next(clock) < looks))
+    answer = decide_feasibility(exactly_full(30), left=lambda: 100.0 * (next(clock) < looks))
     assert isinstance(answer, Undecided)
     assert next(clock) < looks + 20
 
 
 def test_amounts_beyond_64_bits_are_exact() -> None:
     large = 2**70
-    assert isinstance(feasible(packing(30, 2 * large, (30, large - 1), (30, large + 1))), Feasible)
-    assert isinstance(feasible(packing(30, 2 * large, (30, large), (30, large + 1))), Infeasible)
+    assert isinstance(
+        decide_feasibility(packing(30, 2 * large, (30, large - 1), (30, large + 1))), Feasible
+    )
+    assert isinstance(
+        decide_feasibility(packing(30, 2 * large, (30, large), (30, large + 1))), Infeasible
+    )
 
 
 def test_spare_places_answer_for_all_losses_at_once() -> None:
     problem = packing(200, 100, (200, 30))
-    running = after(problem, [Step(problem.groups[0], room.name) for room in problem.nodes])
-    outcome: Any = after_losing(running, 5)
+    running = apply_steps(
+        problem, [PlacementStep(problem.groups[0], room.name) for room in problem.nodes]
+    )
+    outcome: Any = check_node_loss(running, 5)
     assert (outcome.answer.by, outcome.cases) == ("spare places", 2_535_650_040)
-    assert isinstance(after_losing(running, 133).answer, Feasible)
-    assert isinstance(after_losing(running, 134).answer, Infeasible)
+    assert isinstance(check_node_loss(running, 133).answer, Feasible)
+    assert isinstance(check_node_loss(running, 134).answer, Infeasible)
 
 
 def test_greed_places_a_chain_of_followers_before_others_take_their_room(monkeypatch) -> None:
@@ -169,4 +175,4 @@ def test_greed_places_a_chain_of_followers_before_others_take_their_room(monkeyp
         return evolve(pods, spec=evolve(pods.spec, affinity=Affinity(None, near)))
 
     groups = (first, follows(second, first), follows(third, second), others)
-    assert isinstance(feasible(evolve(problem, groups=groups)), Feasible)
+    assert isinstance(decide_feasibility(evolve(problem, groups=groups)), Feasible)

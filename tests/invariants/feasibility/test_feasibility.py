@@ -5,11 +5,11 @@ from attrs import evolve
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
+    PlacementProblem,
     PodGroup,
-    Problem,
     Undecided,
-    feasible,
-    problem_of,
+    build_problem,
+    decide_feasibility,
 )
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
 from wavetank.model.api.meta import ObjectMeta
@@ -56,14 +56,14 @@ def group(
 def test_what_first_fit_misses_z3_finds() -> None:
     """Two large pods and three small ones fill two nodes exactly, in one way only."""
     machines = [node("n1", 6), node("n2", 6)]
-    problem = problem_of(machines, (), [group("a", 2, 3), group("b", 3, 2)])
-    assert isinstance(feasible(problem), Feasible)
+    problem = build_problem(machines, (), [group("a", 2, 3), group("b", 3, 2)])
+    assert isinstance(decide_feasibility(problem), Feasible)
 
 
 def test_the_reasons_are_those_that_matter_and_no_others() -> None:
     machines = [node("n1", 4), node("n2", 4, taint="ship")]
-    problem = problem_of(machines, (), [group("web", 2, 1, apart=HOST), group("tiny", 1, 0)])
-    answer = feasible(problem)
+    problem = build_problem(machines, (), [group("web", 2, 1, apart=HOST), group("tiny", 1, 0)])
+    answer = decide_feasibility(problem)
     assert isinstance(answer, Infeasible)
     assert answer.reasons == (
         "2 pods of Deployment web, requesting cpu 1m each, must be placed",
@@ -74,7 +74,7 @@ def test_the_reasons_are_those_that_matter_and_no_others() -> None:
 
 
 def test_a_request_that_no_node_can_hold() -> None:
-    answer = feasible(problem_of([node("n1", 2000)], (), [group("web", 3, 40000)]))
+    answer = decide_feasibility(build_problem([node("n1", 2000)], (), [group("web", 3, 40000)]))
     assert isinstance(answer, Infeasible)
     assert answer.reasons == (
         "3 pods of Deployment web, requesting cpu 40 each, must be placed",
@@ -102,14 +102,14 @@ def further(name: str, count: int, *, port: int = 0, near: str = "", spread: str
     return PodGroup(f"Deployment {name}", count, "default", labels, spec)
 
 
-def whole(machines: list[Node], groups: list[PodGroup]) -> Problem:
+def whole(machines: list[Node], groups: list[PodGroup]) -> PlacementProblem:
     """The problem with every rule of a real scheduler."""
-    return problem_of(machines, (), groups, whole=True)
+    return build_problem(machines, (), groups, whole=True)
 
 
 def test_a_host_port_is_taken_once_on_a_node() -> None:
     machines = [node(f"n{i}", 10) for i in range(3)]
-    answer = feasible(whole(machines, [further("edge", 4, port=443)]))
+    answer = decide_feasibility(whole(machines, [further("edge", 4, port=443)]))
     assert isinstance(answer, Infeasible)
     assert answer.reasons == (
         "4 pods of Deployment edge must be placed",
@@ -122,13 +122,13 @@ def test_on_the_nodes_network_every_port_is_a_host_port() -> None:
     container = Container("c", ports=(ContainerPort(443),))
     spec = evolve(edge.spec, containers=(container,), rest=FrozenMap({"hostNetwork": True}))
     machines = [node(f"n{i}", 10) for i in range(3)]
-    answer = feasible(whole(machines, [evolve(edge, spec=spec)]))
+    answer = decide_feasibility(whole(machines, [evolve(edge, spec=spec)]))
     assert isinstance(answer, Infeasible)
     assert "host port 443/TCP of Deployment edge: one pod on a node" in answer.reasons
 
 
 def test_nobody_can_be_near_to_pods_that_there_are_none_of() -> None:
-    answer = feasible(whole([node("n1", 10)], [further("worker", 2, near="cache")]))
+    answer = decide_feasibility(whole([node("n1", 10)], [further("worker", 2, near="cache")]))
     assert isinstance(answer, Infeasible)
     assert any(reason.startswith("affinity of Deployment worker") for reason in answer.reasons)
 
@@ -141,7 +141,7 @@ def test_all_reasons_are_told_and_not_only_the_first() -> None:
         group("c", 1, 1, zone="x"),
         group("d", 1, 1),
     ]
-    answer = feasible(problem_of(machines, (), wanted))
+    answer = decide_feasibility(build_problem(machines, (), wanted))
     assert isinstance(answer, Infeasible)
     told = [answer.reasons, *answer.further]
     assert [reasons[0].split(",")[0] for reasons in told] == [
@@ -153,7 +153,9 @@ def test_all_reasons_are_told_and_not_only_the_first() -> None:
 
 def test_sums_refute_any_number_of_pods_at_once() -> None:
     machines = [node(f"n{i}", 4000) for i in range(3)]
-    answer = feasible(problem_of(machines, (), [group("web", 10**27, 1), group("db", 1, 1)]))
+    answer = decide_feasibility(
+        build_problem(machines, (), [group("web", 10**27, 1), group("db", 1, 1)])
+    )
     assert isinstance(answer, Infeasible)
     assert len(answer.reasons) == 2, "the small one has no part in it"
 
@@ -162,17 +164,17 @@ def test_a_rule_of_some_pods_does_not_make_all_others_wait_in_line() -> None:
     machines = [node(f"n{i}", 10**6) for i in range(30)]
     machines = [evolve(m, status=NodeStatus(FrozenMap({"pods": 10**5}))) for m in machines]
     many = [group("web", 90_000, 0), group("db", 3, 0, apart=HOST)]
-    assert isinstance(feasible(problem_of(machines, (), many)), Feasible)
+    assert isinstance(decide_feasibility(build_problem(machines, (), many)), Feasible)
 
 
 def test_too_many_pods_to_place_is_said_and_not_tried() -> None:
     roomy = Node(ObjectMeta("big", ""), NodeSpec(), NodeStatus(FrozenMap({"pods": 10**9})))
-    answer = feasible(problem_of([roomy], (), [group("web", 10**8, 0)]))
+    answer = decide_feasibility(build_problem([roomy], (), [group("web", 10**8, 0)]))
     assert isinstance(answer, Undecided)
     assert "100,000,000 pods" in answer.why
 
 
 def test_pods_of_nobody_that_are_alike_are_one_group() -> None:
     pods = [Pod(ObjectMeta(f"p{i}"), PodSpec((Container("c"),))) for i in range(40)]
-    (one,) = problem_of([node("n1", 1)], pods).groups
+    (one,) = build_problem([node("n1", 1)], pods).groups
     assert (one.name, one.count) == ("Pod p0 and 39 like it", 40)

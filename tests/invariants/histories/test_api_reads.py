@@ -14,11 +14,11 @@ from wavetank.api_histories import history_of_run
 from wavetank.cli import main
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.kube.a4_bookmark_ahead_of_events import WITH_READER
-from wavetank.drivers.random_walk import episodes
+from wavetank.drivers.random_walk import generate_episodes
 from wavetank.extensions import invariants_for
 from wavetank.histories.jepsen import History
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.histories.recorded import check
+from wavetank.invariants.histories.offline import check_linearizability
 from wavetank.model.cluster.work import CatchUp, Reconcile, Send
 from wavetank.model.sorts import ProcessName
 from wavetank.model.worlds.full_world import FullConfig
@@ -37,7 +37,9 @@ PROMISES = (
 
 
 def is_linearizable(history: History) -> bool | None:
-    return check(history.operations, history.specification, steps=100_000).linearizable
+    return check_linearizability(
+        history.operations, history.specification, steps=100_000
+    ).linearizable
 
 
 @pytest.mark.parametrize("name", WORLDS)
@@ -46,7 +48,9 @@ def test_reads_of_now_are_linearizable_and_the_others_keep_their_promises(name: 
     checker = Checker.of(layer, [i for i in invariants_for(layer) if i.name in PROMISES])
     assert len(checker.invariants) == len(PROMISES)
     reads = 0
-    for _, run in zip(range(runs), episodes(layer, config, checker, Random(7)), strict=False):
+    for _, run in zip(
+        range(runs), generate_episodes(layer, config, checker, Random(7)), strict=False
+    ):
         assert not run.findings
         history = history_of_run(layer, config, run.actions)
         reads += sum(each.client != "etcd" for each in history.operations)

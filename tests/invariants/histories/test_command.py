@@ -9,7 +9,7 @@ import pytest
 
 from wavetank.cli import main
 from wavetank.histories.jepsen import read_history
-from wavetank.invariants.histories.conflict import conflict
+from wavetank.invariants.histories.conflict import find_minimal_conflict
 
 STALE = """\
 {"process": 0, "type": "invoke", "f": "write", "value": 1}
@@ -46,7 +46,7 @@ def test_a_stale_read_is_shown_with_the_write_that_it_misses(
 def test_without_any_of_them_the_others_can_be_explained(stale: Path) -> None:
     """Had nobody read 1 before, that write might have come late."""
     history = read_history(stale)
-    found = conflict(history.operations, history.specification)
+    found = find_minimal_conflict(history.operations, history.specification)
     assert [(each.called, each.returned) for each in found] == [(3, 4), (5, 6), (7, 8)]
 
 

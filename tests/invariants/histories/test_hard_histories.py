@@ -7,11 +7,11 @@ from random import Random
 import pytest
 
 from wavetank.cli import main
-from wavetank.histories.jepsen import history_of
-from wavetank.invariants.histories import recorded
-from wavetank.invariants.histories.conflict import conflict
-from wavetank.invariants.histories.models import REGISTER, TEXTS
-from wavetank.invariants.histories.recorded import Operation, Specification, check
+from wavetank.histories.jepsen import parse_history
+from wavetank.invariants.histories import offline
+from wavetank.invariants.histories.conflict import find_minimal_conflict
+from wavetank.invariants.histories.offline import Operation, Specification, check_linearizability
+from wavetank.invariants.histories.specifications import REGISTER_SPEC, TEXT_SPEC
 
 
 def at_once(count: int, *then_read: int) -> list[Operation]:
@@ -27,11 +27,11 @@ def at_once(count: int, *then_read: int) -> list[Operation]:
 
 
 def test_the_write_that_ends_first_of_forty_may_be_the_last() -> None:
-    assert check(at_once(40, 0), REGISTER, steps=50_000).linearizable
+    assert check_linearizability(at_once(40, 0), REGISTER_SPEC, steps=50_000).linearizable
 
 
 def test_a_contradiction_among_forty_operations_at_once_is_told_in_a_few() -> None:
-    found = conflict(at_once(20, 3, 7), REGISTER, steps=100_000)
+    found = find_minimal_conflict(at_once(20, 3, 7), REGISTER_SPEC, steps=100_000)
     assert len(found) <= 4
     assert [each.result for each in found[-2:]] == [3, 7]
 
@@ -41,7 +41,7 @@ def test_twenty_appends_at_once_are_ordered_by_what_is_read() -> None:
     text = "".join(f"{n}," for n in reversed(range(20)))
     for read, is_right in ((text, True), (text[3:], False)):
         history = [*appends, Operation("r", 99, 100, ("get",), read)]
-        assert check(history, TEXTS, steps=50_000).linearizable is is_right
+        assert check_linearizability(history, TEXT_SPEC, steps=50_000).linearizable is is_right
 
 
 def _drawn(random: Random) -> Iterator[Operation]:
@@ -64,15 +64,16 @@ def _drawn(random: Random) -> Iterator[Operation]:
 
 
 def test_hints_change_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(recorded, "HARD", 0)
-    plain = Specification(None, REGISTER.apply)
+    monkeypatch.setattr(offline, "HARD_STEPS_PER_OPERATION", 0)
+    plain = Specification(None, REGISTER_SPEC.apply)
     for seed in range(200):
         history = list(_drawn(Random(seed)))
-        verdict = check(history, plain).linearizable
-        assert check(history, REGISTER).linearizable is verdict
+        verdict = check_linearizability(history, plain).linearizable
+        assert check_linearizability(history, REGISTER_SPEC).linearizable is verdict
         if verdict:
             assert all(
-                check(each, plain).linearizable for each in REGISTER.hints.coarser(history, 0)
+                check_linearizability(each, plain).linearizable
+                for each in REGISTER_SPEC.hints.coarser(history, 0)
             )
 
 
@@ -82,8 +83,8 @@ def is_linearizable(form: str, *operations: tuple[str, str, str]) -> bool | None
         for f, asked, told in operations
         for kind, value in (("invoke", asked), ("ok", told))
     )
-    history = history_of("\n".join(lines), "history")
-    return check(history.operations, history.specification).linearizable
+    history = parse_history("\n".join(lines), "history")
+    return check_linearizability(history.operations, history.specification).linearizable
 
 
 EDN = "{:process 0, :type :%s, :f :%s, :value %s, :node {:name #{1}}}"

@@ -4,7 +4,12 @@ from random import Random
 
 import pytest
 
-from wavetank.invariants.histories.along import Explanations, answered, forgotten, invoked
+from wavetank.invariants.histories.online import (
+    LinearizationSet,
+    record_invocation,
+    record_no_effect,
+    record_response,
+)
 
 
 def register(state, request):
@@ -20,12 +25,12 @@ def register(state, request):
 
 def explains(*history) -> bool:
     """Whether a history of ("ask", id, request) and ("answer", id, result) is linearizable."""
-    known = Explanations.of(0)
+    known = LinearizationSet.of(0)
     for what, request_id, value in history:
         if what == "ask":
-            known = invoked(known, request_id, value)
+            known = record_invocation(known, request_id, value)
         else:
-            known = answered(known, request_id, value, register)
+            known = record_response(known, request_id, value, register)
     return bool(known.configurations)
 
 
@@ -76,25 +81,27 @@ def test_a_read_finds_a_write_that_others_have_overwritten_while_it_waited() -> 
 
 
 def test_what_waits_and_changes_nothing_does_not_multiply_the_explanations() -> None:
-    known = Explanations.of(0)
+    known = LinearizationSet.of(0)
     for reader in range(6):
-        known = invoked(known, f"r{reader}", READ)
-        known = invoked(known, f"c{reader}", ("cas", (-1, reader)))
+        known = record_invocation(known, f"r{reader}", READ)
+        known = record_invocation(known, f"c{reader}", ("cas", (-1, reader)))
     for value in range(1, 30):
-        known = answered(invoked(known, "w", ("write", value)), "w", "ok", register)
+        known = record_response(
+            record_invocation(known, "w", ("write", value)), "w", "ok", register
+        )
     assert len(known.configurations) == 1
     for reader in range(6):
-        known = answered(known, f"r{reader}", 5 * reader, register)
-        known = answered(known, f"c{reader}", False, register)
+        known = record_response(known, f"r{reader}", 5 * reader, register)
+        known = record_response(known, f"c{reader}", False, register)
     assert known.configurations
 
 
 def test_orders_that_nobody_could_tell_apart_are_one_explanation() -> None:
     """As of leases that are granted at once: which of them there are counts, not their order."""
-    known = Explanations.of(frozenset())
+    known = LinearizationSet.of(frozenset())
     for lease in "abcdefg":
-        known = invoked(known, lease, lease)
-    known = answered(known, "a", "ok", lambda leases, lease: (leases | {lease}, "ok"))
+        known = record_invocation(known, lease, lease)
+    known = record_response(known, "a", "ok", lambda leases, lease: (leases | {lease}, "ok"))
     assert len(known.configurations) == 2**6
 
 
@@ -149,14 +156,14 @@ def test_the_verdict_is_that_of_trying_every_order() -> None:
     random, broken = Random(7), 0
     for _ in range(2_000):
         history = some_history(random)
-        known, verdicts = Explanations.of(0), []
+        known, verdicts = LinearizationSet.of(0), []
         for what, request_id, value in history:
             if what == "ask":
-                known = invoked(known, request_id, value)
+                known = record_invocation(known, request_id, value)
             elif what == "forget":
-                known = forgotten(known, request_id)
+                known = record_no_effect(known, request_id)
             else:
-                known = answered(known, request_id, value, register)
+                known = record_response(known, request_id, value, register)
             verdicts.append(bool(known.configurations))
         assert verdicts == explained_by_force(history), history
         broken += not verdicts[-1]

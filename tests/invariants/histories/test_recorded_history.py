@@ -14,8 +14,12 @@ from hypothesis import strategies as st
 from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.histories.jepsen import read_history
-from wavetank.invariants.histories.models import REGISTER, TEXTS
-from wavetank.invariants.histories.recorded import Operation, check, first_unexplained
+from wavetank.invariants.histories.offline import (
+    Operation,
+    check_linearizability,
+    find_first_violation,
+)
+from wavetank.invariants.histories.specifications import REGISTER_SPEC, TEXT_SPEC
 from wavetank.support.errors import BadInput
 
 HISTORIES = SHARED / "conformance" / "histories"
@@ -34,7 +38,7 @@ def in_an_order(operations, order) -> bool:
         later = order[place + 1 :]
         if any(o.returned is not None and o.returned < operation.called for o in later):
             return False
-        state, result = REGISTER.apply(state, operation.request)
+        state, result = REGISTER_SPEC.apply(state, operation.request)
         if operation.returned is not None and result != operation.result:
             return False
     done = set(map(id, order))
@@ -76,7 +80,7 @@ def register_histories(draw):
 
 @given(register_histories())
 def test_the_verdict_is_that_of_trying_every_order(operations) -> None:
-    verdict = check(operations, REGISTER)
+    verdict = check_linearizability(operations, REGISTER_SPEC)
     assert verdict.linearizable is by_trying_every_order(operations)
     if verdict.linearizable:
         assert in_an_order(operations, list(verdict.witness))
@@ -84,8 +88,8 @@ def test_the_verdict_is_that_of_trying_every_order(operations) -> None:
 
 @given(register_histories())
 def test_the_first_unexplained_answer_is_where_the_history_goes_wrong(operations) -> None:
-    culprit = first_unexplained(operations, REGISTER)
-    assert (culprit is None) is bool(check(operations, REGISTER).linearizable)
+    culprit = find_first_violation(operations, REGISTER_SPEC)
+    assert (culprit is None) is bool(check_linearizability(operations, REGISTER_SPEC).linearizable)
     if culprit is not None:
         before = [
             evolve(o, returned=None)
@@ -94,15 +98,15 @@ def test_the_first_unexplained_answer_is_where_the_history_goes_wrong(operations
             for o in operations
             if o.called < culprit.returned
         ]
-        assert check(before, REGISTER).linearizable
+        assert check_linearizability(before, REGISTER_SPEC).linearizable
 
 
 def test_many_lost_writes_do_not_slow_the_search() -> None:
     lost = [Operation(f"lost {i}", i, None, write(str(i % 5))) for i in range(200)]
     reads = [Operation("reader", 300 + i, 300.5 + i, READ, str(i % 5)) for i in range(150)]
-    assert check([*lost, *reads], REGISTER).linearizable
+    assert check_linearizability([*lost, *reads], REGISTER_SPEC).linearizable
     never = Operation("reader", 900, 901, READ, "x")
-    verdict = check([*lost, *reads[:8], never], REGISTER, steps=200_000)
+    verdict = check_linearizability([*lost, *reads[:8], never], REGISTER_SPEC, steps=200_000)
     assert verdict.linearizable is False
 
 
@@ -110,20 +114,20 @@ def test_a_value_that_nobody_writes_needs_no_search() -> None:
     """All orders of forty writes at once would have to be tried."""
     writes = [Operation(f"w{i}", i, 50 + i, write(str(i)), True) for i in range(40)]
     read = Operation("reader", 100, 101, READ, "x")
-    assert check([*writes, read], REGISTER, steps=1).linearizable is False
+    assert check_linearizability([*writes, read], REGISTER_SPEC, steps=1).linearizable is False
 
 
 def test_a_search_that_is_cut_short_is_undecided() -> None:
     reads = [Operation("r", i, i + 0.5, READ, None) for i in range(10)]
-    assert check(reads, REGISTER, steps=3).linearizable is None
+    assert check_linearizability(reads, REGISTER_SPEC, steps=3).linearizable is None
 
 
 def test_parts_with_different_keys_are_independent() -> None:
     put = Operation("a", 1, 2, ("put", "x"), True, key="k")
     other = Operation("b", 3, 4, ("get",), "", key="l")
     same = Operation("b", 3, 4, ("get",), "", key="k")
-    assert check([put, other], TEXTS).linearizable
-    verdict = check([put, other, same], TEXTS)
+    assert check_linearizability([put, other], TEXT_SPEC).linearizable
+    verdict = check_linearizability([put, other, same], TEXT_SPEC)
     assert (verdict.linearizable, verdict.key) == (False, "k")
 
 
@@ -133,7 +137,7 @@ def test_jepsens_histories_of_etcd_have_the_recorded_verdicts() -> None:
     found = {}
     for name in verdicts:
         history = read_history(HISTORIES / name)
-        found[name] = check(history.operations, history.specification).linearizable
+        found[name] = check_linearizability(history.operations, history.specification).linearizable
     assert found == verdicts
 
 
@@ -141,7 +145,7 @@ def test_jepsens_histories_of_etcd_have_the_recorded_verdicts() -> None:
 @pytest.mark.parametrize("path", sorted(HISTORIES.glob("c*.txt")), ids=lambda path: path.name)
 def test_key_value_histories_have_the_verdict_in_their_name(path: Path) -> None:
     history = read_history(path)
-    verdict = check(history.operations, history.specification, steps=1_000_000)
+    verdict = check_linearizability(history.operations, history.specification, steps=1_000_000)
     assert verdict.linearizable is path.name.endswith("-ok.txt")
 
 
@@ -182,4 +186,4 @@ def test_maps_as_jepsen_stores_them_are_read(tmp_path: Path) -> None:
     path.write_text("\r\n".join(lines), encoding="utf-8-sig", newline="")
     history = read_history(path)
     assert [each.request for each in history.operations] == [write(None), READ]
-    assert check(history.operations, history.specification).linearizable
+    assert check_linearizability(history.operations, history.specification).linearizable

@@ -6,7 +6,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.invariants.invariant import declared
+from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
 from wavetank.model.api.batch import (
     CronJob,
@@ -59,7 +59,7 @@ NOW = parse_time("2026-03-29T01:05:00Z") or 0
 
 def said_of(monitor: Any, request: Any, *shown: Any) -> list[str]:
     """What the monitor says of a request for the first of these objects; its sender sees all."""
-    invariant = next(each for each in declared() if each.name == monitor.__name__)
+    invariant = next(each for each in declared_invariants() if each.name == monitor.__name__)
     process = invariant.by[0]
     caches = tuple(
         Cache.of(FrozenMap({key_of(obj): Cached(obj, 1) for obj in shown if obj.kind == kind}))

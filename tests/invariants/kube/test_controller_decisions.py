@@ -15,8 +15,8 @@ from tests.model.controllers.conftest import Driven
 from tests.model.controllers.test_node_lifecycle import Cluster, pod_on
 from tests.model.controllers.test_slicing import WEB
 from tests.model.controllers.test_slicing import pod as endpoint
-from wavetank.invariants.asking import fold
-from wavetank.invariants.invariant import declared
+from wavetank.invariants.evaluation import drain_generator
+from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.kube.apps.replica_set_expectations import only_surplus_pods_are_deleted
 from wavetank.invariants.kube.apps.replica_sets import a_replica_set_tells_what_there_is
 from wavetank.invariants.kube.lifecycle.nodes import silent_nodes_are_emptied_in_time
@@ -40,11 +40,11 @@ Monitor = Callable[..., Any]
 
 def said(monitor: Monitor, controller: Driven) -> list[str]:
     """What the monitor says of all that the controller has done."""
-    (invariant,) = (each for each in declared() if each.name == monitor.__name__)
+    (invariant,) = (each for each in declared_invariants() if each.name == monitor.__name__)
     state, sentences = invariant.start, list[str]()
     for seen in controller.observed:
         if isinstance(seen, invariant.sees or ()):
-            state = fold(monitor(state, seen), sentences)
+            state = drain_generator(monitor(state, seen), sentences)
     return sentences
 
 

@@ -28,7 +28,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.references import Reference
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
-from wavetank.variants.building_blocks import ROLLING, quiet, with_spec
+from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config, with_spec
 from wavetank.variants.kube import VARIANTS
 
 
@@ -73,7 +73,9 @@ def always_holds_none(right):
     return lambda found, owners: right(found, ())
 
 
-CROWDED = quiet(web_deployment(5), controllers=ROLLING, nodes=1, rare_wishes=True)
+CROWDED = minimal_config(
+    web_deployment(5), controllers=DEPLOYMENT_CONTROLLERS, nodes=1, rare_wishes=True
+)
 WORLDS = {**VARIANTS, "crowded": CROWDED}
 
 MISTAKES = {
@@ -317,6 +319,6 @@ def test_what_holds_only_before_a_rollout_is_over_is_asked_again(monkeypatch) ->
     web = with_spec(web_deployment(1), revision_history_limit=0)
     names = ("rollout_completes", "replicas_converge", "the_newest_version_has_the_highest_number")
     checker = Checker.of(KUBE, [invariant_named(KUBE, name) for name in names])
-    run = Run(KUBE, quiet(web, controllers=ROLLING), checker)
+    run = Run(KUBE, minimal_config(web, controllers=DEPLOYMENT_CONTROLLERS), checker)
     run.step(RollOut("default/web", "web:2"))
     assert [each.invariant.name for each in run.settle()] == [names[-1]]

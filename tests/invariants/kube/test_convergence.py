@@ -3,9 +3,9 @@
 import pytest
 from attrs import evolve
 
-from wavetank.invariants.asking import Finding
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import declared
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.kube.apps.deployments import rollout_completes
 from wavetank.invariants.kube.apps.replica_sets import replicas_converge
 from wavetank.invariants.kube.controllers.informers import informers_catch_up
@@ -126,7 +126,9 @@ def test_a_pod_with_a_node_set_by_hand_never_met_the_scheduler() -> None:
     asks = Container("main", "huge:1", ResourceRequirements(FrozenMap({"cpu": 9000})))
     huge = Pod(ObjectMeta("huge"), PodSpec((asks,), node_name="n1"))
     node = example_node("n1", "zone-a")
-    checker = Checker.of(KUBE, [i for i in declared() if i.name == "node_is_not_overcommitted"])
+    checker = Checker.of(
+        KUBE, [i for i in declared_invariants() if i.name == "node_is_not_overcommitted"]
+    )
     plane = KUBE.start(KubeConfig(nodes=(node,), objects=(huge,), edits=(huge,)))
     bound = Transition(plane, (Bound("default/huge", "uid", "n1", "scheduler"),))
     assert placed(checker, plane, bound) == ()

@@ -4,9 +4,9 @@ from random import Random
 
 import pytest
 
-from wavetank.drivers.failures import Failures
 from wavetank.drivers.paced_walk import PacedWalk
-from wavetank.drivers.pool import Pool
+from wavetank.drivers.pool import RunPool
+from wavetank.drivers.request_failures import RequestFailureInjector
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.selectors import Taint
@@ -21,14 +21,14 @@ from wavetank.model.kubelet.references import Found
 from wavetank.model.worlds.kube import KUBE
 from wavetank.model.worlds.network import NETWORK
 from wavetank.runs.run import Run
-from wavetank.variants.kube_swarm import drawn
-from wavetank.variants.kubelet import object_of
+from wavetank.variants.kube_swarm import random_config
+from wavetank.variants.kubelet import build_object
 
 COLLECTOR, BUDGETS = "garbage-collector", "disruption-controller"
 
 
 def warm(subject: str, **said):
-    return evolve(drawn(Random(0), subject), **{"warm_up": 2, **said})
+    return evolve(random_config(Random(0), subject), **{"warm_up": 2, **said})
 
 
 def start_of(layer, config, name: str) -> Run:
@@ -105,14 +105,14 @@ def test_a_read_that_is_made_once_fails_in_its_turn(monkeypatch) -> None:
         "image": "c",
         "envFrom": [{"secretRef": {"name": "s", "optional": True}}],
     }
-    pod = object_of("Pod", "a", spec={"nodeName": "n1", "containers": [container]})
+    pod = build_object("Pod", "a", spec={"nodeName": "n1", "containers": [container]})
     name = "what_cannot_be_read_is_not_missing"
     start = start_of(KUBE, warm("references", objects=(pod,), warm_up=0), name)
-    monkeypatch.setattr("wavetank.drivers.failures.SHARE", 100)
+    monkeypatch.setattr("wavetank.drivers.request_failures.BUDGET_SHARE", 100)
 
     def broken() -> set[str]:
         random = Random(0)
-        pool, failures = Pool(random), Failures(("refuse write",), random)
+        pool, failures = RunPool(random), RequestFailureInjector(("refuse write",), random)
         undisturbed = next(failures.noting(iter(PacedWalk(start, pool, random)), pool))
         assert not undisturbed.findings
         return {each.invariant.name for run in failures.due() for each in run.findings}

@@ -12,12 +12,12 @@ from wavetank.model.cluster.work import CatchUp, Reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
-from wavetank.variants.building_blocks import owned, web_replica_set
+from wavetank.variants.building_blocks import web_replica_set, with_owners
 from wavetank.variants.kube import VARIANTS
 
 COLLECTOR = "garbage-collector"
 WORKS = 3 * [CatchUp("database-operator")]
-STRAY = owned(web_replica_set(0, "b"), a=2)
+STRAY = with_owners(web_replica_set(0, "b"), a=2)
 WORLDS = {
     **VARIANTS,
     "spread": evolve(defect_named("G8").config, warm_up=0),

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from wavetank.invariants.network.proxies import every_node_knows_every_service
+from wavetank.invariants.network.kube_proxy import every_node_knows_every_service
 from wavetank.invariants.network.requests import (
     a_client_keeps_its_pod,
     every_service_with_a_ready_pod_answers,

@@ -36,18 +36,18 @@ from wavetank.model.raft.group.rules import (
 )
 from wavetank.model.raft.log import Log
 from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.calm import CalmVerdict, calm_down
+from wavetank.runs.calm import CalmResult, run_calm_phase
 
 
-def calm(name: str, group: RaftGroup, defect: str = "", **changes: Any) -> CalmVerdict[RaftGroup]:
+def calm(name: str, group: RaftGroup, defect: str = "", **changes: Any) -> CalmResult[RaftGroup]:
     """What the calm shows of one invariant, with a defect put back for it or not."""
     checker = Checker.of(RAFT, [attrs_evolve(shipped()[name], **changes)])
     readings, _ = checker.start(group)
     with put_back(defect_named(defect) if defect else None):
-        return calm_down(checker, readings, group)
+        return run_calm_phase(checker, readings, group)
 
 
-def evidence(verdict: CalmVerdict[RaftGroup]) -> list[str]:
+def evidence(verdict: CalmResult[RaftGroup]) -> list[str]:
     return [words for finding in verdict.findings for words in finding.evidence]
 
 

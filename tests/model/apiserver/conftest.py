@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.conform.kubernetes.api_server import OneApiServer
+from wavetank.conform.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
 from wavetank.model.apiserver.watching import WatchEvent
@@ -17,7 +17,7 @@ class Client:
     """Asks an API server of its own, and takes its answers apart."""
 
     def __init__(self) -> None:
-        self.server = OneApiServer()
+        self.server = StandaloneApiServer()
 
     def ask(
         self, method: str, address: str, body: Any = None, kind: str = "application/json"

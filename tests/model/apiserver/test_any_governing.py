@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.model.apiserver.test_any_request import POD, somewhere_else
-from wavetank.conform.kubernetes.api_server import OneApiServer
+from wavetank.conform.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest
 
@@ -64,7 +64,7 @@ SHIP = {"a": 2, "b": ["x"], "c": {"y": "a"}, "d": "5%"}
 @given(data=st.data())
 @settings(max_examples=40, deadline=None)
 def test_every_request_has_an_answer(path: str, data: st.DataObject) -> None:
-    server = OneApiServer()
+    server = StandaloneApiServer()
 
     def ask(method: str, path: str, body: Any = None) -> int:
         text = "" if body is None else json.dumps(body)

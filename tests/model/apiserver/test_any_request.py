@@ -8,7 +8,7 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from wavetank.conform.kubernetes.api_server import OneApiServer
+from wavetank.conform.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest
 
@@ -55,7 +55,7 @@ def somewhere_else(draw: st.DrawFn, value: Any) -> Any:
 @given(st.data())
 @settings(max_examples=60, deadline=None)
 def test_every_request_has_an_answer(data: st.DataObject) -> None:
-    server = OneApiServer()
+    server = StandaloneApiServer()
     path = data.draw(st.sampled_from(sorted(OBJECTS)))
     good = {"metadata": {"name": "a", "labels": LABELS}, "spec": OBJECTS[path]}
     assert server.answer(HttpRequest("POST", path, body=json.dumps(good))).code == 201

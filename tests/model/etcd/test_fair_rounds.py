@@ -13,7 +13,7 @@ from wavetank.model.etcd.watch_actions import OpenWatch
 from wavetank.model.raft.group.rules import Compact, Cut, TimeOut
 from wavetank.model.worlds.etcd import ETCD
 from wavetank.runs.run import Run
-from wavetank.variants.etcd import CHANGING, VARIANTS
+from wavetank.variants.etcd import RECONFIGURED_GROUP, VARIANTS
 
 
 def test_a_client_gives_up_when_its_server_gets_the_write_in_a_snapshot() -> None:
@@ -45,7 +45,9 @@ def after_each_replicated(config: EtcdConfig, *actions) -> Run:
 def test_no_seconds_pass_for_a_lease_that_only_a_removed_server_has() -> None:
     """They would for ever, and the checkpoints of a long lease would let no log rest."""
     run = after_each_replicated(
-        evolve(VARIANTS["checkpoints"], raft=CHANGING, operator=VARIANTS["members"].operator),
+        evolve(
+            VARIANTS["checkpoints"], raft=RECONFIGURED_GROUP, operator=VARIANTS["members"].operator
+        ),
         UseLease("client 1", 1, "a lease"),
         AskFor("client 1", 1, "a lease"),
         Operate(1, "remove {}", 2),

@@ -7,7 +7,7 @@ from typing import Any
 from hypothesis import given, settings
 
 from wavetank.conform.etcd.sequences import sequences
-from wavetank.invariants.etcd.specification import SPECIFIED, KeySpace, outcome_of
+from wavetank.invariants.etcd.specification import SPECIFIED_REQUESTS, KeySpace, apply_with_changes
 from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.lease_requests import LeaseGrant
 from wavetank.model.etcd.mvcc import Store
@@ -17,7 +17,7 @@ def is_asked_in_worlds(request: Any) -> bool:
     """Servers refuse what is ill-formed and round short leases; no key is about users."""
     if isinstance(request, LeaseGrant):
         return bool(request.id) and 2 <= request.ttl <= 1000
-    return isinstance(request, SPECIFIED) and not why_ill_formed(request)
+    return isinstance(request, SPECIFIED_REQUESTS) and not why_ill_formed(request)
 
 
 @settings(max_examples=40)
@@ -27,7 +27,7 @@ def test_both_answer_and_change_alike(steps: list[Any]) -> None:
     for request in filter(is_asked_in_worlds, steps):
         before = store.revision
         store, reply = store.do(request)
-        state, expected, changes = outcome_of(state, request)
+        state, expected, changes = apply_with_changes(state, request)
         assert reply == expected
         assert (store.revision, store.keys) == (state.revision, state.keys)
         events = store.events_after(before)

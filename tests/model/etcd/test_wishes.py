@@ -6,7 +6,7 @@ import pytest
 
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.etcd.specification import KeySpace, answer_to
+from wavetank.invariants.etcd.specification import KeySpace, apply_request
 from wavetank.invariants.etcd.watches import streams_are_bounded_and_end
 from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.client_actions import AskForAll
@@ -46,7 +46,7 @@ def test_a_wish_is_taken_by_a_server_and_known_to_the_specification(wish: str) -
     assert not why_ill_formed(request)
     for each in (Put("a", "v1"), Put("b", "v2"), request):
         store, reply = store.do(each)
-        state, expected = answer_to(state, each)
+        state, expected = apply_request(state, each)
         assert reply == expected
 
 

@@ -1,12 +1,12 @@
 """The current profile against kube-scheduler 1.34.3: 400 pods, eight nodes, three profiles."""
 
 from tests.paths import TESTS
-from wavetank.conform.json_lines import json_lines
-from wavetank.conform.scheduler.logged import differences
+from wavetank.conform.json_lines import read_json_lines
+from wavetank.conform.scheduler.placement_log import differences
 
 RECORDING = TESTS / "conform/recorded/scheduler_1.34.jsonl.gz"
 
 
 def test_nodes_scores_and_messages_are_the_real_ones() -> None:
-    ((_, recorded),) = json_lines(RECORDING, "a recording")
+    ((_, recorded),) = read_json_lines(RECORDING, "a recording")
     assert list(differences(recorded)) == []

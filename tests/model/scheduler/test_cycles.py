@@ -6,7 +6,7 @@ import pytest
 
 from tests.model.controllers.conftest import Driven
 from tests.whatif.dumps import attaches, decoded, node, pods, with_disk
-from wavetank.contracts.scheduler_plugins import checked
+from wavetank.contracts.scheduler_plugins import validate_plugin
 from wavetank.defects.kube.f11_cascade import HIGH
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
@@ -21,13 +21,13 @@ from wavetank.model.worlds.kube import KUBE, kube_layer
 from wavetank.own import Plugin, Refusal, Wait
 from wavetank.runs.run import Run
 from wavetank.support.errors import BadInput
-from wavetank.variants.scheduler import APART, TWO_SCHEDULERS, in_zones, web_pod
+from wavetank.variants.scheduler import ONE_PER_NODE, TWO_SCHEDULERS, config_in_zones, web_pod
 
 NO = Refusal(("no",))
 
 
 def started(*items: Any, **points: Any) -> Driven:
-    own = (checked(Plugin("Mine", **points), "mine.py:1"),) if points else ()
+    own = (validate_plugin(Plugin("Mine", **points), "mine.py:1"),) if points else ()
     driven = Driven(scheduler(plugins=own))
     driven.sees(*decoded(node("n1"), *items))
     return driven
@@ -114,15 +114,15 @@ def test_a_plugin_that_breaks_the_contract_is_told_with_its_line() -> None:
 def test_each_scheduler_binds_its_own_with_the_plugins_of_the_user() -> None:
     last = Plugin("Last", score=lambda pod, nodes, _: [0, 100], weight=9)
     own = (web_pod(name, scheduler_name=name) for name in ("batch", "default-scheduler", "nobody"))
-    config = in_zones("ab", *own, schedulers=TWO_SCHEDULERS, warm_up=1)
+    config = config_in_zones("ab", *own, schedulers=TWO_SCHEDULERS, warm_up=1)
     plane = kube_layer([scheduler(plugins=(last,))]).start(config)
     assert [pod.spec.node_name for pod in plane.objects("Pod")] == ["n2", "n2", ""]
 
 
 PAIR = (
     HIGH,
-    web_pod("a", affinity=APART),
-    web_pod("b", affinity=APART, rest=Rest({"priorityClassName": "high"})),
+    web_pod("a", affinity=ONE_PER_NODE),
+    web_pod("b", affinity=ONE_PER_NODE, rest=Rest({"priorityClassName": "high"})),
 )
 DISKS = decoded(
     *with_disk("db", "n1", "zone-a"), *with_disk("log", "-", "zone-a"), attaches("n1", 1)
@@ -146,7 +146,7 @@ def test_an_invariant_notices(
     invariant: str, objects: Any, module: Any, name: str, wrong: Any, monkeypatch: Any
 ) -> None:
     checker = Checker.of(KUBE, [invariant_named(KUBE, invariant)])
-    config = in_zones(
+    config = config_in_zones(
         "a", *objects, controllers=("scheduler", "persistentvolume-binder-controller")
     )
 
@@ -162,7 +162,7 @@ def test_an_invariant_notices(
 def test_an_invariant_notices_a_second_cycle_of_an_assumed_pod(monkeypatch: Any) -> None:
     checker = Checker.of(KUBE, [invariant_named(KUBE, "an_assumed_pod_has_no_further_cycle")])
     action = Reconcile("scheduler")
-    plane = KUBE.step(KUBE.start(in_zones("a", web_pod("a"))), action).world
+    plane = KUBE.step(KUBE.start(config_in_zones("a", web_pod("a"))), action).world
     again = evolve(plane.processes["scheduler"], queue=("default/a",))
     plane = evolve(plane, processes=plane.processes.set("scheduler", again))
 

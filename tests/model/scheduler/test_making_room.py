@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.defects.kube.f11_cascade import HIGH, crowded
+from wavetank.defects.kube.f11_cascade import HIGH, full_cluster_config
 from wavetank.model.api.meta import condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -15,12 +15,12 @@ from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.world import Action
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.kube import KUBE
-from wavetank.variants.kube import important
+from wavetank.variants.kube import deployment_with_priority
 
-FULL = crowded(
+FULL = full_cluster_config(
     {"n1": 500},
     (HIGH, web_deployment(1)),
-    important("db", "high", 500),
+    deployment_with_priority("db", "high", 500),
     faults=FrozenMap({"crash process": 1}),
 )
 

@@ -17,7 +17,7 @@ from wavetank.model.services.nearness import near
 from wavetank.model.services.outcome import Continued, Outcome, Requested
 from wavetank.model.world import Action
 from wavetank.model.worlds.network import NETWORK, NetworkConfig
-from wavetank.variants.network import service
+from wavetank.variants.network import build_service
 
 
 def at(zone: str, node: str = "", *, ready: bool = True, hinted: bool = True) -> Endpoint:
@@ -69,7 +69,7 @@ def after(plane: ControlPlane, *actions: Action) -> tuple[ControlPlane, Outcome]
 
 
 def test_each_zone_answers_its_own_clients() -> None:
-    near_by = service("web", ServicePort(80, 8080), trafficDistribution="PreferClose")
+    near_by = build_service("web", ServicePort(80, 8080), trafficDistribution="PreferClose")
     plane = NETWORK.start(NetworkConfig(objects=(web_deployment(3), near_by)))
     for node in plane.nodes:
         for nth in range(3):

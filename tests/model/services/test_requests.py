@@ -18,7 +18,7 @@ from wavetank.model.services.outcome import ANSWERED, LOST, REFUSED, Outcome, Re
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 from wavetank.model.worlds.network import NETWORK, NetworkConfig
-from wavetank.variants.network import VARIANTS, on_nodes, service
+from wavetank.variants.network import VARIANTS, build_service, node_port
 
 
 class Cluster:
@@ -47,7 +47,7 @@ class Cluster:
 
 def cluster(replicas: int = 3, **spec: Any) -> Cluster:
     """One Deployment behind a Service."""
-    web = service("web", spec.pop("port", ServicePort(80, 8080)), **spec)
+    web = build_service("web", spec.pop("port", ServicePort(80, 8080)), **spec)
     return Cluster(NetworkConfig(objects=(web_deployment(replicas), web)))
 
 
@@ -101,7 +101,7 @@ def _later(plane: ControlPlane, seconds: int) -> ControlPlane:
 
 @pytest.mark.parametrize("policy", ["Cluster", "Local"])
 def test_a_local_policy_keeps_requests_from_outside_on_their_node(policy: str) -> None:
-    port = cluster(1, port=on_nodes(30080), type="NodePort", externalTrafficPolicy=policy)
+    port = cluster(1, port=node_port(30080), type="NodePort", externalTrafficPolicy=policy)
     (near,) = port.nodes_with_pods()
     far = next(name for name in port.world.nodes if name != near)
     assert port.ask(AskFromOutside(near, "web.default:80")).fate == ANSWERED
@@ -110,7 +110,7 @@ def test_a_local_policy_keeps_requests_from_outside_on_their_node(policy: str) -
 
 
 def test_load_balancers_leave_out_nodes_without_a_pod() -> None:
-    port = cluster(1, port=on_nodes(30080), type="LoadBalancer", externalTrafficPolicy="Local")
+    port = cluster(1, port=node_port(30080), type="LoadBalancer", externalTrafficPolicy="Local")
     (near,) = port.nodes_with_pods()
     far = next(name for name in port.world.nodes if name != near)
     assert NETWORK.why_not(port.world, AskFromOutside(near, "web.default:80")) is None

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import count
 
-from wavetank.invariants.feasibility import PodGroup, Problem, Step
-from wavetank.invariants.feasibility.deadline import Left
-from wavetank.invariants.feasibility.grouping import PODS_A_NODE
+from wavetank.invariants.feasibility import PlacementProblem, PlacementStep, PodGroup
+from wavetank.invariants.feasibility.deadline import TimeLeft
+from wavetank.invariants.feasibility.grouping import DEFAULT_MAX_PODS
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -21,7 +21,7 @@ from wavetank.model.scheduler.profile import CURRENT
 from wavetank.model.scheduler.snapshot import only_with, take_snapshot, with_node, with_pods
 
 
-def confirm(problem: Problem, steps: Sequence[Step], left: Left) -> int:
+def confirm(problem: PlacementProblem, steps: Sequence[PlacementStep], left: TimeLeft) -> int:
     """How many of the steps the scheduler's filters have taken before the time was up.
 
     Raises ``AssertionError`` for one that they refuse: then one of the two has a bug.
@@ -57,5 +57,5 @@ def confirm(problem: Problem, steps: Sequence[Step], left: Left) -> int:
 
 def _as_assumed(node: Node) -> Node:
     """With what every real node says of itself."""
-    has = FrozenMap({"pods": PODS_A_NODE, **(node.status.allocatable or node.status.capacity)})
+    has = FrozenMap({"pods": DEFAULT_MAX_PODS, **(node.status.allocatable or node.status.capacity)})
     return evolve(node, status=evolve(node.status, allocatable=has))

@@ -9,7 +9,7 @@ from copy import copy
 
 from attrs import evolve
 
-from wavetank.invariants.feasibility.problem import named
+from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.inventory.demand import Wanted
 from wavetank.inventory.workloads import workloads
 from wavetank.manifests import Manifests
@@ -27,7 +27,8 @@ def with_next_jobs(wanted: Wanted) -> Wanted:
     runs = [job for job in workloads(Manifests(jobs)) if job.replicas]
     groups = [
         evolve(
-            wanted.template(job, job.replicas, ""), name=named("CronJob", job.namespace, job.name)
+            wanted.template(job, job.replicas, ""),
+            name=format_object_name("CronJob", job.namespace, job.name),
         )
         for job in runs
     ]

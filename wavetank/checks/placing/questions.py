@@ -13,23 +13,23 @@ from wavetank.checks.placing.rejections import (
     find_rejecting_loss,
     find_rollout_rejections,
 )
-from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import (
-    ZONE,
+    ZONE_LABEL,
     Infeasible,
-    Outcome,
-    Problem,
+    PlacementProblem,
     Rollout,
-    after_losing,
-    during_drain,
-    during_rollouts,
-    feasible,
-    with_preemption,
+    ScenarioResult,
+    check_drain,
+    check_node_loss,
+    check_rollouts,
+    check_with_preemption,
+    decide_feasibility,
 )
-from wavetank.invariants.feasibility.changes import in_a_while
-from wavetank.invariants.feasibility.deadline import Left
-from wavetank.invariants.feasibility.problem import domain
-from wavetank.invariants.feasibility.words import some
+from wavetank.invariants.feasibility.deadline import TimeLeft
+from wavetank.invariants.feasibility.messages import format_names
+from wavetank.invariants.feasibility.problem import topology_domain
+from wavetank.invariants.feasibility.transforms import without_terminating_pods
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.budgets import budgets
 from wavetank.inventory.demand import REVISIONS, Wanted
 from wavetank.inventory.workloads import Workload
@@ -61,21 +61,21 @@ class Question:
         """Whether it is about an operation, and not about this moment."""
         return bool(self.lose or self.drain or self.rollout)
 
-    def problem(self, wanted: Wanted) -> Problem:
+    def problem(self, wanted: Wanted) -> PlacementProblem:
         """From which it starts."""
-        return in_a_while(wanted.problem) if self.takes_time else wanted.problem
+        return without_terminating_pods(wanted.problem) if self.takes_time else wanted.problem
 
     def lost(self, wanted: Wanted) -> int | str:
         """The number of nodes, or the label. Raises ``BadInput`` where there are none such."""
         if isinstance(self.lose, int):
             if not 0 < self.lose <= len(wanted.nodes):
-                there = counted(len(wanted.nodes), "node")
+                there = format_count(len(wanted.nodes), "node")
                 raise BadInput(f"--lose {self.lose}: expected from 1 up to the {there} there are")
             return self.lose
         older = "failure-domain.beta.kubernetes.io/zone"
-        keys = (ZONE, older, "zone") if self.lose == "zone" else (self.lose or "",)
+        keys = (ZONE_LABEL, older, "zone") if self.lose == "zone" else (self.lose or "",)
         for key in keys:
-            if any(domain(node, key) is not None for node in wanted.nodes):
+            if any(topology_domain(node, key) is not None for node in wanted.nodes):
                 return key
         raise BadInput(
             f"--lose {self.lose}: no node has the label {keys[0]}; expected a number of nodes, "
@@ -83,7 +83,7 @@ class Question:
         )
 
 
-def ask(wanted: Wanted, question: Question, left: Left) -> Outcome:
+def ask(wanted: Wanted, question: Question, left: TimeLeft) -> ScenarioResult:
     """Decide whether the pods are admitted and can be placed.
 
     Raises ``BadInput`` for a question about a node or workload that is not in the input.
@@ -96,25 +96,27 @@ def ask(wanted: Wanted, question: Question, left: Left) -> Outcome:
     return _find_rejected_change(wanted, question) or found
 
 
-def _find_rejected_change(wanted: Wanted, question: Question) -> Outcome | None:
+def _find_rejected_change(wanted: Wanted, question: Question) -> ScenarioResult | None:
     """Return the loss, drain or rollout in which the API server rejects a new pod, if any."""
 
-    def infeasible(when: str, *reasons: str, nodes: Sequence[str] = ()) -> Outcome:
-        return Outcome(Infeasible(reasons, minimal=True, by="admission"), when, tuple(nodes))
+    def infeasible(when: str, *reasons: str, nodes: Sequence[str] = ()) -> ScenarioResult:
+        return ScenarioResult(Infeasible(reasons, minimal=True, by="admission"), when, tuple(nodes))
 
     if question.lose is not None and wanted.replaced_differently:
         lost = question.lost(wanted)
         domain_of = {node.metadata.name: node.metadata.name for node in wanted.nodes}
         if isinstance(lost, str):
-            values = ((node.metadata.name, domain(node, lost)) for node in wanted.nodes)
+            values = ((node.metadata.name, topology_domain(node, lost)) for node in wanted.nodes)
             domain_of = {name: f"{lost}={value}" for name, value in values if value is not None}
         if loss := find_rejecting_loss(wanted, domain_of, 1 if isinstance(lost, str) else lost):
             nodes = [name for name in domain_of if domain_of[name] in loss[0]]
-            return infeasible(f"after losing {some(loss[0], 'more nodes')}", loss[1], nodes=nodes)
+            return infeasible(
+                f"after losing {format_names(loss[0], 'more nodes')}", loss[1], nodes=nodes
+            )
     if question.drain:
         pods = [pod for pod in wanted.replaced_differently if pod.spec.node_name in question.drain]
         if reason := find_rejected_replacement(wanted, pods):
-            when = f"while draining {some(question.drain, 'more nodes')}"
+            when = f"while draining {format_names(question.drain, 'more nodes')}"
             return infeasible(when, reason, nodes=question.drain)
     for workload in rolled_out(wanted, question.rollout):
         if reasons := list(find_rollout_rejections(wanted, workload, _rollout(wanted, workload))):
@@ -122,11 +124,11 @@ def _find_rejected_change(wanted: Wanted, question: Question) -> Outcome | None:
     return None
 
 
-def find_placement(wanted: Wanted, question: Question, left: Left) -> Outcome:
+def find_placement(wanted: Wanted, question: Question, left: TimeLeft) -> ScenarioResult:
     """Decide whether the pods can be placed, assuming that all are admitted."""
     problem = question.problem(wanted)
     if question.lose is not None:
-        found = after_losing(
+        found = check_node_loss(
             problem,
             question.lost(wanted),
             left,
@@ -138,25 +140,25 @@ def find_placement(wanted: Wanted, question: Question, left: Left) -> Outcome:
         names = [room.name for room in problem.nodes]
         for name in sorted(set(question.drain) - set(names)):
             raise BadInput(f"--drain {name}: there is no such node{nearest(name, names)}")
-        found = during_drain(problem, question.drain, list(budgets(wanted)), left)
+        found = check_drain(problem, question.drain, list(budgets(wanted)), left)
     elif question.rollout:
         rollouts = [_rollout(wanted, each) for each in rolled_out(wanted, question.rollout)]
-        found = during_rollouts(problem, rollouts, left)
+        found = check_rollouts(problem, rollouts, left)
     elif question.preempt:
-        found = with_preemption(problem, left)
+        found = check_with_preemption(problem, left)
     else:
-        found = Outcome(feasible(problem, left=left))
+        found = ScenarioResult(decide_feasibility(problem, left=left))
     return _with_reasons(found, wanted.refused) if wanted.refused else found
 
 
-def _with_reasons(found: Outcome, reasons: Sequence[str]) -> Outcome:
+def _with_reasons(found: ScenarioResult, reasons: Sequence[str]) -> ScenarioResult:
     """Return an infeasible outcome for these independent reasons, followed by those found."""
     first, *further = [(reason,) for reason in reasons]
     answer, other = Infeasible(first, tuple(further), minimal=True, by="counting"), found.answer
     if isinstance(other, Infeasible) and not found.when:
         every = (*further, other.reasons, *other.further)
         answer = evolve(answer, further=every, minimal=other.minimal)
-    return Outcome(answer)
+    return ScenarioResult(answer)
 
 
 def rolled_out(wanted: Wanted, names: Sequence[str]) -> list[Workload]:

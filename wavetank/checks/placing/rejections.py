@@ -10,9 +10,9 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 
-from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import Rollout
-from wavetank.invariants.feasibility.problem import named
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.creation import Creation, replica_set_of
 from wavetank.inventory.demand import Wanted
 from wavetank.inventory.workloads import Workload
@@ -21,7 +21,7 @@ from wavetank.model.api.pod import Pod
 
 def describe_rejected(title: str, creation: Creation) -> str:
     """Return the reason why a workload, or a Pod, with this title does not get all its pods."""
-    lacking = counted(creation.wanted - creation.admitted, "pod")
+    lacking = format_count(creation.wanted - creation.admitted, "pod")
     what = title if title.startswith("Pod ") else f"{lacking} of {title}"
     return f"the API server rejects {what}: {creation.rejections[0].message}"
 
@@ -35,7 +35,7 @@ def find_rejected_replacement(wanted: Wanted, pods: Sequence[Pod]) -> str:
         if not reason and (rejection := quotas.find_replacement_rejection(replacement, change)):
             reason = rejection.message
         if reason:
-            title = named(pod.kind, pod.metadata.namespace, pod.metadata.name)
+            title = format_object_name(pod.kind, pod.metadata.namespace, pod.metadata.name)
             return f"the API server rejects the replacement of {title}: {reason}"
         change.update(quotas.usage_of(replacement))
     return ""

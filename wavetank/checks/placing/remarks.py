@@ -11,12 +11,12 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 
 from wavetank.checks.placing.questions import Question, rolled_out
-from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import PodGroup
-from wavetank.invariants.feasibility.changes import moves
-from wavetank.invariants.feasibility.grouping import PODS_A_NODE, is_tied
-from wavetank.invariants.feasibility.problem import domain, node_terms_of, spreads_of
-from wavetank.invariants.feasibility.words import some
+from wavetank.invariants.feasibility.grouping import DEFAULT_MAX_PODS, is_tied_to_node
+from wavetank.invariants.feasibility.messages import format_names
+from wavetank.invariants.feasibility.problem import node_terms_of, spreads_of, topology_domain
+from wavetank.invariants.feasibility.transforms import needs_rescheduling
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.assumptions import (
     GONE_IN_TIME,
     MADE_BY_HAND,
@@ -33,12 +33,16 @@ from wavetank.model.api.pod_requests import requests_of
 
 def _lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
     listed = ((what, list(dict.fromkeys(names))) for what, names in about.items())
-    return tuple(f"{what}: {some(names)}" for what, names in listed if names)
+    return tuple(f"{what}: {format_names(names)}" for what, names in listed if names)
 
 
 def _displaced(wanted: Wanted, question: Question) -> list[PodGroup]:
     rooms = (room for room in wanted.problem.nodes if question.lose or room.name in question.drain)
-    return list(filter(moves, dict.fromkeys(pod.group for room in rooms for pod in room.running)))
+    return list(
+        filter(
+            needs_rescheduling, dict.fromkeys(pod.group for room in rooms for pod in room.running)
+        )
+    )
 
 
 def _placed(wanted: Wanted, question: Question) -> Iterator[PodGroup]:
@@ -149,7 +153,7 @@ def assumptions(wanted: Wanted, question: Question) -> tuple[str, ...]:
         gaps(wanted.nodes, wanted.pods),
     ):
         about[what].append(name)
-    strays = counted(len(wanted.strays), "pod")
+    strays = format_count(len(wanted.strays), "pod")
     about[f"nodes that are not there are lost, with {strays} to be placed anew"] = wanted.strays
     about["kinds that are not known make no pods but those given"] = sorted(
         wanted.manifests.skipped
@@ -173,7 +177,7 @@ def _of_nodes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
         elif any(amount < 0 for amount in room.free.values()):
             yield "pods stay on nodes that have less than they request", room.name
         if "pods" not in (status.allocatable or status.capacity):
-            yield f"nodes that name no number of pods take {PODS_A_NODE}", room.name
+            yield f"nodes that name no number of pods take {DEFAULT_MAX_PODS}", room.name
         if status.conditions and status.ready != "True":
             if room.name in question.drain:
                 yield "evicted pods end, though their node is not ready", room.name
@@ -183,7 +187,7 @@ def _of_nodes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
             if pod.group.stopping:
                 now = "pods that are terminating keep their room"
                 yield GONE_IN_TIME if question.takes_time else now, pod.name
-        if isinstance(key, str) and domain(node, key) is None:
+        if isinstance(key, str) and topology_domain(node, key) is None:
             yield f"nodes without the label {key} are never lost", room.name
 
 
@@ -197,7 +201,7 @@ def _of_changes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]
         for title in lacking:
             yield "pods that are not in the input need no eviction (see whatif drain)", title
         for pod in filter(is_unready, _leaving(wanted, question)):
-            if is_active(pod) and not is_tied(pod):
+            if is_active(pod) and not is_tied_to_node(pod):
                 yield STAYS_UNREADY, pod.metadata.name
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from wavetank.cli import parser
+from wavetank.cli import build_parser
 
 REPLACEMENTS = {"": "wavetank.checks"}
 
@@ -21,5 +21,5 @@ def check(
     """Run ``wavetank check`` and return its exit code. Raises ``BadInput``."""
     flags = [f"--budget={budget}", f"--seed={seed}", *["--json"] * as_json]
     flags.append("--no-save" if folder is None else f"--save={folder}")
-    options = parser("check").parse_args(["check", *flags, "--", *map(str, paths)])
+    options = build_parser("check").parse_args(["check", *flags, "--", *map(str, paths)])
     return int(options.run(options))

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from wavetank.cli import parser
-from wavetank.invariants.feasibility.check import Placing
-from wavetank.invariants.feasibility.problem import Problem
+from wavetank.cli import build_parser
+from wavetank.invariants.feasibility.placement_checker import PlacementChecker
+from wavetank.invariants.feasibility.problem import PlacementProblem
 from wavetank.invariants.feasibility.solve import first_fit
 from wavetank.inventory.demand import Wanted
 from wavetank.manifests.read import Manifests
@@ -15,7 +15,7 @@ from wavetank.model.api.node import Node
 REPLACEMENTS = {
     "": "wavetank.inventory",
     "Assignment": "Feasible.assignment",
-    "objections": "wavetank.invariants.feasibility.check.Placing",
+    "objections": "wavetank.invariants.feasibility.placement_checker.PlacementChecker",
     "place_greedily": "wavetank.invariants.feasibility.solve.first_fit",
 }
 
@@ -23,9 +23,9 @@ Assignment = Mapping[tuple[int, str], int]
 """Numbers of pods, by the index of their group and the name of their node."""
 
 
-def objections(problem: Problem, assignment: Assignment) -> Iterator[str]:
+def objections(problem: PlacementProblem, assignment: Assignment) -> Iterator[str]:
     """Yield the reasons why an assignment is not a valid placement of all pods."""
-    placing = Placing(problem)
+    placing = PlacementChecker(problem)
     for (index, node), count in sorted(assignment.items()):
         for _ in range(count):
             if (objection := placing.objection(problem.groups[index], node)) is not None:
@@ -38,13 +38,13 @@ def objections(problem: Problem, assignment: Assignment) -> Iterator[str]:
             yield f"{placed} of {group.count} pods of {group.name} are placed"
 
 
-def place_greedily(problem: Problem) -> Assignment | None:
+def place_greedily(problem: PlacementProblem) -> Assignment | None:
     """Return a first-fit placement, or None, which does not prove that there is none."""
     found = first_fit(problem)
     return None if found is None else found.assignment
 
 
-def manifest_problem(manifests: Manifests, nodes: Sequence[Node]) -> Problem:
+def manifest_problem(manifests: Manifests, nodes: Sequence[Node]) -> PlacementProblem:
     """Return the problem of placing the workloads of the manifests on ``nodes``."""
     return Wanted(manifests, nodes).problem
 
@@ -64,5 +64,5 @@ def report_feasibility(
 ) -> int:
     """Run ``wavetank feasible`` and return its exit code. Raises ``BadInput``."""
     flags = [f"--timeout={timeout_s}", *["--json"] * as_json]
-    options = parser("feasible").parse_args(["feasible", *flags, "--", *map(str, paths)])
+    options = build_parser("feasible").parse_args(["feasible", *flags, "--", *map(str, paths)])
     return int(options.run(options))

@@ -32,8 +32,8 @@ from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm
 from wavetank.model.api.service import Endpoint, EndpointConditions, ObjectReference
 from wavetank.model.api.workloads import DeploymentStatus, DeploymentStrategy, RollingUpdate
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.support.errors import BadInput, nearest, shown
-from wavetank.traces.codec import build
+from wavetank.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.traces.codec import from_json_data
 
 Fields = dict[str, Any]
 
@@ -175,23 +175,30 @@ OLD_DEFAULTS: dict[type[Any], Fields] = {
 def decode_old_object(data: Any, where: str, path: str) -> Any:
     """Return the API object that a trace of 07ac9cd9 holds as JSON. Only nodes have no ``kind``."""
     if not isinstance(data, dict):
-        raise BadInput(f"{where}: {path}: expected an object, found {shown(data)}")
+        raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
     kind = data.get("kind", "Node")
     classes = {name: row.cls for name, row in KINDS.items()} | {"CustomResource": CustomResource}
     if not isinstance(kind, str) or kind not in classes:
-        raise BadInput(f"{where}: {path}.kind: expected a kind like 'Pod', found {shown(kind)}")
+        raise BadInput(
+            f"{where}: {path}.kind: expected a kind like 'Pod', found {short_repr(kind)}"
+        )
     fields = {name: value for name, value in data.items() if name != "kind"}
     if kind == "Node":
         fields.setdefault("status", {})
     if kind == "CustomResource":
         parts = {name: fields.pop(name, {}) for name in ("spec", "status")}
-        maps = {n: build(FrozenMap[str, Any], v, where, f"{path}.{n}") for n, v in parts.items()}
+        maps = {
+            n: from_json_data(FrozenMap[str, Any], v, where, f"{path}.{n}")
+            for n, v in parts.items()
+        }
         return evolve(_decode(CustomResource, fields, where, path), **maps)
     return _decode(classes[kind], fields, where, path)
 
 
 def _decode(hint: Any, data: Any, where: str, path: str) -> Any:
-    """Build a value like :func:`build`, but from Python field names and with the old shapes."""
+    """Build a value like :func:`from_json_data`, but from Python field names and with the old
+    shapes.
+    """
     hint = without_sort(hint)
     origin, arguments = get_origin(hint), get_args(hint)
     if origin in (Union, UnionType) and isinstance(data, dict | list):
@@ -200,14 +207,14 @@ def _decode(hint: Any, data: Any, where: str, path: str) -> Any:
         items = enumerate(data)
         return tuple(_decode(arguments[0], item, where, f"{path}[{i}]") for i, item in items)
     if not attrs.has(hint) or not isinstance(data, dict):
-        return build(hint, data, where, path)
+        return from_json_data(hint, data, where, path)
     shape, annotations = OLD_SHAPES.get(hint), get_type_hints(hint)
     known = {f.name: annotations[f.name] for f in attrs.fields(hint)}
     known |= shape.removed if shape else {}
     values = dict(OLD_DEFAULTS.get(hint, {}))
     for name, value in data.items():
         if name not in known:
-            raise BadInput(f"{where}: {path}.{name}: unknown field{nearest(name, known)}")
+            raise BadInput(f"{where}: {path}.{name}: unknown field{did_you_mean(name, known)}")
         values[name] = _decode(known[name], value, where, f"{path}.{name}")
     for field in attrs.fields(hint):
         if field.default is attrs.NOTHING and field.name not in values:

@@ -19,7 +19,7 @@ from wavetank.model.digest import digester
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.traces.bounds import check_config
-from wavetank.traces.codec import build
+from wavetank.traces.codec import from_json_data
 from wavetank.worlds import layer_named
 
 RAFT_ACTIONS_OF_FULL = {
@@ -119,7 +119,7 @@ def _start_state(layer: str, data: Any) -> Any:
     """Return the present start state for a configuration in JSON; None if that is invalid."""
     model = layer_named(layer)
     try:
-        config = build(model.config, data, "", "$")
+        config = from_json_data(model.config, data, "", "$")
         check_config(model, config, "")
         return model.start(config)
     except Exception:  # the trace reader reports what is wrong with it

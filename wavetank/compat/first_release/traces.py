@@ -30,10 +30,10 @@ from wavetank.model.cluster.servers import follow_etcd
 from wavetank.model.cluster.work import CatchUp, Receive, Relist
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.world import Action
-from wavetank.runs.failure import watched
-from wavetank.runs.run import after_all_of, refusal
-from wavetank.support.errors import BadInput, shown
-from wavetank.traces.codec import plain
+from wavetank.runs.run import state_after, why_not_enabled
+from wavetank.runs.step_failures import hang_watchdog
+from wavetank.support.errors import BadInput, short_repr
+from wavetank.traces.codec import to_json_data
 from wavetank.traces.trace import TRACE_VERSION, Trace
 from wavetank.worlds import layer_named
 
@@ -68,7 +68,7 @@ def migrate_trace(parts: Fields, load: Callable[[Fields], Trace], where: str) ->
             resolvers[step] = resolver
         actions.append(action)
     trace = load(parts | {"config": config, "actions": actions})
-    with put_back(None if trace.defect is None else defect_named(trace.defect)), watched():
+    with put_back(None if trace.defect is None else defect_named(trace.defect)), hang_watchdog():
         return evolve(trace, actions=tuple(_present_actions(trace, resolvers, nodes)))
 
 
@@ -82,7 +82,7 @@ def _migrate_config(config: Any, where: str, path: str) -> Any:
     for name in OBJECT_LISTS:
         if isinstance(config.get(name), list):
             migrated[name] = [
-                plain(decode_old_object(data, where, f"{path}.{name}[{index}]"), terse=True)
+                to_json_data(decode_old_object(data, where, f"{path}.{name}[{index}]"), terse=True)
                 for index, data in enumerate(config[name])
             ]
     return migrated
@@ -108,7 +108,9 @@ def _take_position(action: Fields, place: str) -> _Resolver | None:
     field = "slot" if name in _CONTAINER_ACTIONS else "position"
     position = action.pop(field, 0)
     if type(position) is not int or position < 0:
-        raise BadInput(f"{place}.{field}: expected a number from 0 up, found {shown(position)}")
+        raise BadInput(
+            f"{place}.{field}: expected a number from 0 up, found {short_repr(position)}"
+        )
     subject, node = "key" if name == "reconcile" else "pod", ""
     if subject in action or (name == "reconcile" and position == 0):
         return None  # the default key is the oldest one
@@ -150,22 +152,28 @@ def _present_actions(
         if step in resolvers:
             action = resolvers[step](plane, action)
         while isinstance(action, Relist) or (
-            isinstance(action, Receive) and refusal(layer, state, action) is not None
+            isinstance(action, Receive) and why_not_enabled(layer, state, action) is not None
         ):
             delivery = next(follow_etcd(plane_of(state), _API_SERVER), None)
-            if delivery is None or refusal(layer, state, delivery) is not None:
+            if delivery is None or why_not_enabled(layer, state, delivery) is not None:
                 break
-            before, state = state, after_all_of(layer, state, delivery)
+            before, state = state, state_after(layer, state, delivery)
             yield delivery
             if state is before:  # the step has failed, which the replay will report
                 break
         if node := nodes.get(step):
             restart = CatchUp(kubelet_of(node))
-            if refusal(layer, state, action) and refusal(layer, state, restart) is None:
-                state = after_all_of(layer, state, restart)
+            if (
+                why_not_enabled(layer, state, action)
+                and why_not_enabled(layer, state, restart) is None
+            ):
+                state = state_after(layer, state, restart)
                 yield restart
-        if refusal(layer, state, action) is None:
-            state = after_all_of(layer, state, action)
-        elif layer.name_of(action) in _CATCHING_UP and plain(action)["process"] in plane.processes:
+        if why_not_enabled(layer, state, action) is None:
+            state = state_after(layer, state, action)
+        elif (
+            layer.name_of(action) in _CATCHING_UP
+            and to_json_data(action)["process"] in plane.processes
+        ):
             continue
         yield action

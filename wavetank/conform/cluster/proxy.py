@@ -15,7 +15,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Lock, Thread
 from typing import Any
 
-from wavetank.conform.cluster.gate import VERBS, Gate
+from wavetank.conform.cluster.fault_gate import VERBS, FaultGate
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.model.api.rows import KINDS
 
@@ -25,7 +25,7 @@ _PATH = re.compile(
 )
 
 
-class Proxy(ThreadingHTTPServer):
+class GateProxy(ThreadingHTTPServer):
     """Forwards requests from ``address`` to the server ``behind``. ``gates`` is by scenario
     name.
     """
@@ -36,9 +36,9 @@ class Proxy(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), _Handler)
         self.behind, self.secret = behind, f"/{secrets.token_hex()}"
         self.address = f"http://127.0.0.1:{self.server_port}{self.secret}"
-        self.gates: dict[bytes, Gate] = {}
+        self.gates: dict[bytes, FaultGate] = {}
         self._lock = Lock()
-        self._held: dict[tuple[Gate, str], list[tuple[Any, bytes]]] = {}
+        self._held: dict[tuple[FaultGate, str], list[tuple[Any, bytes]]] = {}
 
     def lets_pass(self, request: str, text: bytes) -> bool:
         """Return whether the gate of the scenario named in ``text`` lets the request through."""
@@ -62,14 +62,14 @@ class Proxy(ThreadingHTTPServer):
                     with suppress(OSError, ValueError):
                         stream.write(event)
 
-    def _gate_of(self, text: bytes) -> Gate:
-        return next((gate for name, gate in list(self.gates.items()) if name in text), Gate())
+    def _gate_of(self, text: bytes) -> FaultGate:
+        return next((gate for name, gate in list(self.gates.items()) if name in text), FaultGate())
 
 
 @contextmanager
-def proxy_of(server: RealApiServer) -> Iterator[Proxy]:
+def run_proxy(server: RealApiServer) -> Iterator[GateProxy]:
     """Run a proxy to the server until the end of the block."""
-    with Proxy(server) as proxy:
+    with GateProxy(server) as proxy:
         Thread(target=proxy.serve_forever, daemon=True).start()
         try:
             yield proxy
@@ -80,7 +80,7 @@ def proxy_of(server: RealApiServer) -> Iterator[Proxy]:
 class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: Proxy
+    server: GateProxy
 
     def handle(self) -> None:
         self._behind = self.server.behind.connect()

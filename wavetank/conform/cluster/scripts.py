@@ -13,30 +13,30 @@ from typing import Any
 
 import yaml
 
-from wavetank.conform.cluster.gate import ORDERS, VERBS
-from wavetank.conform.cluster.modelled import BESIDES
-from wavetank.conform.cluster.stage import Stage
-from wavetank.conform.cluster.themes import NAMESPACE, STATES, Plot, moves_of
+from wavetank.conform.cluster.fault_gate import GATE_COMMANDS, VERBS
+from wavetank.conform.cluster.replay import OPTIONAL_CONTROLLERS
+from wavetank.conform.cluster.scenario_client import ScenarioClient
+from wavetank.conform.cluster.themes import CREATE_NAMESPACE, STATES, ScenarioSpec, expand_moves
 from wavetank.model.api.rows import KINDS
-from wavetank.support.errors import BadInput, shortened
+from wavetank.support.errors import BadInput, truncate_name
 
-DEEPEST = 20
+MAX_MACRO_DEPTH = 20
 """Maximum nesting depth of macro (``words``) expansion."""
 
 _WORD = re.compile(r"([\w-]+)(?:\((.*)\))?", re.DOTALL)
 _FIELD = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
 
 
-def read_script(path: Path) -> list[Plot]:
+def read_script(path: Path) -> list[ScenarioSpec]:
     """Return the scenarios of a file. Raises :class:`BadInput` with the scenario and the move."""
-    script = _loaded(path)
+    script = _load_yaml(path)
     match script:
         case {"kinds": [*_], "words": dict(words), "stories": {**stories}}:
             plots = []
         case _:
             raise BadInput(f"{path}: expected kinds (a list), words and stories (mappings)")
     if "uses" in script:
-        match _loaded(path.parent / str(script["uses"])):
+        match _load_yaml(path.parent / str(script["uses"])):
             case {**common}:
                 words = common | words
             case _:
@@ -44,35 +44,36 @@ def read_script(path: Path) -> list[Plot]:
     for name, story in stories.items():
         settings = script | (story if isinstance(story, dict) else {"rounds": story})
         try:
-            plots.append(_plot(f"{path.stem}-{name}", settings, words))
+            plots.append(_parse_scenario(f"{path.stem}-{name}", settings, words))
         except (ValueError, TypeError, yaml.YAMLError) as error:
             raise BadInput(f"{path}: story {name}: {error}") from error
     return plots
 
 
-def _loaded(path: Path) -> Any:
+def _load_yaml(path: Path) -> Any:
     try:
         return yaml.safe_load(path.read_text(encoding="utf-8"))
     except (OSError, ValueError, yaml.YAMLError) as error:
         raise BadInput(f"{path}: {error}") from error
 
 
-def _plot(name: str, settings: Any, words: Any) -> Plot:
+def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
     if not re.fullmatch(r"[a-z0-9-]{,54}", name):
         raise ValueError(f"expected at most 54 of a-z, 0-9 and - in {name}")
     if not isinstance(settings.get("rounds"), str) or not set(settings["kinds"]) <= set(KINDS):
         raise ValueError("expected rounds as text, and built-in kinds")
-    text = " ".join(_spelled(settings["rounds"], words, DEEPEST))
+    text = " ".join(_expand_macros(settings["rounds"], words, MAX_MACRO_DEPTH))
     rounds = [
-        [_line(move) for move in _split(each, ";") if move.strip()] for each in _split(text, "|")
+        [_parse_move(move) for move in _split(each, ";") if move.strip()]
+        for each in _split(text, "|")
     ]
-    rounds[0].insert(0, NAMESPACE)
+    rounds[0].insert(0, CREATE_NAMESPACE)
     counts, also, besides = [
         list(map(str, settings.get(each, []))) for each in ("counts", "also", "besides")
     ]
-    if not set(besides) <= set(BESIDES):
-        raise ValueError(f"besides: expected some of {', '.join(BESIDES)}")
-    return Plot(
+    if not set(besides) <= set(OPTIONAL_CONTROLLERS):
+        raise ValueError(f"besides: expected some of {', '.join(OPTIONAL_CONTROLLERS)}")
+    return ScenarioSpec(
         name,
         settings["kinds"],
         len(rounds),
@@ -84,8 +85,8 @@ def _plot(name: str, settings: Any, words: Any) -> Plot:
     )
 
 
-def _moves(rounds: list[Any], stage: Stage, number: int) -> list[Any]:
-    return [move for line in rounds[number] for move in moves_of(line, stage, number)]
+def _moves(rounds: list[Any], stage: ScenarioClient, number: int) -> list[Any]:
+    return [move for line in rounds[number] for move in expand_moves(line, stage, number)]
 
 
 def _split(text: str, at: str) -> list[str]:
@@ -101,10 +102,10 @@ def _split(text: str, at: str) -> list[str]:
     return parts
 
 
-def _spelled(text: str, words: Any, depth: int) -> Iterator[str]:
+def _expand_macros(text: str, words: Any, depth: int) -> Iterator[str]:
     """Yield the tokens of the text with all macros expanded."""
     if not depth:
-        raise ValueError(f"a word stands for itself in {shortened(text)}")
+        raise ValueError(f"a word stands for itself in {truncate_name(text)}")
     for mark in ";|":
         text = f" {mark} ".join(_split(text, mark))
     for piece in filter(None, _split(text, " \n")):
@@ -115,17 +116,17 @@ def _spelled(text: str, words: Any, depth: int) -> Iterator[str]:
         expansion = str(words[word[1]])
         for number, argument in enumerate(_split(word[2] or "", ","), 1):
             expansion = expansion.replace(f"${number}", argument.strip())
-        yield from _spelled(re.sub(r"\$\d", "", expansion), words, depth - 1)
+        yield from _expand_macros(re.sub(r"\$\d", "", expansion), words, depth - 1)
 
 
-def _line(move: str) -> list[Any]:
+def _parse_move(move: str) -> list[Any]:
     head, body = [], dict[str, Any]()
     for piece in filter(None, _split(move, " ")):
         if field := _FIELD.fullmatch(piece):
             value = yaml.safe_load(field[2])
             for key in reversed(field[1].split(".")):
                 value = {key: value}
-            body = _merged(body, value)
+            body = _merge(body, value)
         else:
             head.append(piece)
     match head:
@@ -134,9 +135,9 @@ def _line(move: str) -> list[Any]:
         case ["HOLD" | "FREE", kind] if kind in KINDS:
             head.append("events")
         case [method, what, which, *states] if (
-            method in (*VERBS, *ORDERS)
+            method in (*VERBS, *GATE_COMMANDS)
             and what.partition("/")[0] in KINDS
-            and (method not in ORDERS or which in VERBS.values())
+            and (method not in GATE_COMMANDS or which in VERBS.values())
             and all(each in STATES or each[0].isupper() or "~" in each for each in states)
         ):
             pass
@@ -145,10 +146,10 @@ def _line(move: str) -> list[Any]:
     return [" ".join(head), body]
 
 
-def _merged(old: Any, new: Any) -> Any:
+def _merge(old: Any, new: Any) -> Any:
     """Merge ``new`` into ``old``. A numeric key is an index into an existing list."""
     if isinstance(old, list) and isinstance(new, dict):
-        return [_merged(x, new[str(n)]) if str(n) in new else x for n, x in enumerate(old)]
+        return [_merge(x, new[str(n)]) if str(n) in new else x for n, x in enumerate(old)]
     if isinstance(old, dict) and isinstance(new, dict):
-        return old | {key: _merged(old.get(key), value) for key, value in new.items()}
+        return old | {key: _merge(old.get(key), value) for key, value in new.items()}
     return new

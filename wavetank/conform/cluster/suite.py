@@ -8,11 +8,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from wavetank.conform.cluster.modelled import broken_by_refusals, first_difference
-from wavetank.conform.cluster.stories import in_words, read_stories
+from wavetank.conform.cluster.recording import format_difference, read_scenarios
+from wavetank.conform.cluster.replay import find_violations_under_failures, first_difference
 from wavetank.conform.result import ScenarioResult
 from wavetank.conform.suite import Report, Suite
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 
 
 class ClusterSuite(Suite[Any, ScenarioResult]):
@@ -22,14 +22,14 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
     case_noun = result_noun = ("story", "stories")
 
     def read(self, path: Path) -> Iterator[Any]:
-        return read_stories(path)
+        return read_scenarios(path)
 
     def run(self, case: Any) -> list[ScenarioResult]:
         name, found = case["name"], first_difference(case)
         if not found:
             return [ScenarioResult(name)]
         where = f"{name}, round {found['round']}"
-        return [ScenarioResult(where, in_words(name, found), {"story": name, **found})]
+        return [ScenarioResult(where, format_difference(name, found), {"story": name, **found})]
 
     def trials(self, path: Path) -> list[Callable[[], str]]:
         """Every third scenario also runs with failing requests, checked by invariants only."""
@@ -50,7 +50,7 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
 
     def summary(self, report: Report[Any, ScenarioResult]) -> str:
         rounds = sum(counts["agree"] for counts in _count_by_theme(report).values())
-        return f"{counted(rounds, 'round')} agree; {super().summary(report)}"
+        return f"{format_count(rounds, 'round')} agree; {super().summary(report)}"
 
     def as_json(self, report: Report[Any, ScenarioResult]) -> Any:
         return {"by_theme": _count_by_theme(report)} | super().as_json(report)
@@ -66,4 +66,4 @@ def _count_by_theme(report: Report[Any, ScenarioResult]) -> dict[str, Counter[st
 
 
 def _first_violation(story: Any) -> str:
-    return "".join(broken_by_refusals(story)[:1])
+    return "".join(find_violations_under_failures(story)[:1])

@@ -12,20 +12,20 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.conform.cluster.pictures import ROUND
-from wavetank.conform.cluster.stage import Stage
+from wavetank.conform.cluster.scenario_client import ScenarioClient
+from wavetank.conform.cluster.snapshots import ROUND_SECONDS
 from wavetank.model.api.times import format_time
-from wavetank.variants.random_yaml import chosen, with_choices
+from wavetank.variants.random_yaml import load_yaml_with_choices, resolve_choices
 
-DRAWS = 50
+MAX_DRAWS = 50
 """Maximum number of attempts to draw an applicable move. After that the round has none."""
 
-NAMESPACE = ["POST Namespace STORY", {}]
+CREATE_NAMESPACE = ["POST Namespace STORY", {}]
 STATES = ("deleting", "staying", "ended", "live", "ready", "unready", "bound", "unbound")
 
 
 @frozen
-class Plot:
+class ScenarioSpec:
     """The definition of a scenario, before it is run.
 
     - ``name``: the scenario's name.
@@ -40,7 +40,7 @@ class Plot:
     name: str
     kinds: Sequence[str]
     rounds: int
-    moves: Callable[[Stage, int], list[Any]]
+    moves: Callable[[ScenarioClient, int], list[Any]]
     counts: Sequence[str] = ()
     also: Sequence[str] = ()
     besides: Sequence[str] = ()
@@ -54,42 +54,46 @@ class Plot:
 
 
 @cache
-def themes() -> dict[str, Any]:
+def load_themes() -> dict[str, Any]:
     """Return the themes by name. Each has ``kinds``, its ``first`` moves, and further ``moves``."""
-    data = with_choices(Path(__file__).with_name("themes.yaml"))
+    data = load_yaml_with_choices(Path(__file__).with_name("themes.yaml"))
     return {name: theme for name, theme in data.items() if name != "parts"}
 
 
-def drawn(theme: str, seed: int, place: int, rounds: int) -> Plot:
+def generate_scenario(theme: str, seed: int, place: int, rounds: int) -> ScenarioSpec:
     """Return the scenario with this index (``place``) for a theme and a seed."""
-    said, random = themes()[theme], Random(f"{theme}-{seed}-{place}")
-    return Plot(f"{theme}-{seed}", said["kinds"], rounds, partial(_drawn, said, random))
+    said, random = load_themes()[theme], Random(f"{theme}-{seed}-{place}")
+    return ScenarioSpec(
+        f"{theme}-{seed}", said["kinds"], rounds, partial(_generate_moves, said, random)
+    )
 
 
-def _drawn(theme: Any, random: Random, stage: Stage, number: int) -> list[Any]:
+def _generate_moves(theme: Any, random: Random, stage: ScenarioClient, number: int) -> list[Any]:
     def made(line: Any, is_sure: bool = False) -> Iterator[Any]:
-        line = chosen(line, random)
+        line = resolve_choices(line, random)
         if isinstance(line[0], list):
             yield from (move for each in line for move in made(each, is_sure=True))
             return
         there = [(obj["kind"], obj["metadata"]["name"]) for obj in stage.objects]
-        for method, what, which, body in moves_of(line, stage, number, random):
+        for method, what, which, body in expand_moves(line, stage, number, random):
             is_there = (what.partition("/")[0], which) in there
             if is_sure or isinstance(which, int) or (method == "POST") != is_there:
                 yield [method, what, which, body]
 
     if not number:
-        return list(made([NAMESPACE, *theme["first"]]))
-    draws = (list(made(random.choice(theme["moves"]))) for _ in range(DRAWS))
+        return list(made([CREATE_NAMESPACE, *theme["first"]]))
+    draws = (list(made(random.choice(theme["moves"]))) for _ in range(MAX_DRAWS))
     return next(filter(None, draws), [])
 
 
-def moves_of(line: Any, stage: Stage, number: int, random: Random | None = None) -> list[Any]:
+def expand_moves(
+    line: Any, stage: ScenarioClient, number: int, random: Random | None = None
+) -> list[Any]:
     """Expand ``[head, body]`` into arguments for ``Stage.move`` in the round with this number.
 
     Without ``random``, ``one`` selects the first matching object.
     """
-    now, text = stage.begins + ROUND * number, json.dumps(line)
+    now, text = stage.begins + ROUND_SECONDS * number, json.dumps(line)
     for word, meant in {"STORY": stage.name, "SOON": "NOW+3", "ROUND": str(number)}.items():
         text = text.replace(word, meant)
     text = re.sub(r"NOW([+-]\d+)?", lambda by: format_time(now + int(by[1] or 0)), text)
@@ -100,7 +104,8 @@ def moves_of(line: Any, stage: Stage, number: int, random: Random | None = None)
     places = [
         at
         for at, obj in enumerate(stage.objects)
-        if obj["kind"] == what.partition("/")[0] and all(_is(obj, each) for each in states)
+        if obj["kind"] == what.partition("/")[0]
+        and all(_matches_state(obj, each) for each in states)
     ]
     if places and which != "all":
         nth = 0 if which == "one" else int(which)
@@ -109,7 +114,7 @@ def moves_of(line: Any, stage: Stage, number: int, random: Random | None = None)
     return [[method, what, at, json.loads(text.replace("PLACE", str(at + 1)))] for at in places]
 
 
-def _is(obj: Any, state: str) -> bool:
+def _matches_state(obj: Any, state: str) -> bool:
     if state.startswith("~"):
         return state[1:] in json.dumps(obj, separators=(",", ":")).replace('"', "")
     return state in _states(obj)

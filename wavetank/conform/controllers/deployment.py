@@ -12,8 +12,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.conform.controllers.recording import Recording
-from wavetank.conform.controllers.world import requests_of
+from wavetank.conform.controllers.decision import DecisionKind
+from wavetank.conform.controllers.single_reconcile import requests_of
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, PodSpec, PodTemplate, pod_template
@@ -40,7 +40,7 @@ _ANNOTATIONS = {
 }
 
 
-def decided(given: Any) -> dict[str, Any]:
+def sync_deployment(given: Any) -> dict[str, Any]:
     """Return the scaled ReplicaSets by name, and whether the new one or an old one was scaled."""
     rolling = given["mode"] == "rolling"
     deployment = _deployment(given, paused=not rolling)
@@ -59,7 +59,7 @@ def decided(given: Any) -> dict[str, Any]:
     return {"replicas": changed, "scaledUp": up, "scaledDown": down}
 
 
-def expected(recorded: Any) -> dict[str, Any]:
+def comparable_fields(recorded: Any) -> dict[str, Any]:
     """Drop maxSurge and maxUnavailable: no request contains them, but all sizes depend on them."""
     bounds = ("maxSurge", "maxUnavailable")
     return {key: value for key, value in recorded.items() if key not in bounds}
@@ -104,4 +104,6 @@ def _template(image: str) -> PodTemplate:
     return pod_template(_LABELS, PodSpec((Container("main", image),)))
 
 
-DEPLOYMENT = Recording("deployment", frozenset({"mode", "replicaSets"}), decided, expected)
+DEPLOYMENT = DecisionKind(
+    "deployment", frozenset({"mode", "replicaSets"}), sync_deployment, comparable_fields
+)

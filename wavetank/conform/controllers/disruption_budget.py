@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.conform.controllers.recording import Recording
-from wavetank.conform.controllers.world import NOW, requests_of
+from wavetank.conform.controllers.decision import DecisionKind
+from wavetank.conform.controllers.single_reconcile import NOW, requests_of
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod, PodStatus, pod_template, with_ready
@@ -24,7 +24,7 @@ from wavetank.model.sorts import Uid
 _LABELS = FrozenMap({"app": "web"})
 
 
-def decided(given: Any) -> dict[str, Any]:
+def sync_budget(given: Any) -> dict[str, Any]:
     """Return the counts in the written status, or ``unchanged`` if all are 0 and none is
     written.
     """
@@ -71,4 +71,6 @@ def _pod(name: str, each: Any, sets: dict[str, ReplicaSet]) -> Pod:
     return Pod(metadata, status=with_ready(PodStatus("Running"), each["ready"], NOW - 1000))
 
 
-DISRUPTION_BUDGET = Recording("disruption_budget", frozenset({"replicaSets", "pods"}), decided)
+DISRUPTION_BUDGET = DecisionKind(
+    "disruption_budget", frozenset({"replicaSets", "pods"}), sync_budget
+)

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.conform.controllers.recording import Recording
-from wavetank.conform.controllers.world import NOW, work
+from wavetank.conform.controllers.decision import DecisionKind
+from wavetank.conform.controllers.single_reconcile import NOW, run_reconcile
 from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerSpec,
@@ -37,15 +37,15 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Uid
 
 _LABELS = FrozenMap({"app": "web"})
-_MOST = 1_000_000
-_AT_ONCE = {
+_MAX_REPLICAS = 1_000_000
+_UNLIMITED_RULES = {
     "stabilizationWindowSeconds": 0,
-    "policies": [{"type": "Pods", "value": _MOST, "periodSeconds": 1}],
+    "policies": [{"type": "Pods", "value": _MAX_REPLICAS, "periodSeconds": 1}],
 }
-_FREELY = {"scaleUp": _AT_ONCE, "scaleDown": _AT_ONCE}
+_UNLIMITED_BEHAVIOR = {"scaleUp": _UNLIMITED_RULES, "scaleDown": _UNLIMITED_RULES}
 
 
-def by_metric(given: Any) -> dict[str, Any]:
+def scale_by_metric(given: Any) -> dict[str, Any]:
     """Return the desired replicas and the measured value, or the error."""
     if given["function"] == "pods":
         name, kind, unit = "some", "pods", "m"
@@ -57,7 +57,9 @@ def by_metric(given: Any) -> dict[str, Any]:
         source = {"name": name, "target": goal}
     metric = {"type": kind.capitalize(), kind: source}
     pods = [_pod(each, f"{USAGE}{name}", unit) for each in given["pods"]]
-    replicas, status = _scaled(given["currentReplicas"], metric, _FREELY, pods=pods)
+    replicas, status = _run_autoscaler(
+        given["currentReplicas"], metric, _UNLIMITED_BEHAVIOR, pods=pods
+    )
     active = condition(status.conditions, "ScalingActive")
     if active is not None and active.status == "False":
         return {"error": active.message.rpartition(": ")[2]}
@@ -84,27 +86,29 @@ def _pod(each: Any, usage: str, unit: str) -> Pod:
     return Pod(metadata, PodSpec((container,)), status)
 
 
-def limits(given: Any) -> dict[str, Any]:
+def find_scaling_limits(given: Any) -> dict[str, Any]:
     """Return the sizes reached when the load calls for scaling up, and down, as far as allowed."""
     current = given["currentReplicas"]
     events = tuple((each["change"], NOW - each["secondsAgo"]) for each in given["events"] or ())
-    rules = {key: {**given[key], "stabilizationWindowSeconds": 0} for key in _FREELY}
+    rules = {key: {**given[key], "stabilizationWindowSeconds": 0} for key in _UNLIMITED_BEHAVIOR}
     source = {"metric": {"name": "queue"}, "target": {"averageValue": "1"}}
     metric = {"type": "External", "external": source}
-    up, _ = _scaled(current, metric, rules, load=_MOST, history=History(changes=events))
+    up, _ = _run_autoscaler(
+        current, metric, rules, load=_MAX_REPLICAS, history=History(changes=events)
+    )
     removed = tuple((-count, at) for count, at in events)
-    down, _ = _scaled(current, metric, rules, load=0, history=History(changes=removed))
+    down, _ = _run_autoscaler(current, metric, rules, load=0, history=History(changes=removed))
     return {"scaleUpLimit": up, "scaleDownLimit": down}
 
 
-def limits_in_use(given: Any, recorded: Any) -> dict[str, Any]:
+def clamp_limits(given: Any, recorded: Any) -> dict[str, Any]:
     """Clamp the recorded limits: scaling never goes in the opposite direction, nor below zero."""
     current = given["currentReplicas"]
     down = max(0, min(recorded["scaleDownLimit"], current))
     return {"scaleUpLimit": max(recorded["scaleUpLimit"], current), "scaleDownLimit": down}
 
 
-def _scaled(
+def _run_autoscaler(
     current: int,
     metric: Any,
     behavior: Any,
@@ -120,24 +124,27 @@ def _scaled(
         ObjectMeta("web", uid=Uid("target")), ReplicaSetSpec(current, LabelSelector(_LABELS))
     )
     spec = HorizontalPodAutoscalerSpec(
-        ScaleTarget(target.kind, "web"), 0, 2 * _MOST, freeze([metric]), freeze(behavior)
+        ScaleTarget(target.kind, "web"), 0, 2 * _MAX_REPLICAS, freeze([metric]), freeze(behavior)
     )
     annotations = FrozenMap({} if load is None else {f"{LOAD}queue": str(load)})
     metadata = ObjectMeta("web", uid=Uid("scaler"), annotations=annotations)
     scaler = HorizontalPodAutoscaler(metadata, spec)
     memory = FrozenMap({metadata.uid: history or History()})
     objects: tuple[KubeObject, ...] = (scaler, target, *(pods or ()))
-    requests = work(AUTOSCALER_1_20, objects, key_of(scaler), memory=memory).asked
+    requests = run_reconcile(AUTOSCALER_1_20, objects, key_of(scaler), memory=memory).asked
     sizes = [each.obj.spec.replicas for each in requests if isinstance(each, Update)]
     statuses = [each.obj.status for each in requests if isinstance(each, UpdateStatus)]
     return (sizes or [current])[-1], statuses[-1]
 
 
-_ABOUT = frozenset({"function", "currentReplicas"})
+_COMMON_FIELDS = frozenset({"function", "currentReplicas"})
 
 AUTOSCALER_FUNCTIONS = (
-    Recording("horizontal_pod_autoscaler", _ABOUT | {"pods"}, by_metric),
-    Recording(
-        "horizontal_pod_autoscaler limits", _ABOUT | {"scaleUp"}, limits, bounded=limits_in_use
+    DecisionKind("horizontal_pod_autoscaler", _COMMON_FIELDS | {"pods"}, scale_by_metric),
+    DecisionKind(
+        "horizontal_pod_autoscaler limits",
+        _COMMON_FIELDS | {"scaleUp"},
+        find_scaling_limits,
+        bounded=clamp_limits,
     ),
 )

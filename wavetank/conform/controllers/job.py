@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.conform.controllers.recording import Recording
-from wavetank.conform.controllers.world import work
+from wavetank.conform.controllers.decision import DecisionKind
+from wavetank.conform.controllers.single_reconcile import run_reconcile
 from wavetank.model.api.batch import Job, JobSpec, JobStatus
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
@@ -22,7 +22,7 @@ _LABELS = FrozenMap({"app": "job"})
 _PHASES = ("pending", "running", "succeeded", "failed")
 
 
-def decided(given: Any) -> dict[str, Any]:
+def sync_job(given: Any) -> dict[str, Any]:
     """Return the numbers of creates and deletes, and the status counts if a status was written."""
     template = pod_template(_LABELS, PodSpec((Container(),), restart_policy="Never"))
     spec = JobSpec(
@@ -35,7 +35,7 @@ def decided(given: Any) -> dict[str, Any]:
         for phase in _PHASES
         for number in range(given["pods"][phase])
     ]
-    result = work(JOB_1_20, (job, *pods), key_of(job))
+    result = run_reconcile(JOB_1_20, (job, *pods), key_of(job))
     counted: dict[str, Any] = {
         "creations": sum(isinstance(each, Create) for each in result.asked),
         "deletions": sum(isinstance(each, Delete) for each in result.asked),
@@ -55,4 +55,4 @@ def _pod(job: Job, name: str, phase: str) -> Pod:
     return Pod(metadata, job.spec.template.spec, PodStatus(phase))
 
 
-JOB = Recording("job", frozenset({"backoffLimit", "parallelism", "pods"}), decided)
+JOB = DecisionKind("job", frozenset({"backoffLimit", "parallelism", "pods"}), sync_job)

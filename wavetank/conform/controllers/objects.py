@@ -10,7 +10,7 @@ from wavetank.support.errors import BadInput
 T = TypeVar("T")
 
 
-def decoded(kind: type[T], data: Any) -> T:
+def decode_recorded(kind: type[T], data: Any) -> T:
     """Decode an object of this type. Raises :class:`BadInput` with the invalid field."""
     try:
         return decode(kind, data)

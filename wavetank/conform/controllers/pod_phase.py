@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.conform.controllers.objects import decoded
-from wavetank.conform.controllers.recording import Recording
-from wavetank.conform.controllers.world import work
+from wavetank.conform.controllers.decision import DecisionKind
+from wavetank.conform.controllers.objects import decode_recorded
+from wavetank.conform.controllers.single_reconcile import run_reconcile
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.node import Node
@@ -20,29 +20,29 @@ from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.sorts import Uid
 
 
-def decided(given: Any) -> dict[str, Any]:
+def compute_phase(given: Any) -> dict[str, Any]:
     """Return the phase in the first status that the kubelet writes.
 
     Like the real kubelet, the model withholds a terminal phase while a container still runs. In
     that case the withheld phase is returned.
     """
-    spec = decoded(PodSpec, given["spec"] | {"nodeName": "n1"})
+    spec = decode_recorded(PodSpec, given["spec"] | {"nodeName": "n1"})
     pod = Pod(ObjectMeta("web", uid=Uid("uid-1")), spec)
     stages = {c.name: stage_of(c, is_init=True) for c in spec.init_containers}
-    statuses = [decoded(ContainerStatus, each) for each in given["containerStatuses"] or ()]
-    containers = tuple(_run(each, stages.get(each.name, "main")) for each in statuses)
+    statuses = [decode_recorded(ContainerStatus, each) for each in given["containerStatuses"] or ()]
+    containers = tuple(_container_run(each, stages.get(each.name, "main")) for each in statuses)
     sandbox = Sandbox(key_of(pod), pod.metadata.uid, containers=containers)
     phase = phase_of(spec, {run.name: run for run in containers})
     if phase in TERMINAL and still_runs(sandbox):
         return {"phase": phase}
     machine = Machine(Node(ObjectMeta("n1", ""))).with_pod(sandbox)
     admitted = Memory(has_begun=True)
-    result = work(kubelet("n1"), (pod,), key_of(pod), machine=machine, memory=admitted)
+    result = run_reconcile(kubelet("n1"), (pod,), key_of(pod), machine=machine, memory=admitted)
     phases = [each.obj.status.phase for each in result.asked if isinstance(each, UpdateStatus)]
     return {"phase": phases[0]}
 
 
-def _run(status: ContainerStatus, stage: str) -> ContainerRun:
+def _container_run(status: ContainerStatus, stage: str) -> ContainerRun:
     """Return the container's runtime state that corresponds to its status."""
     now, last = status.state, status.last_state.terminated
     ended = last if now.terminated is None else now.terminated
@@ -52,4 +52,4 @@ def _run(status: ContainerStatus, stage: str) -> ContainerRun:
     return ContainerRun(status.name, stage, state, started_at=began, exit_code=code)
 
 
-POD_PHASE = Recording("pod_phase", frozenset({"containerStatuses", "spec"}), decided)
+POD_PHASE = DecisionKind("pod_phase", frozenset({"containerStatuses", "spec"}), compute_phase)

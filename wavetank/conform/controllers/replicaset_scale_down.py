@@ -12,9 +12,9 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.conform.controllers.objects import decoded
-from wavetank.conform.controllers.recording import Recording
-from wavetank.conform.controllers.world import requests_of
+from wavetank.conform.controllers.decision import DecisionKind
+from wavetank.conform.controllers.objects import decode_recorded
+from wavetank.conform.controllers.single_reconcile import requests_of
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod, pod_template
@@ -26,16 +26,16 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Uid
 
 
-def decided(given: Any) -> dict[str, Any]:
+def rank_deletions(given: Any) -> dict[str, Any]:
     """Return, for each pod, the names of the pods that are deleted after it, if there are any."""
     names = [pod["metadata"]["name"] for pod in given["pods"] or ()]
-    before = [set(_pairs(given, order)) for order in (names, names[::-1])]
+    before = [set(_deletion_pairs(given, order)) for order in (names, names[::-1])]
     always = before[0] & before[1]
     later = {name: sorted(each for each in names if (name, each) in always) for name in names}
     return {"deletedBefore": {name: others for name, others in later.items() if others}}
 
 
-def _pairs(given: Any, order: list[str]) -> Iterator[tuple[str, str]]:
+def _deletion_pairs(given: Any, order: list[str]) -> Iterator[tuple[str, str]]:
     """Yield (deleted pod, remaining pod) for each size, with the pods in this order in the
     cache.
     """
@@ -70,7 +70,7 @@ def _replica_set(name: str, deployment: Deployment) -> ReplicaSet:
 
 
 def _pod(data: Any, name: str, rs: ReplicaSet) -> Pod:
-    pod = decoded(Pod, data)
+    pod = decode_recorded(Pod, data)
     metadata = evolve(
         pod.metadata,
         name=name,
@@ -82,4 +82,6 @@ def _pod(data: Any, name: str, rs: ReplicaSet) -> Pod:
     return evolve(pod, metadata=metadata)
 
 
-REPLICASET_SCALE_DOWN = Recording("replicaset_scale_down", frozenset({"pods", "related"}), decided)
+REPLICASET_SCALE_DOWN = DecisionKind(
+    "replicaset_scale_down", frozenset({"pods", "related"}), rank_deletions
+)

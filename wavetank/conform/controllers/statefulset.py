@@ -12,8 +12,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.conform.controllers.recording import Recording
-from wavetank.conform.controllers.world import NOW, requests_of
+from wavetank.conform.controllers.decision import DecisionKind
+from wavetank.conform.controllers.single_reconcile import NOW, requests_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, pod_template, with_ready
 from wavetank.model.api.selectors import LabelSelector
@@ -32,15 +32,15 @@ from wavetank.model.sorts import Uid
 _LABELS = FrozenMap({"app": "web"})
 
 
-def decided(given: Any) -> dict[str, Any]:
+def sync_stateful_set(given: Any) -> dict[str, Any]:
     """Return the operations on pods, such as ``create web-0 current`` and ``delete web-1``."""
     owner = _stateful_set(given)
     pods = [_pod(each, owner) for each in given["pods"]]
     requests = requests_of(STATEFUL_SET_1_20, (owner, *pods), key_of(owner))
-    return {"operations": [words for request in requests for words in _operation(request)]}
+    return {"operations": [words for request in requests for words in _format_operation(request)]}
 
 
-def _operation(request: Request) -> Iterator[str]:
+def _format_operation(request: Request) -> Iterator[str]:
     if isinstance(request, Create) and isinstance(request.obj, Pod):
         version = "update" if revision_of(request.obj) == "update" else "current"
         yield f"create {request.obj.metadata.name} {version}"
@@ -71,6 +71,6 @@ def _pod(each: Any, owner: StatefulSet) -> Pod:
     return evolve(pod, metadata=metadata, status=status)
 
 
-STATEFULSET = Recording(
-    "statefulset", frozenset({"podManagementPolicy", "updateStrategy"}), decided
+STATEFULSET = DecisionKind(
+    "statefulset", frozenset({"podManagementPolicy", "updateStrategy"}), sync_stateful_set
 )

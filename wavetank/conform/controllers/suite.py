@@ -9,8 +9,13 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.conform.controllers.recording import Case, Outcome
-from wavetank.conform.controllers.recordings import RECORDINGS, ask, find_recordings, read_cases
+from wavetank.conform.controllers.decision import DecisionCase, DecisionResult
+from wavetank.conform.controllers.decision_files import (
+    DECISION_KINDS,
+    find_recordings,
+    read_cases,
+    run_decision,
+)
 from wavetank.conform.suite import Report, Suite
 
 
@@ -23,10 +28,10 @@ class Row:
     in_what: Mapping[str, int] | None = None
 
 
-def by_recording(outcomes: Sequence[Outcome]) -> Mapping[str, Row]:
+def rows_by_kind(outcomes: Sequence[DecisionResult]) -> Mapping[str, Row]:
     """Count the results by kind of decision, and the differences by field."""
     rows = {}
-    for name in (recording.name for recording in RECORDINGS):
+    for name in (recording.name for recording in DECISION_KINDS):
         if results := [each for each in outcomes if each.case.recording.name == name]:
             agree = sum(each.agrees for each in results)
             fields = Counter(field for each in results for field in each.differing)
@@ -34,13 +39,13 @@ def by_recording(outcomes: Sequence[Outcome]) -> Mapping[str, Row]:
     return rows
 
 
-class ControllersSuite(Suite[Case, Outcome]):
+class ControllersSuite(Suite[DecisionCase, DecisionResult]):
     """A case is one decision. It reads the kinds in ``recordings``, and tabulates them ``by``."""
 
     fields = frozenset({"input", "expected"})
     case_noun = result_noun = ("decision", "decisions")
     json_keys = ("decisions", "agree", "differ", "seconds", "differences")
-    recordings, by = RECORDINGS, "recording"
+    recordings, by = DECISION_KINDS, "recording"
 
     def recognises(self, path: Path, first_line: Mapping[str, Any] | None) -> bool:
         given = (first_line or {}).get("input")
@@ -49,22 +54,22 @@ class ControllersSuite(Suite[Case, Outcome]):
     def find_files(self, path: Path) -> Sequence[Path]:
         return find_recordings(path)
 
-    def read(self, path: Path) -> Iterator[Case]:
+    def read(self, path: Path) -> Iterator[DecisionCase]:
         return read_cases(path, self.recordings)
 
-    def run(self, case: Case) -> list[Outcome]:
-        return [ask(case)]
+    def run(self, case: DecisionCase) -> list[DecisionResult]:
+        return [run_decision(case)]
 
-    def count(self, results: Sequence[Outcome]) -> Mapping[str, Row]:
+    def count(self, results: Sequence[DecisionResult]) -> Mapping[str, Row]:
         """Return the table rows by name."""
-        return by_recording(results)
+        return rows_by_kind(results)
 
-    def table(self, report: Report[Case, Outcome]) -> list[dict[str, Any]]:
+    def table(self, report: Report[DecisionCase, DecisionResult]) -> list[dict[str, Any]]:
         return [
             {self.by: name, "agree": row.agree, "differ": row.differ}
             | ({} if row.in_what is None else {"in_what": dict(row.in_what)})
             for name, row in self.count(report.results).items()
         ]
 
-    def as_json(self, report: Report[Case, Outcome]) -> Any:
+    def as_json(self, report: Report[DecisionCase, DecisionResult]) -> Any:
         return super().as_json(report) | {f"by_{self.by}": self.table(report)}

@@ -71,7 +71,7 @@ LOGINS = st.sampled_from(
         *(Authenticate(name, password) for name in _USERS for password in PASSWORDS),
     ]
 )
-ABOUT_AUTH = (
+AUTH_REQUESTS = (
     st.sampled_from(
         [
             *(kind(name) for kind in (UserAdd, UserGet, UserDelete) for name in (*_USERS, "")),
@@ -96,7 +96,7 @@ ABOUT_AUTH = (
     | _grants
 )
 
-SECURING: st.SearchStrategy[list[Step]] = st.lists(_grants, min_size=2, max_size=4).map(
+ENABLE_AUTH_STEPS: st.SearchStrategy[list[Step]] = st.lists(_grants, min_size=2, max_size=4).map(
     lambda grants: [
         *(UserAdd(ROOT), UserGrantRole(ROOT, ROOT), UserAdd("alice")),
         *(RoleAdd(role) for role in _ROLES[:2]),
@@ -108,11 +108,11 @@ SECURING: st.SearchStrategy[list[Step]] = st.lists(_grants, min_size=2, max_size
 """Requests that enable authentication and log in a user with partial permissions."""
 
 _URLS = ((FREE_URL,), (FREE_URL, "http://127.0.0.1:1"), (FREE_URL, OWN_URL))
-_NO_URLS = ((), ("127.0.0.1",), ("http://127.0.0.1",), ("ftp://127.0.0.1:1",))
-ABOUT_MEMBERS = st.sampled_from(
+_INVALID_URLS = ((), ("127.0.0.1",), ("http://127.0.0.1",), ("ftp://127.0.0.1:1",))
+MEMBER_REQUESTS = st.sampled_from(
     [
         MemberList(),
-        *(MemberAdd(Peer(NONE, urls, is_learner=True)) for urls in (*_URLS * 2, *_NO_URLS)),
+        *(MemberAdd(Peer(NONE, urls, is_learner=True)) for urls in (*_URLS * 2, *_INVALID_URLS)),
         *(kind(each) for kind in (MemberRemove, MemberPromote, MoveLeader) for each in _MEMBERS),
         *(MemberUpdate(each, urls) for each in _MEMBERS for urls in _URLS[1:]),
     ]
@@ -121,7 +121,7 @@ ABOUT_MEMBERS = st.sampled_from(
 quorum.
 """
 
-ABOUT_THE_SERVER = st.sampled_from(
+MAINTENANCE_REQUESTS = st.sampled_from(
     [
         *[HashKV(), Status()] * 3,
         *map(HashKV, (1, 2, 3, 4, 6, 9, 14, 100, -1)),
@@ -131,7 +131,7 @@ ABOUT_THE_SERVER = st.sampled_from(
 )
 
 
-def about_alarms(kind: str) -> st.SearchStrategy[Step]:
+def alarm_requests(kind: str) -> st.SearchStrategy[Step]:
     """Return requests that activate, deactivate and list alarms of one kind.
 
     For NOSPACE they include a put that exceeds the quota.

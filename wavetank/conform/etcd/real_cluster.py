@@ -11,7 +11,7 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.conform.etcd.admin_sequences import PASSWORDS
-from wavetank.conform.etcd.modelled import Beginning
+from wavetank.conform.etcd.model_cluster import InitialState
 from wavetank.model.etcd.atomic import FIRST
 from wavetank.model.etcd.auth import ROOT
 from wavetank.model.etcd.auth_requests import (
@@ -45,12 +45,12 @@ from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Refused, Reply, Request
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
-from wavetank.real_etcd.client import Client
-from wavetank.real_etcd.server import RealEtcd, running
+from wavetank.real_etcd.client import EtcdClient
+from wavetank.real_etcd.server import RealEtcd, run_etcd
 
 _EVERYTHING = DeleteRange("\0", "\0")
 
-NO_TOKEN = "unknown.1"
+UNKNOWN_TOKEN = "unknown.1"
 """A well-formed token that no server has issued."""
 
 
@@ -61,7 +61,7 @@ class RealCluster:
     member IDs to the real ones. :meth:`close` stops the members that were started later.
     """
 
-    def __init__(self, first: RealEtcd, client: Client) -> None:
+    def __init__(self, first: RealEtcd, client: EtcdClient) -> None:
         self.first, self.client = first, client
         self.ids: dict[int, int] = {}
         self._clients = {FIRST: client}
@@ -69,18 +69,18 @@ class RealCluster:
 
     def ask(self, request: Request) -> tuple[Reply, str]:
         """Send a request. Return the reply and its gRPC status code."""
-        reply, code = self._answer(_with_ids(request, self.ids))
+        reply, code = self._answer(_map_member_ids(request, self.ids))
         if isinstance(request, MemberAdd) and isinstance(reply, MembersReply):
             new = (peer.id for peer in reply.members if peer.id not in self.ids.values())
             self.ids[request.peer.id] = next(new, 0)
-        return _with_ids(reply, {real: ours for ours, real in self.ids.items()}), code
+        return _map_member_ids(reply, {real: ours for ours, real in self.ids.items()}), code
 
     def turn_to(self, member: MemberId, membership: Membership) -> None:
         """Start the member if necessary, and send further requests to it."""
         if member not in self._clients:
             urls = {int(number): peer.peer_urls[0] for number, peer in membership.peers.items()}
-            joined = self._started.enter_context(running(self.first.binary, joins=(member, urls)))
-            self._clients[member] = Client(joined.address)
+            joined = self._started.enter_context(run_etcd(self.first.binary, joins=(member, urls)))
+            self._clients[member] = EtcdClient(joined.address)
             self._started.callback(self._clients[member].close)
         self.client = self._clients[member]
 
@@ -88,7 +88,7 @@ class RealCluster:
         """Stop all members except the first."""
         self._started.close()
 
-    def emptied(self, quota: int) -> Beginning:
+    def emptied(self, quota: int) -> InitialState:
         """Empty the first member, whose quota is ``quota``, and return its state."""
         auth_revision = self._without_users()
         self._alone()
@@ -100,7 +100,7 @@ class RealCluster:
         self._told(Put("a", ""))
         revision = self._told(_EVERYTHING).revision
         self._told(Compact(revision))
-        return Beginning(revision, auth_revision, self.first.peer_url, quota)
+        return InitialState(revision, auth_revision, self.first.peer_url, quota)
 
     def _told(self, request: Request) -> Any:
         return self._answer(request)[0]
@@ -137,7 +137,7 @@ class RealCluster:
                 self._told(MemberUpdate(own, (self.first.peer_url,)))
 
 
-def _with_ids(message: Any, ids: Mapping[Any, Any]) -> Any:
+def _map_member_ids(message: Any, ids: Mapping[Any, Any]) -> Any:
     """Return a request or reply with its member IDs mapped. Unknown IDs are unchanged."""
     match message:
         case MemberRemove() | MemberPromote() | MemberUpdate() | Peer():
@@ -147,7 +147,7 @@ def _with_ids(message: Any, ids: Mapping[Any, Any]) -> Any:
         case Alarm():
             return evolve(message, member=ids.get(message.member, message.member))
         case MembersReply(members):
-            peers = sorted((_with_ids(peer, ids) for peer in members), key=attrgetter("id"))
+            peers = sorted((_map_member_ids(peer, ids) for peer in members), key=attrgetter("id"))
             return evolve(message, members=tuple(peers))
         case StatusReply():
             message = evolve(message, leader=ids.get(message.leader, message.leader))

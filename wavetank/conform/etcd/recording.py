@@ -12,16 +12,16 @@ from typing import Any, get_args
 
 from attrs import frozen
 
-from wavetank.conform.etcd.listening import Expected, Told
-from wavetank.conform.etcd.modelled import Beginning, Modelled
-from wavetank.conform.etcd.releases import as_worded, model_as, version_from
+from wavetank.conform.etcd.model_cluster import InitialState, ModelCluster
+from wavetank.conform.etcd.releases import emulate_release, error_in_release, parse_version
 from wavetank.conform.etcd.steps import Step, TurnTo, Wait
-from wavetank.conform.json_lines import json_lines
+from wavetank.conform.etcd.watch_comparison import ModelWatches, WatchOutput
+from wavetank.conform.json_lines import read_json_lines
 from wavetank.model.etcd import auth_requests
 from wavetank.model.etcd.requests import Refused, Reply
 from wavetank.model.etcd.watch_stream import WatchRequest
 from wavetank.support.errors import BadInput
-from wavetank.traces.codec import build, plain
+from wavetank.traces.codec import from_json_data, to_json_data
 
 _STEPS = {
     each.__name__: each
@@ -29,7 +29,7 @@ _STEPS = {
     if isinstance(each, type) and issubclass(each, Step)
 }
 
-OF_THE_MACHINE = {
+UNPREDICTABLE_FIELDS = {
     "LeaseTimeToLiveReply": ("ttl",),
     "StatusReply": ("raft_term", "raft_index", "raft_applied_index", "db_size", "db_size_in_use"),
 }
@@ -37,64 +37,76 @@ OF_THE_MACHINE = {
 
 
 @frozen
-class Recorded:
+class RecordedSequence:
     """One recorded sequence. ``at`` is its file and line. An exchange is (step, user, response)."""
 
     at: str
     version: str
-    beginning: Beginning
+    beginning: InitialState
     exchanges: tuple[tuple[Step, str, Any], ...]
     watches: Any
 
 
-def exchange(step: Step, user: str, reply: Reply | None = None, code: str = "") -> dict[str, Any]:
+def encode_exchange(
+    step: Step, user: str, reply: Reply | None = None, code: str = ""
+) -> dict[str, Any]:
     """Return a step and its reply, if it has one, as JSON data."""
-    request = {"ask": type(step).__name__, "with": plain(step, terse=True), "user": user}
-    return {**request, "answer": reply and _answer(reply, code)}
+    request = {"ask": type(step).__name__, "with": to_json_data(step, terse=True), "user": user}
+    return {**request, "answer": reply and _encode_reply(reply, code)}
 
 
-def _answer(reply: Reply, code: str) -> list[Any]:
-    name, fields = type(reply).__name__, plain(reply, terse=True)
-    unknown = () if fields.get("ttl") == -1 else OF_THE_MACHINE.get(name, ())
+def _encode_reply(reply: Reply, code: str) -> list[Any]:
+    name, fields = type(reply).__name__, to_json_data(reply, terse=True)
+    unknown = () if fields.get("ttl") == -1 else UNPREDICTABLE_FIELDS.get(name, ())
     return [code, name, {field: value for field, value in fields.items() if field not in unknown}]
 
 
-def said_by(watches: Mapping[int, Sequence[Told]]) -> dict[str, Any]:
+def encode_watch_output(watches: Mapping[int, Sequence[WatchOutput]]) -> dict[str, Any]:
     """Return the output of each watch, by watch ID, as JSON data."""
-    return {str(number): plain(tuple(told), terse=True) for number, told in watches.items() if told}
+    return {
+        str(number): to_json_data(tuple(told), terse=True)
+        for number, told in watches.items()
+        if told
+    }
 
 
-def read_sequences(path: Path) -> Iterator[Recorded]:
+def read_sequences(path: Path) -> Iterator[RecordedSequence]:
     """Yield the sequences of a file. Raises ``BadInput`` with the file and line."""
-    for number, data in json_lines(path, "one sequence of requests to etcd"):
+    for number, data in read_json_lines(path, "one sequence of requests to etcd"):
         at = f"{path}:{number}"
         try:
             exchanges = tuple(
-                (build(_STEPS[one["ask"]], one["with"], at, "with"), one["user"], one["answer"])
+                (
+                    from_json_data(_STEPS[one["ask"]], one["with"], at, "with"),
+                    one["user"],
+                    one["answer"],
+                )
                 for one in data["exchanges"]
             )
-            beginning = build(Beginning, data["beginning"], at, "beginning")
-            yield Recorded(at, str(data["etcd"]), beginning, exchanges, data["watches"])
+            beginning = from_json_data(InitialState, data["beginning"], at, "beginning")
+            yield RecordedSequence(at, str(data["etcd"]), beginning, exchanges, data["watches"])
         except (LookupError, TypeError):
             raise BadInput(f"{at}: expected a line of `wavetank conform etcd --record`") from None
 
 
-def first_difference(recorded: Recorded) -> str:
+def first_difference(recorded: RecordedSequence) -> str:
     """Describe the first response in which the model differs, or return ""."""
-    with model_as(recorded.version):
-        model, watches = Modelled(recorded.beginning), Expected()
+    with emulate_release(recorded.version):
+        model, watches = ModelCluster(recorded.beginning), ModelWatches()
         for number, (step, user, real) in enumerate(recorded.exchanges, 1):
-            if (modelled := _take(model, watches, step, user, recorded.version)) != real:
+            if (modelled := _run_step(model, watches, step, user, recorded.version)) != real:
                 where = f"{recorded.at}, step {number}, {step.sentence():.200}"
                 return f"{where}: etcd {real!s:.400}; the model {modelled!s:.400}"
-    if (modelled := said_by(watches.told)) != recorded.watches:
+    if (modelled := encode_watch_output(watches.told)) != recorded.watches:
         return (
             f"{recorded.at}, watches: etcd {recorded.watches!s:.400}; the model {modelled!s:.400}"
         )
     return ""
 
 
-def _take(model: Modelled, watches: Expected, step: Step, user: str, version: str) -> Any:
+def _run_step(
+    model: ModelCluster, watches: ModelWatches, step: Step, user: str, version: str
+) -> Any:
     if isinstance(step, TurnTo):
         model.turn_to(step.member)
     elif isinstance(step, Wait):
@@ -105,7 +117,7 @@ def _take(model: Modelled, watches: Expected, step: Step, user: str, version: st
     elif (reply := model.ask(step, user)) is not None:
         watches.moved_on(model.store)
         if not isinstance(reply, Refused):
-            return _answer(reply, "OK")
-        error, code = as_worded(version_from(version), step, reply.error)
-        return _answer(Refused(0, error), code)
+            return _encode_reply(reply, "OK")
+        error, code = error_in_release(parse_version(version), step, reply.error)
+        return _encode_reply(Refused(0, error), code)
     return None

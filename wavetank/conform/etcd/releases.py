@@ -49,7 +49,7 @@ Version = tuple[int, int, int]
 
 
 @frozen
-class Difference:
+class ReleaseDifference:
     """One way in which older releases behave differently.
 
     - ``what``: a one-sentence description.
@@ -78,10 +78,10 @@ def _replace(function: Callable[..., Any], by: Callable[..., Any]) -> tuple[Repl
 def _puts_first(refusals: tuple[str, ...], alone: bool) -> str:
     order = (LEASE_NOT_FOUND, KEY_NOT_FOUND) if alone else ()
     of_ranges = (COMPACTED, FUTURE_REVISION)
-    return next(iter(sorted(refusals, key=lambda why: (why in of_ranges, *_place(why, order)))), "")
+    return next(iter(sorted(refusals, key=lambda why: (why in of_ranges, *_rank(why, order)))), "")
 
 
-def _place(why: str, order: tuple[str, ...]) -> tuple[int, ...]:
+def _rank(why: str, order: tuple[str, ...]) -> tuple[int, ...]:
     return (order.index(why),) if why in order else ()
 
 
@@ -90,24 +90,24 @@ def _with_bare_puts(txn: Txn) -> tuple[Operation, ...]:
     return tuple(Put(each.key, "") if isinstance(each, Put) else each for each in inside)
 
 
-def _flat(operations: tuple[Operation, ...]) -> tuple[Operation, ...]:
+def _without_nested_txns(operations: tuple[Operation, ...]) -> tuple[Operation, ...]:
     return tuple(each for each in operations if not isinstance(each, Txn))
 
 
 DIFFERENCES = (
-    Difference(
+    ReleaseDifference(
         "A watch from the revision of the last compaction is not told what was deleted then.",
         "etcd issue 19179; CHANGELOG-3.5, v3.5.18",
         {(3, 4): 36, (3, 5): 18, (3, 6): 0},
         E13.replaces,
     ),
-    Difference(
+    ReleaseDifference(
         "A watch from a negative revision begins, and is cancelled for a compaction.",
         "etcd pull request 20709; CHANGELOG-3.5, v3.5.24",
         {(3, 5): 24, (3, 6): 6},
         _replace(refuses_to_start, lambda start_revision: False),
     ),
-    Difference(
+    ReleaseDifference(
         "Who asks how far the watches are is told also where one has yet to begin.",
         "etcd pull request 20290; CHANGELOG-3.5, v3.5.22",
         {(3, 5): 22, (3, 6): 1},
@@ -116,56 +116,58 @@ DIFFERENCES = (
             lambda watches, revision: bool(watches) and not any(w.is_cancelled for w in watches),
         ),
     ),
-    Difference(
+    ReleaseDifference(
         "Who asks how far the watches are is told at once, whatever they still have to say.",
         "etcd issue 15220; CHANGELOG-3.5, v3.5.8",
         {(3, 4): 25, (3, 5): 8, (3, 6): 0},
         _replace(is_told_of_progress, lambda watches, revision: True),
     ),
-    Difference(
+    ReleaseDifference(
         "Of the role root only those permissions are told that it was given.",
         "etcd server/auth/store.go (RoleGet) of 3.5 and of 3.6",
         {(3, 6): 0},
         _replace(told_of_role, lambda name, held: held),
     ),
-    Difference(
+    ReleaseDifference(
         "Of a transaction all puts are looked at before the first range, and of a put that stands "
         "alone the lease before the key.",
         "etcd server/etcdserver/apply.go of release 3.5; server/etcdserver/txn of 3.6",
         {(3, 6): 0},
         _replace(first_refusal, _puts_first),
     ),
-    Difference(
+    ReleaseDifference(
         "There is no hash up to the very revision of the last compaction.",
         "etcd server/storage/mvcc/kvstore.go (hashByRev) of 3.5 and of 3.6",
         {(3, 6): 0},
         _replace(is_too_old_to_hash, lambda revision, compacted: revision <= compacted),
     ),
-    Difference(
+    ReleaseDifference(
         "A put in a transaction needs no leave for its lease, nor to tell what was there.",
         "etcd pull request 21677; CHANGELOG-3.5, v3.5.30",
         {(3, 4): 44, (3, 5): 30, (3, 6): 11},
         _replace(checked_operations, _with_bare_puts),
     ),
-    Difference(
+    ReleaseDifference(
         "A nested transaction needs no leave at all.",
         "CVE-2026-33343; CHANGELOG-3.5, v3.5.28",
         {(3, 4): 42, (3, 5): 28, (3, 6): 9},
-        _replace(checked_operations, lambda txn: _flat(_with_bare_puts(txn))),
+        _replace(checked_operations, lambda txn: _without_nested_txns(_with_bare_puts(txn))),
     ),
-    Difference(
+    ReleaseDifference(
         "A nested transaction is not charged against the quota, and writes under NOSPACE.",
         "etcd pull request 22167; CHANGELOG-3.5, v3.5.33",
         {(3, 5): 33, (3, 6): 14},
-        _replace(cost_of_branch, lambda operations: sum(map(cost, _flat(operations)))),
+        _replace(
+            cost_of_branch, lambda operations: sum(map(cost, _without_nested_txns(operations)))
+        ),
     ),
-    Difference(
+    ReleaseDifference(
         "Who may read a key may watch all that follow it.",
         "GHSA-xg4h-6gfc-h4m8; CHANGELOG-3.5, v3.5.33",
         {(3, 5): 33, (3, 6): 14},
         _replace(watched_range, lambda key, end: Range(key, "" if end == TO_THE_END else end)),
     ),
-    Difference(
+    ReleaseDifference(
         "A watch that is denied is told so under the number that it has asked for, and never "
         "that its token is to blame.",
         "etcd server/etcdserver/api/v3rpc/watch.go (InvalidWatchID)",
@@ -173,13 +175,13 @@ DIFFERENCES = (
         _replace(id_when_denied, lambda asked_for: asked_for)
         + _replace(reason_when_denied, lambda error: reason_when_denied(PERMISSION_DENIED)),
     ),
-    Difference(
+    ReleaseDifference(
         "A learner that is given other addresses is listed as a voter from then on.",
         "etcd pull request 21737; CHANGELOG-3.5, v3.5.31",
         {(3, 5): 31, (3, 6): 12},
         _replace(updated, lambda peer, urls: Peer(peer.id, urls)),
     ),
-    Difference(
+    ReleaseDifference(
         "An answer about alarms tells no revision.",
         "etcd server/etcdserver/api/v3rpc/maintenance.go (Alarm) of 3.4 and of 3.5",
         {(3, 5): 0},
@@ -188,7 +190,7 @@ DIFFERENCES = (
 )
 """All known differences."""
 
-NEWEST_RUN: Version = (3, 5, 1)
+NEWEST_FULLY_TESTED: Version = (3, 5, 1)
 """The newest release that receives every kind of request. Later ones receive fewer."""
 
 _UNTRANSLATED = {
@@ -198,7 +200,7 @@ _UNTRANSLATED = {
 }
 
 
-def as_worded(version: Version, request: Request, error: str) -> tuple[str, str]:
+def error_in_release(version: Version, request: Request, error: str) -> tuple[str, str]:
     """Return the error message and gRPC code with which a release rejects the request.
 
     Before 3.6 the maintenance service passes on the auth store's error without a code.
@@ -208,7 +210,7 @@ def as_worded(version: Version, request: Request, error: str) -> tuple[str, str]
     return error, GRPC_CODES[error]
 
 
-def is_left_out(version: Version, step: Step, store: Store, user: str) -> bool:
+def is_skipped(version: Version, step: Step, store: Store, user: str) -> bool:
     """Return whether this user's step is not sent to this release. docs/conform.md gives the
     reasons.
     """
@@ -216,24 +218,24 @@ def is_left_out(version: Version, step: Step, store: Store, user: str) -> bool:
     if isinstance(step, AuthStatus) and version < (3, 5, 0):
         return True
     is_compacted = isinstance(step, HashKV) and 0 < step.revision <= store.compact_revision
-    if is_compacted and version > NEWEST_RUN:
+    if is_compacted and version > NEWEST_FULLY_TESTED:
         return True  # a compaction stores its hash, and the model does not
     is_root = not auth.enabled or (user in auth.sessions and ROOT in auth.users[user])
-    is_unknown = version > NEWEST_RUN and not isinstance(step, Operation | AuthRequest)
-    return not is_root and (is_unknown or _ends_before_it_begins(step))
+    is_unknown = version > NEWEST_FULLY_TESTED and not isinstance(step, Operation | AuthRequest)
+    return not is_root and (is_unknown or _has_inverted_range(step))
 
 
-def _ends_before_it_begins(step: Any) -> bool:
+def _has_inverted_range(step: Any) -> bool:
     """Return whether the step has an inverted range.
 
     Whether such a range is permitted depends on the shape of etcd's interval tree.
     """
     if isinstance(step, Txn):
-        return any(map(_ends_before_it_begins, (*step.compares, *step.success, *step.failure)))
+        return any(map(_has_inverted_range, (*step.compares, *step.success, *step.failure)))
     return getattr(step, "range_end", "") not in ("", TO_THE_END) and step.range_end <= step.key
 
 
-def version_from(text: str) -> Version:
+def parse_version(text: str) -> Version:
     """Parse a version such as ``3.5.1`` or ``3.6.0-rc.1``. Raises ``BadInput`` if it is
     malformed.
     """
@@ -245,9 +247,9 @@ def version_from(text: str) -> Version:
 
 
 @contextmanager
-def model_as(version: str) -> Iterator[tuple[Difference, ...]]:
+def emulate_release(version: str) -> Iterator[tuple[ReleaseDifference, ...]]:
     """Make the model behave like this release within the block. Yields the differences applied."""
-    found = tuple(each for each in DIFFERENCES if each.is_in(version_from(version)))
+    found = tuple(each for each in DIFFERENCES if each.is_in(parse_version(version)))
     replaces = tuple(one for each in found for one in each.replaces)
     release = Defect(
         id="", name="", title=version, source="", layer="etcd", breaks=(), replaces=replaces

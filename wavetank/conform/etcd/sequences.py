@@ -1,8 +1,8 @@
 """Hypothesis strategies for random etcd requests of every kind and option, including invalid ones.
 
 There are few keys and few revisions, so that requests interact. Revisions are relative to the start
-of the sequence, when the store is at revision 1. :func:`moved_on` shifts them to those of a real
-store.
+of the sequence, when the store is at revision 1. :func:`shift_revisions` shifts them to those of a
+real store.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ from attrs import NOTHING, evolve, fields
 from hypothesis import strategies as st
 
 from wavetank.conform.etcd.admin_sequences import (
-    ABOUT_AUTH,
-    ABOUT_MEMBERS,
-    ABOUT_THE_SERVER,
+    AUTH_REQUESTS,
+    ENABLE_AUTH_STEPS,
     LOGINS,
-    SECURING,
-    about_alarms,
+    MAINTENANCE_REQUESTS,
+    MEMBER_REQUESTS,
+    alarm_requests,
 )
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
@@ -57,7 +57,7 @@ BOUNDS = (1, 2, 3, 4, 6, 9)
 
 Options = Mapping[str, tuple[Any, ...]]
 
-_OF_RANGES: Options = {
+_RANGE_OPTIONS: Options = {
     "revision": REVISIONS,
     "limit": (1, 2, 3),
     "order": ORDERS[1:],
@@ -70,13 +70,13 @@ _OF_RANGES: Options = {
     "min_create_revision": BOUNDS,
     "max_create_revision": BOUNDS,
 }
-_OF_PUTS: Options = {
+_PUT_OPTIONS: Options = {
     "lease": LEASES,
     "prev_kv": (True,),
     "ignore_lease": (True,),
     "ignore_value": (True,),
 }
-_OF_WATCHES: Options = {
+_WATCH_OPTIONS: Options = {
     "start_revision": (1, 2, 3, 5, 8, 12, 30, -1),
     "prev_kv": (True,),
     "filters": (("put",), ("delete",), ("put", "delete")),
@@ -84,7 +84,7 @@ _OF_WATCHES: Options = {
 }
 
 
-def _some(options: Options, most: int) -> tuple[dict[str, Any], ...]:
+def _option_combinations(options: Options, most: int) -> tuple[dict[str, Any], ...]:
     """Return every combination of at most ``most`` of these options, smaller combinations first."""
     names = (each for count in range(most + 1) for each in combinations(options, count))
     return tuple(
@@ -96,7 +96,7 @@ def _some(options: Options, most: int) -> tuple[dict[str, Any], ...]:
 
 def _puts() -> Iterator[Put]:
     """Yield the puts. With ``ignore_value``, only two of the values are used."""
-    for options, key, value in product(_some(_OF_PUTS, 4), KEYS, VALUES):
+    for options, key, value in product(_option_combinations(_PUT_OPTIONS, 4), KEYS, VALUES):
         if not options.get("ignore_value") or value in ("", "10"):
             yield Put(key, value, **options)
 
@@ -121,7 +121,7 @@ _gets = st.sampled_from([Range(key) for key in KEYS])
 _ranges = st.builds(
     lambda keys, options: Range(*keys, **options),
     st.sampled_from([(key, end) for end in ENDS for key in KEYS]),
-    st.sampled_from(_some(_OF_RANGES, 3)),
+    st.sampled_from(_option_combinations(_RANGE_OPTIONS, 3)),
 )
 _deletes = st.sampled_from(
     [DeleteRange(key, end, told) for told in (False, True) for end in ENDS for key in KEYS]
@@ -159,7 +159,7 @@ _watch_requests = st.sampled_from(
     [
         *(
             WatchCreate(key, end, **options)
-            for options in _some(_OF_WATCHES, 4)
+            for options in _option_combinations(_WATCH_OPTIONS, 4)
             for key, end in product((*KEYS, ""), ENDS)
         ),
         *(WatchCancel(number) for number in range(5) for _ in range(500)),
@@ -182,12 +182,12 @@ _KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
     "compaction": (2, st.sampled_from([Compact(revision) for revision in REVISIONS])),
     "without a key": (1, _without_keys),
     "watch": (1, _watch_requests),
-    "auth": (2, ABOUT_AUTH),
-    "server": (3, ABOUT_THE_SERVER),
-    "members": (0, ABOUT_MEMBERS),
+    "auth": (2, AUTH_REQUESTS),
+    "server": (3, MAINTENANCE_REQUESTS),
+    "members": (0, MEMBER_REQUESTS),
     "login": (0, LOGINS),
-    NOSPACE: (0, about_alarms(NOSPACE)),
-    CORRUPT: (0, about_alarms(CORRUPT)),
+    NOSPACE: (0, alarm_requests(NOSPACE)),
+    CORRUPT: (0, alarm_requests(CORRUPT)),
 }
 """The kinds of request in a sequence, each with its weight."""
 
@@ -214,12 +214,12 @@ _kinds = [
 def sequences(draw: st.DrawFn) -> list[Any]:
     """Generate a sequence of about :data:`LENGTH` requests."""
     theme = draw(st.sampled_from(range(len(_THEMES))))
-    drawn: list[Any] = draw(SECURING) if "login" in _THEMES[theme] else []
+    drawn: list[Any] = draw(ENABLE_AUTH_STEPS) if "login" in _THEMES[theme] else []
     drawn += [draw(_KINDS[draw(_kinds[theme])][1]) for _ in range(LENGTH)]
-    return [each for each in drawn if not ends_the_server(each)]
+    return [each for each in drawn if not may_crash_etcd(each)]
 
 
-def smaller(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
+def shrink_candidates(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
     """Yield shrink candidates: without some steps, large chunks first; then with one step
     simplified.
     """
@@ -228,10 +228,10 @@ def smaller(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
         yield from ((*steps[:at], *steps[at + size :]) for at in range(0, len(steps), size))
         size //= 2
     for at, step in enumerate(steps):
-        yield from ((*steps[:at], plain, *steps[at + 1 :]) for plain in _plainer(step))
+        yield from ((*steps[:at], plain, *steps[at + 1 :]) for plain in _simplify_step(step))
 
 
-def _plainer(step: Any) -> Iterator[Any]:
+def _simplify_step(step: Any) -> Iterator[Any]:
     """Yield simpler steps: an operation instead of its transaction, fewer operations, or one option
     less.
     """
@@ -240,12 +240,12 @@ def _plainer(step: Any) -> Iterator[Any]:
     for each in fields(type(step)):
         held = getattr(step, each.name)
         if isinstance(step, Txn):
-            yield from (evolve(step, **{each.name: fewer}) for fewer in smaller(held))
+            yield from (evolve(step, **{each.name: fewer}) for fewer in shrink_candidates(held))
         elif each.default not in (NOTHING, held):
             yield evolve(step, **{each.name: each.default})
 
 
-def ends_the_server(request: Any) -> bool:
+def may_crash_etcd(request: Any) -> bool:
     """Return whether a real etcd may panic when it applies this (etcd issues 22376 and 22445).
 
     A put with ``ignore_value`` or ``ignore_lease`` does not expect the same transaction to have
@@ -267,7 +267,7 @@ def _operations_of(request: Any) -> Iterator[Any]:
         yield request
 
 
-_OF_REVISIONS = (
+_REVISION_FIELDS = (
     "revision",
     "start_revision",
     "min_mod_revision",
@@ -277,17 +277,17 @@ _OF_REVISIONS = (
 )
 
 
-def moved_on(request: Any, steps: int) -> Any:
+def shift_revisions(request: Any, steps: int) -> Any:
     """Return the request with its revisions increased by ``steps``. Values of 0 or less are
     unchanged.
     """
     if isinstance(request, Txn):
         lists = (request.compares, request.success, request.failure)
-        return Txn(*(tuple([moved_on(each, steps) for each in some]) for some in lists))
+        return Txn(*(tuple([shift_revisions(each, steps) for each in some]) for some in lists))
     if isinstance(request, Compare):
         if request.target.endswith("revision") and request.value > 0:
             return evolve(request, value=request.value + steps)
         return request
-    revisions = {name: getattr(request, name, 0) for name in _OF_REVISIONS}
+    revisions = {name: getattr(request, name, 0) for name in _REVISION_FIELDS}
     changes = {name: revision + steps for name, revision in revisions.items() if revision > 0}
     return evolve(request, **changes) if changes else request

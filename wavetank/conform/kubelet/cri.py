@@ -21,22 +21,24 @@ from google.protobuf.message_factory import GetMessageClass
 
 from wavetank.support.errors import BadInput
 
-_BEGINS = b"\n8staging/src/k8s.io/cri-api/pkg/apis/runtime/v1/api.proto\x12"
-_ENDS = b"b\x06proto3"
+_DESCRIPTOR_START = b"\n8staging/src/k8s.io/cri-api/pkg/apis/runtime/v1/api.proto\x12"
+_DESCRIPTOR_END = b"b\x06proto3"
 
 
 @cache
-def services_of(kubelet: Path) -> tuple[Any, ...]:
+def read_service_descriptors(kubelet: Path) -> tuple[Any, ...]:
     """Return the descriptors of the runtime service and the image service. Raises ``BadInput``."""
-    _, found, rest = kubelet.read_bytes().partition(_BEGINS)
+    _, found, rest = kubelet.read_bytes().partition(_DESCRIPTOR_START)
     if not found:
         raise BadInput(f"{kubelet}: expected a kubelet of 1.34 or later")
-    described = DescriptorPool().AddSerializedFile(_BEGINS + rest.partition(_ENDS)[0] + _ENDS)
+    described = DescriptorPool().AddSerializedFile(
+        _DESCRIPTOR_START + rest.partition(_DESCRIPTOR_END)[0] + _DESCRIPTOR_END
+    )
     return tuple(described.services_by_name.values())
 
 
 @contextmanager
-def serving(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
+def serve_cri(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
     """Serve CRI calls with the methods of ``runtime`` until the end of the block.
 
     For example, ``StopContainer`` calls ``runtime.stop_container``. A call without a method gets an
@@ -44,7 +46,7 @@ def serving(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
     DEADLINE_EXCEEDED.
     """
     server = grpc.server(ThreadPoolExecutor(200))
-    for service in services_of(kubelet):
+    for service in read_service_descriptors(kubelet):
         handlers = {}
         for method in service.methods:
             name = re.sub(r"\B(?=[A-Z])", "_", method.name).lower()

@@ -14,14 +14,14 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from wavetank.conform.kubelet.runtime import Runtime
-from wavetank.conform.kubelet.stories import CPU, DISK, MEMORY, behaviours_in
+from wavetank.conform.kubelet.fake_runtime import FakeRuntime
+from wavetank.conform.kubelet.scenarios import CPU, DISK, MEMORY, behaviours_in
 from wavetank.support.processes import Process, run_program
 
-CONFINED = ("unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child")
+UNSHARE_COMMAND = ("unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child")
 """The command prefix that runs a program in its own namespaces."""
 
-COVER = """
+SANDBOX_SCRIPT = """
 ip link set lo up; ip address add 192.0.2.2/32 dev lo
 for each in /run /var/lib /var/log /proc/sys; do mount -t tmpfs none $each; done
 for each in $(findmnt -ln -t cgroup,cgroup2 -o TARGET); do mount -o remount,bind,ro $each; done
@@ -35,7 +35,7 @@ exec "$@"
 """
 """A shell script that sets up the mounts inside those namespaces and then runs its arguments."""
 
-_OF_ONE = """
+_NODE_MOUNTS_SCRIPT = """
 mount -t tmpfs none /var/lib
 mount --bind meminfo /proc/meminfo
 mount --bind used /sys/fs/cgroup/memory/memory.usage_in_bytes
@@ -61,7 +61,7 @@ class RealNode:
         command = [*command, f"--hostname-override={name}", "--config=config.json"]
         command += [f"--root-dir={self.folder}/disk", f"--cert-dir={self.folder}"]
         command += ["--node-ip=192.0.2.2", "--housekeeping-interval=1s"]
-        confined = ["unshare", "--mount", "sh", "-ec", _OF_ONE, "sh", *command]
+        confined = ["unshare", "--mount", "sh", "-ec", _NODE_MOUNTS_SCRIPT, "sh", *command]
         self.kubelet = Process(
             f"the kubelet of {name}",
             confined,
@@ -71,7 +71,7 @@ class RealNode:
         )
         self._used = 0, 0
         images = {image: does for each in stories for image, does in behaviours_in(each).items()}
-        self.runtime = Runtime(images, self.folder / "disk")
+        self.runtime = FakeRuntime(images, self.folder / "disk")
         for each in ("disk", "static", "drivers/played~disk"):
             (self.folder / each).mkdir(parents=True)
         run_program("mount", "-t", "tmpfs", "-o", f"size={DISK}", "none", f"{self.folder}/disk")

@@ -7,14 +7,14 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from wavetank.conform.kubelet.disturbed import trials_of
-from wavetank.conform.kubelet.modelled import unexplained, ways_of, what_differs
-from wavetank.conform.kubelet.stories import read_stories
+from wavetank.conform.kubelet.fault_injection import build_trials
+from wavetank.conform.kubelet.replay import replay_and_compare, replay_modes, unknown_differences
+from wavetank.conform.kubelet.scenarios import read_scenarios
 from wavetank.conform.result import ScenarioResult
 from wavetank.conform.suite import Report, Suite
-from wavetank.support.errors import BadInput, shortened
+from wavetank.support.errors import BadInput, truncate_name
 
-FIELDS = 3
+FIELDS_SHOWN = 3
 """Number of differing fields that the text output shows for one scenario."""
 
 
@@ -33,27 +33,27 @@ class KubeletSuite(Suite[Any, ScenarioResult]):
         if not selected:
             themes = ", ".join(sorted({each["name"].partition("-")[0] for each in stories}))
             raise BadInput(
-                f"--story {shortened(self.prefix)}: no name starts with that; expected {themes}"
+                f"--story {truncate_name(self.prefix)}: no name starts with that; expected {themes}"
             )
         return selected
 
     def read(self, path: Path) -> list[Any]:
-        return self.select(list(read_stories(path)))
+        return self.select(list(read_scenarios(path)))
 
     def run(self, case: Any) -> list[ScenarioResult]:
         name = case["name"]
-        found = [each for driven in ways_of(case) for each in what_differs(case, driven)]
+        found = [each for driven in replay_modes(case) for each in replay_and_compare(case, driven)]
         if not found:
             return [ScenarioResult(name)]
-        new = unexplained(case, found)
+        new = unknown_differences(case, found)
         reason = "" if new else case["differs"]["why"]
-        text = "\n".join((f"{name}:", *new[:FIELDS])) if new else f"{name}: {reason}"
+        text = "\n".join((f"{name}:", *new[:FIELDS_SHOWN])) if new else f"{name}: {reason}"
         data = {"story": name, "known": reason, "fields": new or found}
         return [ScenarioResult(name, text, data, known=not new)]
 
     def trials(self, path: Path) -> list[Callable[[], str]]:
         """Known differences are ignored, and some scenarios also run with injected faults."""
-        return trials_of(path)
+        return build_trials(path)
 
     def table(self, report: Report[Any, ScenarioResult]) -> list[dict[str, Any]]:
         return [{"theme": theme, **n} for theme, n in sorted(_count_by_theme(report).items())]

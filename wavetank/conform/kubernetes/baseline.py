@@ -9,19 +9,19 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.conform.kubernetes.apiserver import run_sequence
-from wavetank.conform.kubernetes.recording import sequence_of
+from wavetank.conform.kubernetes.recording import parse_sequence
+from wavetank.conform.kubernetes.replay import replay_sequence
 from wavetank.model.apiserver.release import Release
 
 
-def mark(data: Any, release: Release) -> None:
+def mark_responses(data: Any, release: Release) -> None:
     """Replace the marks in one line of a recording."""
     responses = [step["response"] for step in data["steps"]]
     for response in responses:
         response.pop("differs", None)
         if (response.get("body") or {}).get("kind") == "Status":
             response["verbatim"] = True
-    for outcome in run_sequence(sequence_of(data), release):
+    for outcome in replay_sequence(parse_sequence(data), release):
         response = responses[outcome.number - 1]
         if outcome.expected.pop("message", None) != outcome.answered.pop("message", None):
             del response["verbatim"]

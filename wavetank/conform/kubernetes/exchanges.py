@@ -12,7 +12,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.conform.kubernetes.apiserver import verb_and_kind
 from wavetank.conform.kubernetes.recording import (
     COMPACT,
     FOLLOW,
@@ -23,6 +22,7 @@ from wavetank.conform.kubernetes.recording import (
     Step,
     read_recording,
 )
+from wavetank.conform.kubernetes.replay import verb_and_kind
 from wavetank.conform.kubernetes.storage_states import Exchange
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.api.wire import thaw
@@ -33,16 +33,16 @@ from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named
 
-SESSIONS = "served"
+SESSION_MODEL = "served"
 """The name of the model that sessions are traces of."""
 
 
 def read_exchanges(path: Path) -> tuple[Exchange, ...]:
     """Return the exchanges in a recording or a session. Raises :class:`BadInput`."""
     if _is_trace(path):
-        return _of_session(path)
+        return _read_session(path)
     steps = (step for sequence in read_recording(path) for step in sequence.steps)
-    return tuple(found for step in steps if (found := _recorded(step)) is not None)
+    return tuple(found for step in steps if (found := _exchange_of_step(step)) is not None)
 
 
 def _is_trace(path: Path) -> bool:
@@ -54,7 +54,7 @@ def _is_trace(path: Path) -> bool:
     return isinstance(data, dict) and "layer" in data
 
 
-def _recorded(step: Step) -> Exchange | None:
+def _exchange_of_step(step: Step) -> Exchange | None:
     if step.method in (COMPACT, FOLLOW, HOLD, LAG, RELEASE, TYPED):
         return None
     exchange = Exchange(
@@ -66,10 +66,10 @@ def _recorded(step: Step) -> Exchange | None:
         step.answer,
         step.events,
     )
-    return _of_storage(exchange, step.method, step.path)
+    return _storage_exchange(exchange, step.method, step.path)
 
 
-def _of_storage(exchange: Exchange, method: str, path: str) -> Exchange | None:
+def _storage_exchange(exchange: Exchange, method: str, path: str) -> Exchange | None:
     """Return the exchange with its verb, or None if it is about a subresource that is not
     stored.
     """
@@ -78,9 +78,9 @@ def _of_storage(exchange: Exchange, method: str, path: str) -> Exchange | None:
     return evolve(exchange, verb=verb) if is_stored else None
 
 
-def _of_session(path: Path) -> tuple[Exchange, ...]:
+def _read_session(path: Path) -> tuple[Exchange, ...]:
     trace = read_trace(path)
-    if trace.layer != SESSIONS:
+    if trace.layer != SESSION_MODEL:
         raise BadInput(
             f"{path}: a trace of the layer {trace.layer}, in which no client sends requests; "
             f"expected a session of `wavetank serve`, or recorded requests"
@@ -115,16 +115,16 @@ def exchange_of(request: HttpRequest, code: int, answer: Any) -> Exchange | None
     exchange = Exchange(
         "",
         query_of(request.query),
-        _data(request.body),
+        _parse_body(request.body),
         request.content_type,
         code,
         answer,
     )
     method = "WATCH" if is_watch(request) else request.method
-    return _of_storage(exchange, method, request.path)
+    return _storage_exchange(exchange, method, request.path)
 
 
-def _data(text: str) -> Any:
+def _parse_body(text: str) -> Any:
     """Parse a request body. Return None if it is empty, or is invalid JSON that the server
     rejected.
     """

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from http.client import HTTPConnection, HTTPResponse
 from typing import Any
 
-from wavetank.conform.kubernetes.api_server import EVENTS_KEPT
+from wavetank.conform.kubernetes.standalone_server import EVENTS_KEPT
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
 from wavetank.model.apiserver.release import CURRENT, Release
@@ -19,7 +19,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.serve.cluster import Cluster, serving, with_namespaces
 from wavetank.support.errors import BadInput
 
-PATIENCE_S = 60
+TIMEOUT_SECONDS = 60
 
 
 class ServedApiServer:
@@ -30,7 +30,7 @@ class ServedApiServer:
         self._connection = self._connect()
 
     def _connect(self) -> HTTPConnection:
-        return HTTPConnection(self._cluster.url.removeprefix("http://"), timeout=PATIENCE_S)
+        return HTTPConnection(self._cluster.url.removeprefix("http://"), timeout=TIMEOUT_SECONDS)
 
     @property
     def revision(self) -> int:
@@ -40,7 +40,7 @@ class ServedApiServer:
 
     def answer(self, request: HttpRequest) -> HttpResponse:
         """Send a request and return the response."""
-        response = _sent(self._connection, request, request.query)
+        response = _send(self._connection, request, request.query)
         headers = FrozenMap({"Warning": response.getheader("Warning", "")})
         return HttpResponse(response.status, freeze(json.loads(response.read())), headers)
 
@@ -48,14 +48,14 @@ class ServedApiServer:
         """Return the events that a new watch receives immediately, and end the watch."""
         connection = self._connect()
         try:
-            response = _sent(connection, request, f"{request.query}&watch=true")
+            response = _send(connection, request, f"{request.query}&watch=true")
             if response.status != 200:
                 return HttpResponse(response.status, freeze(json.loads(response.read())))
             self._cluster.end_watches()
             lines = response.read().splitlines()
         finally:
             connection.close()
-        return tuple(_event(json.loads(line)) for line in lines)
+        return tuple(_decode_event(json.loads(line)) for line in lines)
 
     def forget(self) -> None:
         """Raise ``BadInput``, because a client cannot compact etcd."""
@@ -66,7 +66,7 @@ class ServedApiServer:
         self._connection.close()
 
 
-def _sent(connection: HTTPConnection, request: HttpRequest, query: str) -> HTTPResponse:
+def _send(connection: HTTPConnection, request: HttpRequest, query: str) -> HTTPResponse:
     headers = {"Content-Type": request.content_type, "Accept": request.accept}
     headers["User-Agent"] = "unknown"  # a real server's name for a client without one
     target = f"{request.path}?{query}" if query else request.path
@@ -74,12 +74,12 @@ def _sent(connection: HTTPConnection, request: HttpRequest, query: str) -> HTTPR
     return connection.getresponse()
 
 
-def _event(data: dict[str, Any]) -> WatchEvent:
+def _decode_event(data: dict[str, Any]) -> WatchEvent:
     return WatchEvent(data["type"], freeze(data["object"]))
 
 
 @contextmanager
-def served_api_server(release: Release = CURRENT) -> Iterator[ServedApiServer]:
+def serve_api_server(release: Release = CURRENT) -> Iterator[ServedApiServer]:
     """Serve an API server over HTTP, in a cluster without nodes or controllers."""
     alone = KubeConfig(
         objects=(),

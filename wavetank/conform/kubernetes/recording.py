@@ -17,9 +17,9 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.conform.json_lines import json_lines
+from wavetank.conform.json_lines import read_json_lines
 from wavetank.model.apiserver.admission.config import plugins
-from wavetank.support.errors import BadInput, shown
+from wavetank.support.errors import BadInput, short_repr
 
 OTHERS = "OTHERS"
 SECOND = "SECOND"
@@ -71,13 +71,13 @@ class Step:
     differs: bool = False
 
 
-def warned_of(header: str) -> list[str]:
+def warning_fields(header: str) -> list[str]:
     """Return the field that each warning in a Warning header is about, without the message."""
     return sorted(each.partition(":")[0].strip('", ') for each in header.split('299 - "')[1:])
 
 
 @frozen
-class Sequence:
+class RequestSequence:
     """The requests sent to one new namespace.
 
     - ``name``, ``line``: the sequence's name and its line in the file.
@@ -93,23 +93,25 @@ class Sequence:
     plugins: str = ""
 
 
-def read_recording(path: Path) -> Iterator[Sequence]:
+def read_recording(path: Path) -> Iterator[RequestSequence]:
     """Yield the sequences of a file. Raises :class:`BadInput` with the file and line."""
-    for number, data in json_lines(path, "one recorded sequence"):
-        yield sequence_of(data, f"{path}:{number}", number)
+    for number, data in read_json_lines(path, "one recorded sequence"):
+        yield parse_sequence(data, f"{path}:{number}", number)
 
 
-def sequence_of(data: Any, at: str = "", number: int = 1) -> Sequence:
+def parse_sequence(data: Any, at: str = "", number: int = 1) -> RequestSequence:
     """Parse a line of a recording. Raises :class:`BadInput` with the location ``at``."""
     if not isinstance(data, dict) or not isinstance(data.get("steps"), list):
         raise BadInput(f"{at}: expected an object with id and steps")
-    steps = tuple(_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"]))
+    steps = tuple(
+        _parse_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"])
+    )
     name, release = str(data.get("id", number)), str(data.get("release", ""))
-    plugins_in(plugin_changes := str(data.get("plugins", "")), at)
-    return Sequence(name, number, steps, release, plugin_changes)
+    parse_plugins(plugin_changes := str(data.get("plugins", "")), at)
+    return RequestSequence(name, number, steps, release, plugin_changes)
 
 
-def plugins_in(said: str, at: str = "") -> tuple[str, ...]:
+def parse_plugins(said: str, at: str = "") -> tuple[str, ...]:
     """Return the enabled admission plugins for ``+ServiceAccount -Priority``. Raises
     :class:`BadInput`.
     """
@@ -120,14 +122,14 @@ def plugins_in(said: str, at: str = "") -> tuple[str, ...]:
         raise BadInput(f"{at}: {error}") from None
 
 
-def _step(data: Any, at: str) -> Step:
+def _parse_step(data: Any, at: str) -> Step:
     request = data.get("request") if isinstance(data, dict) else None
     response = data.get("response") if isinstance(data, dict) else None
     if not isinstance(request, dict) or not isinstance(response, dict):
         raise BadInput(f"{at}: expected an object with request and response")
     method, path, code = request.get("method"), request.get("path"), response.get("code")
     if not isinstance(method, str) or not isinstance(path, str) or not isinstance(code, int):
-        found = shown([method, path, code])
+        found = short_repr([method, path, code])
         raise BadInput(f"{at}: expected a method, a path and a code, found {found}")
     params = request.get("params") or {}
     events = response.get("events") or []

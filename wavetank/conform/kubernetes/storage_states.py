@@ -35,7 +35,7 @@ class Exchange:
     events: tuple[Any, ...] = ()
 
 
-Sorts = Callable[[Exchange], Iterable[str]]
+Classifier = Callable[[Exchange], Iterable[str]]
 
 
 @frozen
@@ -47,11 +47,11 @@ class Aspect:
     verb: str
     name: str
     states: tuple[str, ...]
-    sort: Sorts
+    sort: Classifier
 
 
 @frozen(order=True)
-class State:
+class StorageState:
     """One state: its ``verb``, its ``aspect``, and its ``name`` within the aspect."""
 
     verb: str
@@ -123,11 +123,11 @@ def _found(exchange: Exchange) -> Iterator[str]:
         yield "found" if exchange.code == 200 else "not found"
 
 
-def _beginning(exchange: Exchange) -> Iterator[str]:
+def _initial_events(exchange: Exchange) -> Iterator[str]:
     yield exchange.query.get("sendInitialEvents", "unset").lower()
 
 
-def _received(exchange: Exchange) -> Iterator[str]:
+def _event_types(exchange: Exchange) -> Iterator[str]:
     return (event.get("type", "") for event in exchange.events)
 
 
@@ -159,7 +159,7 @@ def _outcome(exchange: Exchange) -> Iterator[str]:
         yield "unchanged" if was and was == _metadata(answer).get("resourceVersion") else "changed"
 
 
-def _wanted(exchange: Exchange) -> Mapping[str, Any]:
+def _preconditions_of(exchange: Exchange) -> Mapping[str, Any]:
     """Return the preconditions of a write."""
     if exchange.verb == "update":
         return _metadata(exchange.body)
@@ -172,7 +172,7 @@ def _wanted(exchange: Exchange) -> Mapping[str, Any]:
 
 def _precondition(exchange: Exchange) -> Iterator[str]:
     """Yield which preconditions the write had, and whether they were met."""
-    wanted = _wanted(exchange)
+    wanted = _preconditions_of(exchange)
     present = [key for key in ("uid", "resourceVersion") if wanted.get(key)]
     words = " and ".join(present)
     if not present:
@@ -215,7 +215,7 @@ _PAGES = (
 )
 _PATCHES = ("json-patch", "merge-patch", "strategic-merge-patch", "apply-patch")
 _EVENTS = ("ADDED", "MODIFIED", "DELETED", "BOOKMARK", "ERROR")
-_OF_UPDATES = ("changed", "unchanged", "conflict", "not found", "invalid", "refused")
+_UPDATE_OUTCOMES = ("changed", "unchanged", "conflict", "not found", "invalid", "refused")
 
 ASPECTS: tuple[Aspect, ...] = (
     Aspect("get", "resourceVersion", tuple(v for v in _VERSIONS if v != "compacted"), _version),
@@ -227,8 +227,8 @@ ASPECTS: tuple[Aspect, ...] = (
     Aspect("list", "items", ("some", "none"), _items),
     Aspect("watch", "resourceVersion", tuple(v for v in _VERSIONS if v[:5] != "still"), _version),
     Aspect("watch", "selector", _SELECTORS, _selector),
-    Aspect("watch", "sendInitialEvents", ("unset", "true", "false"), _beginning),
-    Aspect("watch", "events", _EVENTS, _received),
+    Aspect("watch", "sendInitialEvents", ("unset", "true", "false"), _initial_events),
+    Aspect("watch", "events", _EVENTS, _event_types),
     Aspect("create", "name", ("given", "generated"), _name),
     Aspect(
         "create",
@@ -238,7 +238,7 @@ ASPECTS: tuple[Aspect, ...] = (
     ),
     Aspect("create", "dryRun", _DRY_RUNS, _dry_run),
     Aspect("update", "precondition", _PRECONDITIONS, _precondition),
-    Aspect("update", "outcome", _OF_UPDATES, _outcome),
+    Aspect("update", "outcome", _UPDATE_OUTCOMES, _outcome),
     Aspect("update", "dryRun", _DRY_RUNS, _dry_run),
     Aspect("patch", "kind", _PATCHES, _patch),
     Aspect(
@@ -263,18 +263,18 @@ ASPECTS: tuple[Aspect, ...] = (
 """All aspects, grouped by verb."""
 
 
-STATES: tuple[State, ...] = tuple(
-    State(aspect.verb, aspect.name, name) for aspect in ASPECTS for name in aspect.states
+STATES: tuple[StorageState, ...] = tuple(
+    StorageState(aspect.verb, aspect.name, name) for aspect in ASPECTS for name in aspect.states
 )
 """All states, in the order of the aspects."""
 
 
-def states_of(exchange: Exchange) -> frozenset[State]:
+def states_of(exchange: Exchange) -> frozenset[StorageState]:
     """Return the states that an exchange was in. Most aspects of its verb contribute at most
     one.
     """
     return frozenset(
-        State(aspect.verb, aspect.name, name)
+        StorageState(aspect.verb, aspect.name, name)
         for aspect in ASPECTS
         if aspect.verb == exchange.verb
         for name in aspect.sort(exchange)
@@ -282,9 +282,9 @@ def states_of(exchange: Exchange) -> frozenset[State]:
     )
 
 
-def scorecard(exchanges: Iterable[Exchange]) -> dict[State, int]:
+def count_states(exchanges: Iterable[Exchange]) -> dict[StorageState, int]:
     """Return the number of exchanges in each state, which is 0 for a state that is not covered."""
-    counts: Counter[State] = Counter()
+    counts: Counter[StorageState] = Counter()
     for exchange in exchanges:
         counts.update(states_of(exchange))
     return {state: counts[state] for state in STATES}

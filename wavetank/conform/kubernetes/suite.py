@@ -7,15 +7,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from wavetank.conform.kubernetes.apiserver import Outcome, run_sequence
-from wavetank.conform.kubernetes.recording import Sequence, read_recording
+from wavetank.conform.kubernetes.recording import RequestSequence, read_recording
+from wavetank.conform.kubernetes.replay import RequestResult, replay_sequence
 from wavetank.conform.suite import Report, Suite
-from wavetank.invariants.counted import counted
+from wavetank.invariants.plurals import format_count
 from wavetank.model.apiserver.release import RELEASES, V1_20, Release
-from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 
-class ApiServerSuite(Suite[Sequence, Outcome]):
+class ApiServerSuite(Suite[RequestSequence, RequestResult]):
     """A case is a sequence of requests, with one result per request.
 
     ``release`` overrides the release named in the recording. With ``http``, each sequence is sent
@@ -33,25 +33,25 @@ class ApiServerSuite(Suite[Sequence, Outcome]):
         """Return the release to model for a sequence that names this release, or none ("")."""
         return self.release or _release_named(recorded or V1_20.name)
 
-    def read(self, path: Path) -> Iterator[Sequence]:
+    def read(self, path: Path) -> Iterator[RequestSequence]:
         return read_recording(path)
 
-    def run(self, case: Sequence) -> tuple[Outcome, ...]:
+    def run(self, case: RequestSequence) -> tuple[RequestResult, ...]:
         release = self.release_for(case.release)
         if not self.http:
-            return run_sequence(case, release)
+            return replay_sequence(case, release)
         try:
-            from wavetank.conform.kubernetes.over_http import served_api_server
+            from wavetank.conform.kubernetes.over_http import serve_api_server
         except ModuleNotFoundError as error:
             if error.name != "h11":
                 raise
             raise BadInput(
                 "--http needs h11, which is not installed: pip install 'wavetank[serve]'"
             ) from None
-        with served_api_server(release) as server:
-            return run_sequence(case, release, server)
+        with serve_api_server(release) as server:
+            return replay_sequence(case, release, server)
 
-    def table(self, report: Report[Sequence, Outcome]) -> list[dict[str, Any]]:
+    def table(self, report: Report[RequestSequence, RequestResult]) -> list[dict[str, Any]]:
         total = Counter((each.kind, each.verb) for each in report.results)
         differ = Counter((each.kind, each.verb) for each in report.differing)
         return [
@@ -59,24 +59,24 @@ class ApiServerSuite(Suite[Sequence, Outcome]):
             for key, count in sorted(total.items())
         ]
 
-    def summary(self, report: Report[Sequence, Outcome]) -> str:
+    def summary(self, report: Report[RequestSequence, RequestResult]) -> str:
         known = _count_known(report)
-        note = f"not compared: {counted(known, 'request')} marked as known to differ\n"
+        note = f"not compared: {format_count(known, 'request')} marked as known to differ\n"
         return (note if known else "") + super().summary(report)
 
-    def as_json(self, report: Report[Sequence, Outcome]) -> Any:
+    def as_json(self, report: Report[RequestSequence, RequestResult]) -> Any:
         more = {"by_verb_and_kind": self.table(report), "known": _count_known(report)}
         return super().as_json(report) | more
 
 
-def _count_known(report: Report[Sequence, Outcome]) -> int:
+def _count_known(report: Report[RequestSequence, RequestResult]) -> int:
     return sum(step.differs for sequence, _ in report.runs for step in sequence.steps)
 
 
 def _release_named(name: str) -> Release:
     if name not in RELEASES:
-        name, known = shortened(name), ", ".join(sorted(RELEASES))
+        name, known = truncate_name(name), ", ".join(sorted(RELEASES))
         raise BadInput(
-            f"unknown release {name!r}{nearest(name, RELEASES)}; --release takes {known}"
+            f"unknown release {name!r}{did_you_mean(name, RELEASES)}; --release takes {known}"
         )
     return RELEASES[name]

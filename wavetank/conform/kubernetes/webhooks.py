@@ -14,7 +14,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 @frozen
-class Signs:
+class SigningWebhook:
     """Appends its ``name`` and the request's attributes to an annotation, to show call order and
     repetition.
     """
@@ -39,7 +39,7 @@ class Signs:
 
 
 @frozen
-class Obeys:
+class ScriptedWebhook:
     """Responds with the verdict in the object's annotation ``verdict``, which has its fields as
     JSON.
 
@@ -53,22 +53,22 @@ class Obeys:
         return Verdict(**freeze(json.loads(Template(verdict).safe_substitute(review))))
 
 
-def _patches(**operation: Any) -> Answers:
+def _patching_webhook(**operation: Any) -> Answers:
     return Answers(Verdict(patch=freeze([operation])))
 
 
 WEBHOOKS = FrozenMap[str, Any](
     {
-        "a.example.com": Signs("a"),
-        "b.example.com": Signs("b"),
+        "a.example.com": SigningWebhook("a"),
+        "b.example.com": SigningWebhook("b"),
         "allows.example.com": Answers(),
         "denies.example.com": Answers(Verdict(False, "no", "Forbidden", 403)),
-        "obeys.example.com": Obeys(),
+        "obeys.example.com": ScriptedWebhook(),
         "slow.example.com": Slow(2),
         "sleeps.example.com": Slow(30),
         "curt.example.com": Answers(Verdict(False)),
-        "spoils.example.com": _patches(op="remove", path="/nothing"),
-        "injects.example.com": _patches(
+        "spoils.example.com": _patching_webhook(op="remove", path="/nothing"),
+        "injects.example.com": _patching_webhook(
             op="add", path="/spec/containers/-", value={"name": "side", "image": "side:1"}
         ),
     }

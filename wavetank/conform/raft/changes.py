@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.conform.raft.go_text import CannotParse, parse_uint
+from wavetank.conform.raft.go_text import ParseError, parse_uint
 from wavetank.model.raft.conf_change import ChangeType, ConfChangeSingle
 from wavetank.model.sorts import MemberId
 
@@ -10,13 +10,13 @@ LETTERS = {each.value: each for each in ChangeType}
 
 
 def parse_changes(text: str) -> tuple[ConfChangeSingle, ...]:
-    """Parse changes separated by single spaces. Raises :class:`CannotParse` with etcd's message."""
+    """Parse changes separated by single spaces. Raises :class:`ParseError` with etcd's message."""
     changes = []
     for token in text.split(" ") if text else ():
         # Go counts bytes here, so a single multi-byte character passes this check.
         if len(token.encode()) < 2:
-            raise CannotParse(f"unknown token {token}")
+            raise ParseError(f"unknown token {token}")
         if token[0] not in LETTERS:
-            raise CannotParse(f"unknown input: {token}")
+            raise ParseError(f"unknown input: {token}")
         changes.append(ConfChangeSingle(LETTERS[token[0]], MemberId(parse_uint(token[1:]))))
     return tuple(changes)

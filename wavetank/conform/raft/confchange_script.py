@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from wavetank.conform.raft.changes import parse_changes
-from wavetank.conform.raft.go_text import CannotParse, parse_bool
+from wavetank.conform.raft.go_text import ParseError, parse_bool
 from wavetank.conform.raft.script import Block
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import ConfChangeSingle, Configuration
@@ -14,7 +14,7 @@ INFLIGHT_LIMITS = (10, None)
 """The inflight limits of the upstream test's tracker, in messages and bytes."""
 
 
-class ConfChanges:
+class ConfChangeInterpreter:
     """The configuration that results from the commands of one script."""
 
     def __init__(self) -> None:
@@ -27,7 +27,7 @@ class ConfChanges:
         """
         try:
             changed = self._changed(block, parse_changes(block.input))
-        except CannotParse as error:
+        except ParseError as error:
             return f"{error}\n"
         finally:
             self.last_index += 1
@@ -63,5 +63,5 @@ def _auto_leave(block: Block) -> bool:
         return False
     try:
         return parse_bool(block.value("autoleave"))
-    except CannotParse as error:
+    except ParseError as error:
         raise block.bad(error) from None

@@ -32,7 +32,7 @@ def describe_entries(entries: tuple[Entry, ...]) -> str:
     return "".join(f"{describe_entry(entry)}\n" for entry in entries)
 
 
-def _ids(ids: tuple[int, ...]) -> str:
+def _format_ids(ids: tuple[int, ...]) -> str:
     return f"[{' '.join(map(str, ids))}]"
 
 
@@ -42,9 +42,10 @@ def describe_configuration(configuration: Configuration) -> str:
     For example: ``Voters:[1 2] VotersOutgoing:[] Learners:[] LearnersNext:[] AutoLeave:false``.
     """
     return (
-        f"Voters:{_ids(configuration.voters)} VotersOutgoing:{_ids(configuration.outgoing)} "
-        f"Learners:{_ids(configuration.learners)} "
-        f"LearnersNext:{_ids(configuration.learners_next)} "
+        f"Voters:{_format_ids(configuration.voters)} "
+        f"VotersOutgoing:{_format_ids(configuration.outgoing)} "
+        f"Learners:{_format_ids(configuration.learners)} "
+        f"LearnersNext:{_format_ids(configuration.learners_next)} "
         f"AutoLeave:{str(configuration.auto_leave).lower()}"
     )
 
@@ -93,11 +94,11 @@ def describe_message(message: Message, indent: str = "") -> str:
     return text
 
 
-def _soft(soft: SoftState) -> str:
+def _describe_soft_state(soft: SoftState) -> str:
     return f"Lead:{soft.leader} State:{role_in_words(soft.role)}\n"
 
 
-def _hard(hard: HardState) -> str:
+def _describe_hard_state(hard: HardState) -> str:
     vote = f" Vote:{hard.vote}" if hard.vote else ""
     return f"HardState Term:{hard.term}{vote} Commit:{hard.commit}\n"
 
@@ -106,12 +107,12 @@ def describe_ready(ready: Ready) -> str:
     """Format a Ready, one item per line. The text for an empty Ready has no final newline."""
     text = ""
     if ready.soft_state is not None:
-        text += _soft(ready.soft_state)
+        text += _describe_soft_state(ready.soft_state)
     if ready.hard_state is not None:
-        text += _hard(ready.hard_state)
+        text += _describe_hard_state(ready.hard_state)
     if ready.read_states:
         states = " ".join(
-            f"{{{s.index} {_ids(tuple(s.context.encode()))}}}" for s in ready.read_states
+            f"{{{s.index} {_format_ids(tuple(s.context.encode()))}}}" for s in ready.read_states
         )
         text += f"ReadStates [{states}]\n"
     if ready.entries:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from wavetank.conform.raft.go_text import CannotParse
+from wavetank.conform.raft.go_text import ParseError
 
 
 @frozen
@@ -24,10 +24,10 @@ def parse_directive(line: str) -> tuple[str, tuple[Argument, ...]]:
         end = min((rest.index(mark) for mark in " =" if mark in rest), default=len(rest))
         key, rest = rest[:end], rest[end:]
         if not key:
-            raise CannotParse(f"cannot read the arguments from {rest!r} on")
+            raise ParseError(f"cannot read the arguments from {rest!r} on")
         values: tuple[str, ...] = ()
         if rest.startswith("=("):
-            values, rest = _listed(rest[2:])
+            values, rest = _parse_value_list(rest[2:])
         elif rest.startswith("="):
             value, _, rest = rest[1:].partition(" ")
             values = (value,)
@@ -36,7 +36,7 @@ def parse_directive(line: str) -> tuple[str, tuple[Argument, ...]]:
     return command, tuple(arguments)
 
 
-def _listed(text: str) -> tuple[tuple[str, ...], str]:
+def _parse_value_list(text: str) -> tuple[tuple[str, ...], str]:
     """Return the comma-separated values up to the closing parenthesis, and the rest of the text.
 
     Commas inside nested parentheses do not separate values.
@@ -53,4 +53,4 @@ def _listed(text: str) -> tuple[tuple[str, ...], str]:
             begin = position + 1
             if letter == ")":
                 return tuple(values), text[begin:]
-    raise CannotParse(f"no closing parenthesis for {'(' + text!r}")
+    raise ParseError(f"no closing parenthesis for {'(' + text!r}")

@@ -26,41 +26,41 @@ ESCAPES = {
 }
 
 
-class CannotParse(ValueError):
+class ParseError(ValueError):
     """The text is not a value of the expected type. The message is Go's."""
 
 
 def parse_uint(text: str) -> int:
     """Parse a 64-bit decimal number as ``strconv.ParseUint`` does."""
     if DIGITS.fullmatch(text) is None:
-        raise CannotParse(f"strconv.ParseUint: parsing {quote(text)}: invalid syntax")
+        raise ParseError(f"strconv.ParseUint: parsing {quote(text)}: invalid syntax")
     if int(text) >= 2**64:
-        raise CannotParse(f"strconv.ParseUint: parsing {quote(text)}: value out of range")
+        raise ParseError(f"strconv.ParseUint: parsing {quote(text)}: value out of range")
     return int(text)
 
 
 def parse_int(text: str, function: str = "ParseInt") -> int:
     """Parse a 64-bit decimal number as ``strconv.ParseInt`` does. Errors name ``function``."""
     if SIGNED.fullmatch(text) is None:
-        raise CannotParse(f"strconv.{function}: parsing {quote(text)}: invalid syntax")
+        raise ParseError(f"strconv.{function}: parsing {quote(text)}: invalid syntax")
     if not -(2**63) <= int(text) < 2**63:
-        raise CannotParse(f"strconv.{function}: parsing {quote(text)}: value out of range")
+        raise ParseError(f"strconv.{function}: parsing {quote(text)}: value out of range")
     return int(text)
 
 
 def parse_bool(text: str) -> bool:
     """Parse a boolean as ``strconv.ParseBool`` does."""
     if text not in BOOLS:
-        raise CannotParse(f"strconv.ParseBool: parsing {quote(text)}: invalid syntax")
+        raise ParseError(f"strconv.ParseBool: parsing {quote(text)}: invalid syntax")
     return BOOLS[text]
 
 
 def quote(text: str) -> str:
     """Quote a string as Go's ``%q`` does, with escapes for unprintable characters."""
-    return '"' + "".join(map(_quoted, text)) + '"'
+    return '"' + "".join(map(_escape, text)) + '"'
 
 
-def _quoted(letter: str) -> str:
+def _escape(letter: str) -> str:
     if letter in ESCAPES:
         return ESCAPES[letter]
     if letter.isprintable():

@@ -12,8 +12,8 @@ from contextlib import contextmanager
 from attrs import evolve
 
 from wavetank.conform.raft.describe import describe_entries, describe_message, describe_ready
-from wavetank.conform.raft.machine import Machine, Refusal
 from wavetank.conform.raft.output import Output
+from wavetank.conform.raft.scripted_node import RaftError, ScriptedNode
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import Message, MessageType, is_local_target
 from wavetank.model.raft.node import Role
@@ -33,23 +33,23 @@ class Group:
     """A group of nodes, numbered 1, 2, ... in the order in which they were added."""
 
     def __init__(self) -> None:
-        self.machines: list[Machine] = []
+        self.machines: list[ScriptedNode] = []
         self.messages: list[Message] = []
         self.output = Output()
 
-    def machine(self, number: MemberId) -> Machine:
+    def machine(self, number: MemberId) -> ScriptedNode:
         """Return the node with this number. Raises :class:`NoSuchNode`."""
         if not 0 < number <= len(self.machines):
             raise NoSuchNode(f"there is no node {number}; added so far: {len(self.machines)}")
         return self.machines[number - 1]
 
-    def add(self, machine: Machine) -> None:
+    def add(self, machine: ScriptedNode) -> None:
         """Add a node."""
         self.machines.append(machine)
         self.output.notes(machine.take_notes())
 
     @contextmanager
-    def changing(self, number: MemberId) -> Iterator[Machine]:
+    def changing(self, number: MemberId) -> Iterator[ScriptedNode]:
         """Yield a node for an operation, and print its log lines afterwards, even on an error."""
         machine = self.machine(number)
         try:
@@ -116,7 +116,7 @@ class Group:
             if not drop:
                 try:
                     self.step(target, message)
-                except Refusal as error:
+                except RaftError as error:
                     self.output.line(str(error))
         return len(taken)
 

@@ -10,11 +10,11 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from wavetank.conform.raft.changes import parse_changes
-from wavetank.conform.raft.go_text import CannotParse, parse_bool, parse_uint
+from wavetank.conform.raft.go_text import ParseError, parse_bool, parse_uint
 from wavetank.conform.raft.group import Group, NoSuchNode
-from wavetank.conform.raft.machine import Machine, Refusal
 from wavetank.conform.raft.node_options import read_options
 from wavetank.conform.raft.script import Block
+from wavetank.conform.raft.scripted_node import RaftError, ScriptedNode
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ConfChange, Transition
 from wavetank.model.raft.log import Entry, Explicit, unplaced
@@ -45,9 +45,9 @@ class Interaction:
         output = self.group.output
         try:
             self._command(block.command)(block)
-        except Refusal as error:
+        except RaftError as error:
             return output.take(str(error))
-        except (CannotParse, NoSuchNode) as error:
+        except (ParseError, NoSuchNode) as error:
             raise block.bad(error) from None
         return output.take()
 
@@ -57,7 +57,7 @@ class Interaction:
         """
         method = "do_" + name.replace("-", "_")
         if "_" in name.removeprefix("_") or not hasattr(self, method):
-            raise Refusal("unknown command")
+            raise RaftError("unknown command")
         found: Callable[[Block], None] = getattr(self, method)
         return found
 
@@ -73,7 +73,7 @@ class Interaction:
 
     def _set_level(self, name: str) -> None:
         if name.upper() not in LEVELS:
-            raise Refusal(f"log levels must be either of [{' '.join(LEVELS)}]")
+            raise RaftError(f"log levels must be either of [{' '.join(LEVELS)}]")
         self.group.output.level = LEVELS.index(name.upper())
 
     def do_raft_log(self, block: Block) -> None:
@@ -92,7 +92,9 @@ class Interaction:
         options = read_options(block)
         for _ in range(number):
             following = len(self.group.machines) + 1
-            self.group.add(Machine.start(MemberId(following), options.config, options.snapshot))
+            self.group.add(
+                ScriptedNode.start(MemberId(following), options.config, options.snapshot)
+            )
 
     def do_tick_election(self, block: Block) -> None:
         number = block.first()
@@ -120,7 +122,7 @@ class Interaction:
         number = block.first()
         count = len(self.group.machines)
         if not 0 < number <= count:
-            raise Refusal(f"node index {number - 1} out of range [0, {count})")
+            raise RaftError(f"node index {number - 1} out of range [0, {count})")
         self._tell(number, MessageType.HUP, number)
 
     def do_forget_leader(self, block: Block) -> None:
@@ -144,7 +146,7 @@ class Interaction:
         self._propose(block.first(), unplaced(block.arguments[1].key))
 
     def do_propose_conf_change(self, block: Block) -> None:
-        self._propose(block.first(), unplaced(Explicit(), _conf_change(block)))
+        self._propose(block.first(), unplaced(Explicit(), _parse_conf_change(block)))
 
     def _propose(self, number: MemberId, entry: Entry) -> None:
         with self.group.changing(number) as machine:
@@ -181,7 +183,7 @@ class Interaction:
     def do_report_unreachable(self, block: Block) -> None:
         numbers = block.numbers()
         if len(numbers) != 2:
-            raise Refusal(
+            raise RaftError(
                 "must specify exactly two node indexes: node on which to report, and reported node"
             )
         self.group.machine(numbers[1])
@@ -198,7 +200,7 @@ class Interaction:
         number = block.first()
         if len(block.arguments) < 2:
             raise block.bad("expected a node and an index")
-        upto = _or_refuse(parse_uint, block.arguments[1].key)
+        upto = _parse_or_reject(parse_uint, block.arguments[1].key)
         machine = self.group.machine(number)
         last = machine.stable.log.last_index
         if upto > last:
@@ -229,29 +231,29 @@ class Interaction:
             self.group.output.level = before
 
 
-def _or_refuse(parse: Callable[[str], T], text: str) -> T:
+def _parse_or_reject(parse: Callable[[str], T], text: str) -> T:
     """Parse a value. A parse error becomes part of the command's output."""
     try:
         return parse(text)
-    except CannotParse as error:
-        raise Refusal(str(error)) from None
+    except ParseError as error:
+        raise RaftError(str(error)) from None
 
 
-def _conf_change(block: Block) -> ConfChange:
+def _parse_conf_change(block: Block) -> ConfChange:
     """Return the configuration change that the arguments and the input describe."""
     v1, transition = False, Transition.AUTO
     for key, value in block.options():
         if key == "v1":
-            v1 = _or_refuse(parse_bool, value)
+            v1 = _parse_or_reject(parse_bool, value)
         elif key != "transition":
-            raise Refusal(f"unknown command {key}")
+            raise RaftError(f"unknown command {key}")
         elif value not in TRANSITIONS:
-            raise Refusal(f"unknown transition {value}")
+            raise RaftError(f"unknown transition {value}")
         else:
             transition = TRANSITIONS[value]
-    changes = _or_refuse(parse_changes, block.input)
+    changes = _parse_or_reject(parse_changes, block.input)
     if v1 and (len(changes) > 1 or transition is not Transition.AUTO):
-        raise Refusal("v1 conf change can only have one operation and no transition")
+        raise RaftError("v1 conf change can only have one operation and no transition")
     if v1 and not changes:
         raise block.bad("a v1 change has exactly one operation; expected one such as v4")
     return ConfChange(changes, transition, v1)

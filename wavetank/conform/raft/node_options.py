@@ -11,9 +11,9 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.conform.raft.go_text import CannotParse, parse_bool, parse_int, parse_uint, quote
-from wavetank.conform.raft.machine import Refusal
+from wavetank.conform.raft.go_text import ParseError, parse_bool, parse_int, parse_uint, quote
 from wavetank.conform.raft.script import Block
+from wavetank.conform.raft.scripted_node import RaftError
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.node import NodeConfig, ReadOnly
@@ -30,16 +30,16 @@ class NodeOptions:
     snapshot: Snapshot
 
 
-def _limit(text: str) -> int | None:
+def _parse_limit(text: str) -> int | None:
     """Parse a limit in bytes. 0 means no limit."""
     return parse_uint(text) or None
 
 
-def _read_only(text: str) -> ReadOnly:
+def _parse_read_only(text: str) -> ReadOnly:
     for each in ReadOnly:
         if each.value == text:
             return each
-    raise Refusal(f"invalid read-only option {quote(text)}")
+    raise RaftError(f"invalid read-only option {quote(text)}")
 
 
 CONFIG: dict[str, tuple[str, Callable[[str], Any]]] = {
@@ -47,17 +47,17 @@ CONFIG: dict[str, tuple[str, Callable[[str], Any]]] = {
     "async-storage-writes": ("async_storage_writes", parse_bool),
     "prevote": ("pre_vote", parse_bool),
     "checkquorum": ("check_quorum", parse_bool),
-    "max-committed-size-per-ready": ("max_committed_size_per_ready", _limit),
+    "max-committed-size-per-ready": ("max_committed_size_per_ready", _parse_limit),
     "disable-conf-change-validation": ("disable_conf_change_validation", parse_bool),
-    "read-only": ("read_only", _read_only),
+    "read-only": ("read_only", _parse_read_only),
     "step-down-on-removal": ("step_down_on_removal", parse_bool),
     "heartbeat-tick": ("heartbeat_timeout", parse_int),
     "election-tick": ("election_timeout", parse_int),
     # The following options are not in etcd's suite.
     "disable-proposal-forwarding": ("disable_proposal_forwarding", parse_bool),
-    "max-size-per-msg": ("max_size_per_msg", _limit),
-    "max-inflight-bytes": ("max_inflight_bytes", _limit),
-    "max-uncommitted-size": ("max_uncommitted_size", _limit),
+    "max-size-per-msg": ("max_size_per_msg", _parse_limit),
+    "max-inflight-bytes": ("max_inflight_bytes", _parse_limit),
+    "max-uncommitted-size": ("max_uncommitted_size", _parse_limit),
 }
 """The options that set a configuration field, each with the field's name and its parser."""
 
@@ -81,32 +81,32 @@ def read_options(block: Block) -> NodeOptions:
         elif key == "content":
             snapshot = evolve(snapshot, data=value)
     config = NodeConfig(**settings)
-    _check(config)
+    _validate_config(config)
     configuration = Configuration(tuple(sorted(voters)), (), tuple(sorted(learners)))
-    return NodeOptions(config, _begun(evolve(snapshot, configuration=configuration)))
+    return NodeOptions(config, _bootstrap_snapshot(evolve(snapshot, configuration=configuration)))
 
 
-def _begun(snapshot: Snapshot) -> Snapshot:
+def _bootstrap_snapshot(snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with term 1, as after bootstrap. An empty snapshot is unchanged."""
     if snapshot == Snapshot():
         return snapshot
     if snapshot.index <= 1:
-        raise Refusal("index must be specified as > 1 due to bootstrap")
+        raise RaftError("index must be specified as > 1 due to bootstrap")
     return evolve(snapshot, term=Term(1))
 
 
-def _check(config: NodeConfig) -> None:
+def _validate_config(config: NodeConfig) -> None:
     """Reject a configuration that etcd would reject (etcd-io/raft ``raft.go``,
     ``Config.validate``).
     """
     if config.heartbeat_timeout <= 0:
-        raise CannotParse("heartbeat-tick must be greater than 0")
+        raise ParseError("heartbeat-tick must be greater than 0")
     if config.election_timeout <= config.heartbeat_timeout:
-        raise CannotParse("election-tick must be greater than heartbeat-tick")
+        raise ParseError("election-tick must be greater than heartbeat-tick")
     if config.max_inflight <= 0:
-        raise CannotParse("inflight must be greater than 0")
+        raise ParseError("inflight must be greater than 0")
     inflight, message = config.max_inflight_bytes, config.max_size_per_msg
     if inflight is not None and (message is None or inflight < message):
-        raise CannotParse("max-inflight-bytes must be at least max-size-per-msg")
+        raise ParseError("max-inflight-bytes must be at least max-size-per-msg")
     if config.read_only is ReadOnly.LEASE_BASED and not config.check_quorum:
-        raise CannotParse("read-only=lease-based needs checkquorum=true")
+        raise ParseError("read-only=lease-based needs checkquorum=true")

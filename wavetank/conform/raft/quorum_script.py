@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 
 from attrs import evolve, frozen
 
-from wavetank.conform.raft.go_text import CannotParse, parse_uint
+from wavetank.conform.raft.go_text import ParseError, parse_uint
 from wavetank.conform.raft.script import Block
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.quorum import (
@@ -26,7 +26,7 @@ VOTES = {"_": 0, "n": 1, "y": 2}
 
 
 @frozen
-class Case:
+class QuorumCase:
     """The parsed arguments. ``joint`` says that there is a second majority, which may be empty.
 
     ``indexes`` and ``votes`` are in the order of the voters; 0 means unknown.
@@ -56,7 +56,7 @@ def _ascending(ids: tuple[MemberId, ...]) -> tuple[MemberId, ...]:
     return tuple(sorted(set(ids)))
 
 
-def _with_value(case: Case, key: str, value: str) -> Case:
+def _with_value(case: QuorumCase, key: str, value: str) -> QuorumCase:
     """Return the case with one more value of an argument."""
     if key == "cfg":
         return evolve(case, voters=(*case.voters, MemberId(parse_uint(value))))
@@ -66,47 +66,47 @@ def _with_value(case: Case, key: str, value: str) -> Case:
     if key == "idx":
         index = 0 if value == "_" else parse_uint(value)
         if index == 0 and value != "_":
-            raise CannotParse("0 cannot be an idx; expected _ or a number from 1 on")
+            raise ParseError("0 cannot be an idx; expected _ or a number from 1 on")
         return evolve(case, indexes=(*case.indexes, Index(index)))
     if key == "votes":
         if value not in VOTES:
-            raise CannotParse(f"unknown vote {value!r}; expected y, n or _")
+            raise ParseError(f"unknown vote {value!r}; expected y, n or _")
         return evolve(case, votes=(*case.votes, VOTES[value]))
-    raise CannotParse(f"unknown argument {key!r}; expected cfg, cfgj, idx or votes")
+    raise ParseError(f"unknown argument {key!r}; expected cfg, cfgj, idx or votes")
 
 
-def _read(block: Block) -> Case:
-    case = Case()
+def _parse_case(block: Block) -> QuorumCase:
+    case = QuorumCase()
     for argument in block.arguments:
         if argument.key == "cfgj" and "zero" in argument.values and len(argument.values) > 1:
             raise block.bad("'zero' stands alone, for a second majority of nobody")
         for value in argument.values:
             try:
                 case = _with_value(case, argument.key, value)
-            except CannotParse as error:
+            except ParseError as error:
                 raise block.bad(error) from None
     return case
 
 
 def run_quorum(block: Block) -> str:
     """Return the output of a ``committed`` or ``vote`` command."""
-    case = _read(block)
+    case = _parse_case(block)
     given: tuple[int, ...] = case.votes if block.command == "vote" else case.indexes
     if len(given) != len(case.ids):
         voters = " ".join(f"{node}:{{}}" for node in sorted(case.ids))
-        values = " ".join(map(_index, map(Index, given)))
+        values = " ".join(map(_format_index, map(Index, given)))
         return f"error: mismatched input (explicit or _) for voters map[{voters}]: [{values}]\n"
     known = {node: Index(value) for node, value in zip(case.ids, given, strict=True) if value}
     if block.command == "vote":
-        lines = _vote(case, {node: value == VOTES["y"] for node, value in known.items()})
+        lines = _run_vote(case, {node: value == VOTES["y"] for node, value in known.items()})
     elif block.command == "committed":
-        lines = _joint_committed(case, known) if case.joint else _committed(case, known)
+        lines = _run_joint_committed(case, known) if case.joint else _run_committed(case, known)
     else:
         raise block.bad("unknown command; expected committed or vote")
     return "".join(lines)
 
 
-def _vote(case: Case, votes: Mapping[MemberId, bool]) -> Iterator[str]:
+def _run_vote(case: QuorumCase, votes: Mapping[MemberId, bool]) -> Iterator[str]:
     if not case.joint:
         yield f"{vote_result(_ascending(case.voters), votes).value}\n"
         return
@@ -117,19 +117,19 @@ def _vote(case: Case, votes: Mapping[MemberId, bool]) -> Iterator[str]:
     yield f"{result.value}\n"
 
 
-def _joint_committed(case: Case, acknowledged: Mapping[MemberId, Index]) -> Iterator[str]:
-    yield describe(case.ids, acknowledged)
+def _run_joint_committed(case: QuorumCase, acknowledged: Mapping[MemberId, Index]) -> Iterator[str]:
+    yield describe_indexes(case.ids, acknowledged)
     index = joint_committed_index(case.configuration(), acknowledged)
     swapped = joint_committed_index(case.swapped(), acknowledged)
     if swapped != index:
-        yield f"{_index(swapped)} <-- via symmetry\n"
-    yield f"{_index(index)}\n"
+        yield f"{_format_index(swapped)} <-- via symmetry\n"
+    yield f"{_format_index(index)}\n"
 
 
-def _committed(case: Case, acknowledged: Mapping[MemberId, Index]) -> Iterator[str]:
+def _run_committed(case: QuorumCase, acknowledged: Mapping[MemberId, Index]) -> Iterator[str]:
     voters = _ascending(case.voters)
     index = committed_index(voters, acknowledged)
-    yield describe(voters, acknowledged)
+    yield describe_indexes(voters, acknowledged)
     others = (
         (count_committed(voters, acknowledged), "alternative computation"),
         (joint_committed_index(Configuration(voters), acknowledged), "zero-joint quorum"),
@@ -137,17 +137,17 @@ def _committed(case: Case, acknowledged: Mapping[MemberId, Index]) -> Iterator[s
     )
     for other, how in others:
         if other != index:
-            yield f"{_index(Index(other))} <-- via {how}\n"
+            yield f"{_format_index(Index(other))} <-- via {how}\n"
     for node in voters:
         acked = acknowledged.get(node, 0)
         if 0 < acked < index:  # the commit index must not depend on how far this voter lags
             lowered = committed_index(voters, {**acknowledged, node: Index(acked - 1)})
             if lowered != index:
-                yield f"{_index(lowered)} <-- overlaying {node}->{acked}"
+                yield f"{_format_index(lowered)} <-- overlaying {node}->{acked}"
             lowered = committed_index(voters, {**acknowledged, node: Index(0)})
             if lowered != index:
-                yield f"{_index(lowered)} <-- overlaying {node}->0"
-    yield f"{_index(index)}\n"
+                yield f"{_format_index(lowered)} <-- overlaying {node}->0"
+    yield f"{_format_index(index)}\n"
 
 
 def count_committed(voters: tuple[MemberId, ...], acknowledged: Mapping[MemberId, Index]) -> int:
@@ -162,11 +162,11 @@ def count_committed(voters: tuple[MemberId, ...], acknowledged: Mapping[MemberId
     return max(reached, default=0)
 
 
-def _index(index: Index) -> str:
+def _format_index(index: Index) -> str:
     return "∞" if index == UNBOUNDED else str(index)
 
 
-def describe(ids: tuple[MemberId, ...], acknowledged: Mapping[MemberId, Index]) -> str:
+def describe_indexes(ids: tuple[MemberId, ...], acknowledged: Mapping[MemberId, Index]) -> str:
     """Format each voter's acknowledged index, with a bar that shows how many voters are behind
     it.
     """

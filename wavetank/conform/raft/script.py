@@ -13,7 +13,7 @@ from pathlib import Path
 from attrs import field, frozen, mutable
 
 from wavetank.conform.raft.directive import Argument, parse_directive
-from wavetank.conform.raft.go_text import CannotParse, parse_int
+from wavetank.conform.raft.go_text import ParseError, parse_int
 from wavetank.model.sorts import MemberId
 from wavetank.support.errors import BadInput
 
@@ -99,7 +99,7 @@ class _Reader:
         directive = self._directive()
         try:
             command, arguments = parse_directive(directive)
-        except CannotParse as error:
+        except ParseError as error:
             raise BadInput(
                 f"{where}: {error}; expected a command and arguments "
                 "key, key=value or key=(value, ...)"

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from wavetank.conform.raft.raft import Outcome, find_scripts, run_script, suite_of
+from wavetank.conform.raft.runner import BlockResult, find_scripts, run_script, script_kind
 from wavetank.conform.suite import Report, Suite
 
 
-class RaftSuite(Suite[Path, Outcome]):
+class RaftSuite(Suite[Path, BlockResult]):
     """A case is a script, with one result per block. The table has paths relative to ``root``."""
 
     suffixes = (".txt",)
@@ -27,21 +27,22 @@ class RaftSuite(Suite[Path, Outcome]):
     def read(self, path: Path) -> list[Path]:
         return [path]
 
-    def run(self, case: Path) -> tuple[Outcome, ...]:
+    def run(self, case: Path) -> tuple[BlockResult, ...]:
         return run_script(case).outcomes
 
-    def table(self, report: Report[Path, Outcome]) -> list[dict[str, Any]]:
+    def table(self, report: Report[Path, BlockResult]) -> list[dict[str, Any]]:
         return [
-            {"suite": suite_of((results[0].block,)), "script": self._short(path)} | _counts(results)
+            {"suite": script_kind((results[0].block,)), "script": self._short(path)}
+            | _counts(results)
             for path, results in report.runs
         ]
 
     def _short(self, path: Path) -> str:
         return path.name if self.root in (None, path) else str(path.relative_to(self.root or ""))
 
-    def as_json(self, report: Report[Path, Outcome]) -> Any:
+    def as_json(self, report: Report[Path, BlockResult]) -> Any:
         scripts = [
-            {"suite": suite_of((results[0].block,)), "file": str(path)}
+            {"suite": script_kind((results[0].block,)), "file": str(path)}
             | _counts(results)
             | {"differences": [each.as_json() for each in results if not each.agrees]}
             for path, results in report.runs
@@ -50,6 +51,6 @@ class RaftSuite(Suite[Path, Outcome]):
         return super().as_json(report) | {"bad_input": errors, "scripts": scripts}
 
 
-def _counts(results: Sequence[Outcome]) -> dict[str, Any]:
+def _counts(results: Sequence[BlockResult]) -> dict[str, Any]:
     agree = sum(each.agrees for each in results)
     return {"blocks": len(results), "agree": agree, "differ": len(results) - agree}

@@ -35,7 +35,7 @@ NAMES = (
 )
 """The event names. Only some versions of the tracer write the last two."""
 
-ALSO_CALLED = {
+NAME_ALIASES = {
     "SendSnapshot": "SendAppendEntriesRequest",
     "ReceiveSnapshot": "ReceiveAppendEntriesRequest",
 }
@@ -103,7 +103,7 @@ JSON_NAMES = {
 
 
 @frozen
-class Place:
+class SourceLocation:
     """The file and line of an event."""
 
     file: str
@@ -139,15 +139,15 @@ class Event:
     match: int | None = None
     next: int | None = None
     applied: int | None = field(default=None, eq=False)
-    place: Place | None = field(default=None, eq=False)
+    place: SourceLocation | None = field(default=None, eq=False)
 
     def state(self) -> str:
         """Format the node's state:
         ``term 2, vote 2, commit 3, StateLeader, log 5, voters (1 2 3)``.
         """
         words = f"term {self.term}, vote {self.vote}, commit {self.commit}, {self.role}"
-        words += f", log {self.log}, voters {_ids(self.conf[0])}"
-        return words + (f" and {_ids(self.conf[1])}" if self.conf[1] else "")
+        words += f", log {self.log}, voters {_format_ids(self.conf[0])}"
+        return words + (f" and {_format_ids(self.conf[1])}" if self.conf[1] else "")
 
     def sentence(self) -> str:
         """Format the event with the node's state."""
@@ -157,11 +157,11 @@ class Event:
         if self.changes:
             words += " " + ", ".join(f"{action} {member}" for member, action in self.changes)
         if self.name == "ApplyConfChange":
-            words += f" to voters {_ids(self.newconf)}"
+            words += f" to voters {_format_ids(self.newconf)}"
         return f"{words} ({self.state()})"
 
 
-def _ids(ids: tuple[MemberId, ...]) -> str:
+def _format_ids(ids: tuple[MemberId, ...]) -> str:
     return f"({' '.join(str(i) for i in ids)})"
 
 
@@ -213,12 +213,12 @@ def differences(logged: Event, possible: Event) -> Iterator[str]:
 def _difference(name: str, logged: object, possible: object) -> Iterator[str]:
     if logged != possible:
         words = " ".join(JSON_NAMES.get(word, word) for word in name.split(" "))
-        yield f"{words} {_plain(logged)} logged; possible: {_plain(possible)}"
+        yield f"{words} {_format_value(logged)} logged; possible: {_format_value(possible)}"
 
 
-def _plain(value: object) -> str:
+def _format_value(value: object) -> str:
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, tuple):
-        return "(" + " ".join(_plain(each) for each in value) + ")"
+        return "(" + " ".join(_format_value(each) for each in value) + ")"
     return "none" if value is None else str(value)

@@ -18,14 +18,14 @@ from wavetank.conform.raft_trace.member import (
     advance,
     apply_next,
     bootstrap,
-    compacted,
-    give,
-    persisted,
+    compact_log,
+    deliver_message,
+    persist,
     snapshot_at,
     start,
-    take,
+    take_next_ready,
 )
-from wavetank.conform.raft_trace.network import Network, Sent
+from wavetank.conform.raft_trace.network import Network, SentMessage
 from wavetank.conform.raft_trace.tracer import Dialect, trace_message
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import (
@@ -42,7 +42,7 @@ from wavetank.model.sorts import Index, MemberId, Term
 
 
 @frozen
-class Option:
+class PossibleStep:
     """One possible step: the node afterwards, and the events written during it.
 
     ``messages`` has the messages that it releases. ``received`` is the message that it handled, if
@@ -52,11 +52,11 @@ class Option:
     member: Member
     events: tuple[Event, ...]
     messages: tuple[Message, ...] = ()
-    received: Sent | None = None
+    received: SentMessage | None = None
 
 
 @frozen
-class Situation:
+class StepContext:
     """The context on which options depend: the event, and the same node's later events.
 
     If the event is the receipt of a snapshot, ``senders`` has the possible states of its sender.
@@ -70,29 +70,29 @@ class Situation:
     senders: tuple[Member, ...] = ()
 
 
-Options = Iterator[Option]
+PossibleSteps = Iterator[PossibleStep]
 
 
-def options(member: Member, here: Situation) -> Options:
+def possible_steps(member: Member, here: StepContext) -> PossibleSteps:
     """Yield every step of a running node that starts with an event of this name."""
-    found = BY_NAME.get(here.event.name)
+    found = STEPS_BY_EVENT.get(here.event.name)
     if found is not None:
         yield from found(member, here)
 
 
-def _received(member: Member, here: Situation) -> Options:
+def _receive_steps(member: Member, here: StepContext) -> PossibleSteps:
     message = here.event.message
     assert message is not None
     if message.source == member.node.id and message.type != MessageType.SNAP.value:
         # Any other message to the node itself is delivered by Advance.
-        yield from _advanced(member, here)
+        yield from _advance_steps(member, here)
         return
-    for sent in here.network.matching(message) or _sent_by_the_application(message, here):
-        after, events = give(member, sent.message, here.dialect)
-        yield Option(after, events, received=sent)
+    for sent in here.network.matching(message) or _application_snapshots(message, here):
+        after, events = deliver_message(member, sent.message, here.dialect)
+        yield PossibleStep(after, events, received=sent)
 
 
-def _sent_by_the_application(message: TraceMessage, here: Situation) -> Iterator[Sent]:
+def _application_snapshots(message: TraceMessage, here: StepContext) -> Iterator[SentMessage]:
     """Yield snapshots that the sender's application may have sent on its own initiative.
 
     It may send any state that it has been in (``send-snapshot`` in etcd-io/raft ``rafttest``).
@@ -109,39 +109,41 @@ def _sent_by_the_application(message: TraceMessage, here: Situation) -> Iterator
             MessageType.SNAP, message.source, message.target, message.term, snapshot=snapshot
         )
         if trace_message(own) == message:
-            yield Sent(own, 0, durable=False)
+            yield SentMessage(own, 0, durable=False)
 
 
-def _advanced(member: Member, here: Situation) -> Options:
+def _advance_steps(member: Member, here: StepContext) -> PossibleSteps:
     if member.out:
-        yield Option(*advance(member, here.dialect))
+        yield PossibleStep(*advance(member, here.dialect))
 
 
-def _ready(member: Member, _: Situation) -> Options:
+def _ready_steps(member: Member, _: StepContext) -> PossibleSteps:
     if not member.out:
-        yield Option(*take(member))
+        yield PossibleStep(*take_next_ready(member))
 
 
-def _given(member: Member, here: Situation, message: Message) -> Options:
-    after, events = give(member, message, here.dialect)
+def _step_with(member: Member, here: StepContext, message: Message) -> PossibleSteps:
+    after, events = deliver_message(member, message, here.dialect)
     if events:
-        yield Option(after, events)
+        yield PossibleStep(after, events)
 
 
-def _candidate(member: Member, here: Situation) -> Options:
+def _become_candidate_steps(member: Member, here: StepContext) -> PossibleSteps:
     """Yield the steps in which the election timer fires or, with PreVote, a pre-vote is won."""
-    yield from _advanced(member, here)  # a sole voter wins immediately
+    yield from _advance_steps(member, here)  # a sole voter wins immediately
     node = member.node
     if node.role is Role.PRE_CANDIDATE:
         yield from _pre_votes(member, here, granted=True)
     elif node.config.pre_vote:
-        member, _ = give(member, Message(MessageType.HUP, node.id, node.id), here.dialect)
+        member, _ = deliver_message(
+            member, Message(MessageType.HUP, node.id, node.id), here.dialect
+        )
         yield from _pre_votes(member, here, granted=True)
     else:
-        yield from _given(member, here, Message(MessageType.HUP, node.id, node.id))
+        yield from _step_with(member, here, Message(MessageType.HUP, node.id, node.id))
 
 
-def _pre_votes(member: Member, here: Situation, *, granted: bool) -> Options:
+def _pre_votes(member: Member, here: StepContext, *, granted: bool) -> PossibleSteps:
     """Deliver as many untraced pre-vote responses as it takes to produce an event."""
     node = member.node
     if node.role is not Role.PRE_CANDIDATE:
@@ -151,23 +153,23 @@ def _pre_votes(member: Member, here: Situation, *, granted: bool) -> Options:
         if voter == node.id and not granted:
             continue
         message = Message(MessageType.PRE_VOTE_RESP, voter, node.id, term, reject=not granted)
-        member, events = give(member, message, here.dialect)
+        member, events = deliver_message(member, message, here.dialect)
         if events:
-            yield Option(member, events)
+            yield PossibleStep(member, events)
             return
 
 
-def _follower(member: Member, here: Situation) -> Options:
+def _become_follower_steps(member: Member, here: StepContext) -> PossibleSteps:
     """Yield the steps in which a node becomes a follower without a traced message."""
     node = member.node
     if node.term == 0 and node.log.last_index == 0 and here.event.term == 1:
-        yield from _bootstrapped(member, here)
+        yield from _bootstrap_steps(member, here)
         return  # it has sent no request yet, so there is no response
     if node.role is Role.LEADER and node.config.check_quorum:
         check = Message(MessageType.CHECK_QUORUM, node.id, node.id)
-        yield from _given(member, here, check)
+        yield from _step_with(member, here, check)
         # An earlier, untraced check may have been the last to find the quorum active.
-        yield from _given(give(member, check, here.dialect)[0], here, check)
+        yield from _step_with(deliver_message(member, check, here.dialect)[0], here, check)
     yield from _pre_votes(member, here, granted=False)
     term, network = here.event.term, here.network
     if term > node.term and term in (network.terms if node.config.pre_vote else network.led):
@@ -175,10 +177,10 @@ def _follower(member: Member, here: Situation) -> Options:
         # pre-vote, otherwise from a leader.
         kind = MessageType.PRE_VOTE_RESP if node.config.pre_vote else MessageType.READ_INDEX_RESP
         news = Message(kind, NONE, node.id, term, reject=node.config.pre_vote)
-        yield from _given(member, here, news)
+        yield from _step_with(member, here, news)
 
 
-def _bootstrapped(member: Member, here: Situation) -> Options:
+def _bootstrap_steps(member: Member, here: StepContext) -> PossibleSteps:
     """Bootstrap the node with its peers, in the order that the following events show."""
     peers: list[MemberId] = []
     for event in here.coming[1:]:
@@ -186,10 +188,10 @@ def _bootstrapped(member: Member, here: Situation) -> Options:
             break
         new = [peer for peer in event.newconf if peer not in peers]
         peers.extend(new)
-    yield Option(*bootstrap(member, peers, here.dialect))
+    yield PossibleStep(*bootstrap(member, peers, here.dialect))
 
 
-def _proposed(member: Member, here: Situation) -> Options:
+def _proposal_steps(member: Member, here: StepContext) -> PossibleSteps:
     """Yield proposals with as many entries as the leader then acknowledges to itself."""
     node = member.node
     changes: list[tuple[tuple[int, str], ...]] = []
@@ -208,14 +210,14 @@ def _proposed(member: Member, here: Situation) -> Options:
     normal = count - len(changes)
     plain = (unplaced(),) * normal
     if not changes:
-        yield from _appended(member, here, plain)
+        yield from _propose_entries(member, here, plain)
         if here.dialect.one_replicate and node.configuration.is_joint:
-            yield from _answered(member, here)
+            yield from _self_ack_steps(member, here)
         return
     for change in possible_changes(changes[0]):
         for position in range(normal + 1):
             entries = (*plain[:position], unplaced(change=change), *plain[position:])
-            yield from _appended(member, here, entries)
+            yield from _propose_entries(member, here, entries)
 
 
 ACTIONS = {
@@ -236,65 +238,69 @@ def possible_changes(changes: tuple[tuple[int, str], ...]) -> Iterator[ConfChang
             yield ConfChange(singles, transition)
 
 
-def _appended(member: Member, here: Situation, entries: tuple[Entry, ...]) -> Options:
+def _propose_entries(
+    member: Member, here: StepContext, entries: tuple[Entry, ...]
+) -> PossibleSteps:
     node = member.node
-    yield from _given(member, here, Message(MessageType.PROP, node.id, node.id, entries=entries))
+    yield from _step_with(
+        member, here, Message(MessageType.PROP, node.id, node.id, entries=entries)
+    )
 
 
-def _answered(member: Member, here: Situation) -> Options:
+def _self_ack_steps(member: Member, here: StepContext) -> PossibleSteps:
     """Yield the steps in which a leader acknowledges an entry whose append was not traced.
 
     Such an entry leaves a joint configuration, or only updates a member.
     """
     # a leader may propose to leave the joint configuration itself
-    yield from _advanced(member, here)
+    yield from _advance_steps(member, here)
     changes = [ConfChange()]
     if not member.node.configuration.is_joint:
         update = (ConfChangeSingle(ChangeType.UPDATE_NODE, member.node.id),)
         changes = [ConfChange(update, transition) for transition in Transition]
     for change in changes:
-        yield from _appended(member, here, (unplaced(change=change),))
+        yield from _propose_entries(member, here, (unplaced(change=change),))
 
 
-def _sent(member: Member, here: Situation) -> Options:
+def _leader_send_steps(member: Member, here: StepContext) -> PossibleSteps:
     """Yield the steps in which a leader sends on its own initiative: heartbeats, or a leadership
     transfer.
     """
     message = here.event.message
     assert message is not None
     node = member.node
-    yield from _advanced(member, here)
+    yield from _advance_steps(member, here)
     if message.type == MessageType.HEARTBEAT.value:
-        yield from _given(member, here, Message(MessageType.BEAT, node.id, node.id))
+        yield from _step_with(member, here, Message(MessageType.BEAT, node.id, node.id))
     else:
         transfer = Message(MessageType.TRANSFER_LEADER, message.target, node.id)
-        yield from _given(member, here, transfer)
+        yield from _step_with(member, here, transfer)
 
 
-def _applied(member: Member, _: Situation) -> Options:
+def _apply_steps(member: Member, _: StepContext) -> PossibleSteps:
     """Yield the steps in which the application applies a change, possibly after ignoring earlier
     ones.
     """
     for skipped in range(len(member.to_apply)):
         after, events = apply_next(member, skipped)
         if events:
-            yield Option(after, events)
+            yield PossibleStep(after, events)
 
 
-BY_NAME: Mapping[str, Callable[[Member, Situation], Options]] = {
-    "BecomeCandidate": _candidate,
-    "BecomeFollower": _follower,
-    "Replicate": _proposed,
-    "ChangeConf": _proposed,
-    "ApplyConfChange": _applied,
-    "Ready": _ready,
-    "Advance": _advanced,
-    "SendAppendEntriesRequest": _sent,
-    "SendAppendEntriesResponse": _answered,
-    "ReceiveAppendEntriesRequest": _received,
-    "ReceiveAppendEntriesResponse": _received,
-    "ReceiveRequestVoteRequest": _received,
-    "ReceiveRequestVoteResponse": _received,
+STEPS_BY_EVENT: Mapping[str, Callable[[Member, StepContext], PossibleSteps]] = {
+    "BecomeCandidate": _become_candidate_steps,
+    "BecomeFollower": _become_follower_steps,
+    "Replicate": _proposal_steps,
+    "ChangeConf": _proposal_steps,
+    "ApplyConfChange": _apply_steps,
+    "Ready": _ready_steps,
+    "Advance": _advance_steps,
+    "SendAppendEntriesRequest": _leader_send_steps,
+    "SendAppendEntriesResponse": _self_ack_steps,
+    "ReceiveAppendEntriesRequest": _receive_steps,
+    "ReceiveAppendEntriesResponse": _receive_steps,
+    "ReceiveRequestVoteRequest": _receive_steps,
+    "ReceiveRequestVoteResponse": _receive_steps,
 }
 """The option functions by the step's first event. The other event names never come first."""
 
@@ -302,12 +308,12 @@ BY_NAME: Mapping[str, Callable[[Member, Situation], Options]] = {
 # -- starting -------------------------------------------------------------------------------------
 
 
-def restarts(member: Member, here: Situation) -> Options:
+def restarts(member: Member, here: StepContext) -> PossibleSteps:
     """Yield the restarts of a known node, with or without its pending write.
 
     An unfinished write may also survive in part, with only its first entries.
     """
-    whole = persisted(member).disk
+    whole = persist(member).disk
     disks: list[tuple[Stable, tuple[int, ...]]] = [(whole, ())]
     if member.writing is not None and member.writing != member.disk:
         undone = (member.ready,)
@@ -320,7 +326,7 @@ def restarts(member: Member, here: Situation) -> Options:
     for stable, lost in disks:
         before = evolve(member, disk=stable, writing=None)
         if base > stable.log.compacted:
-            shorter = compacted(before, max(base, member.node.snapshot.index), base)
+            shorter = compact_log(before, max(base, member.node.snapshot.index), base)
             if shorter is None:
                 continue
             stable = shorter.disk
@@ -340,7 +346,7 @@ def restarts(member: Member, here: Situation) -> Options:
                     after=member,
                     lost=lost,
                 )
-                yield Option(*started)
+                yield PossibleStep(*started)
 
 
 def _configurations(member: Member) -> list[Configuration]:
@@ -349,7 +355,7 @@ def _configurations(member: Member) -> list[Configuration]:
     return list(dict.fromkeys((*kept, member.node.configuration)))
 
 
-def _terms_of_its_log(following: Event, here: Situation) -> Iterator[Term]:
+def _initial_log_terms(following: Event, here: StepContext) -> Iterator[Term]:
     """Yield the possible terms of the last entry of a log of which only the length is known.
 
     They are at most the node's own term, latest first. A storage with a snapshot and no hard state
@@ -369,7 +375,7 @@ def _terms_of_its_log(following: Event, here: Situation) -> Iterator[Term]:
         yield from dict.fromkeys((*revealed, Term(1)))
 
 
-def _learners(voters: tuple[MemberId, ...], here: Situation) -> Iterator[tuple[MemberId, ...]]:
+def _learners(voters: tuple[MemberId, ...], here: StepContext) -> Iterator[tuple[MemberId, ...]]:
     """Yield the possible sets of initial learners. Learners are not traced, but a leader sends to
     them.
 
@@ -390,11 +396,11 @@ def _learners(voters: tuple[MemberId, ...], here: Situation) -> Iterator[tuple[M
         yield from combinations(sorted(targets), count)
 
 
-LONGEST = 1_000_000
+MAX_INITIAL_ENTRIES = 1_000_000
 """Maximum number of entries beyond its snapshot with which a node may start."""
 
 
-def first_starts(here: Situation) -> Options:
+def first_starts(here: StepContext) -> PossibleSteps:
     """Yield the starts of a node that is new in the trace, whose storage is therefore unknown.
 
     The entries of its initial log are assumed to have one term: the latest possible, or an earlier
@@ -407,9 +413,9 @@ def first_starts(here: Situation) -> Options:
     newconf = here.coming[1].newconf if len(here.coming) > 1 else ()
     voters = newconf if here.dialect.conf_at_start else following.conf[0]
     base, last = event.commit, event.log
-    if last - base > LONGEST:
+    if last - base > MAX_INITIAL_ENTRIES:
         return
-    for term, learners in product(_terms_of_its_log(following, here), _learners(voters, here)):
+    for term, learners in product(_initial_log_terms(following, here), _learners(voters, here)):
         configuration = Configuration(voters, following.conf[1], learners)
         entries = tuple(Entry(Term(term), Index(index)) for index in range(base + 1, last + 1))
         log = Log(entries, base, Term(term if base else 0))
@@ -417,4 +423,4 @@ def first_starts(here: Situation) -> Options:
         vote = following.vote if following.term else NONE
         commit = max(base, min(following.commit, last))
         stable = Stable(following.term, vote, Index(commit), log, snapshot)
-        yield Option(*start(event.node, here.config, stable, here.dialect))
+        yield PossibleStep(*start(event.node, here.config, stable, here.dialect))

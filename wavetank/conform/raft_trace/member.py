@@ -64,7 +64,7 @@ class Member:
         return self.raw.node
 
 
-Happened = tuple[Member, tuple[Event, ...]]
+StepResult = tuple[Member, tuple[Event, ...]]
 
 
 def with_node(member: Member, node: Node) -> Member:
@@ -73,7 +73,7 @@ def with_node(member: Member, node: Node) -> Member:
     return evolve(member, raw=RawNode(node, raw.soft_state, raw.hard_state, raw.steps_on_advance))
 
 
-def give(member: Member, message: Message, dialect: Dialect) -> Happened:
+def deliver_message(member: Member, message: Message, dialect: Dialect) -> StepResult:
     """Step the node with a message from another node or from its own application."""
     before = member.raw.node
     after = step(before, message)
@@ -89,12 +89,12 @@ def start(
     *,
     after: Member | None = None,
     lost: tuple[int, ...] = (),
-) -> Happened:
+) -> StepResult:
     """Start a node from its storage. ``after`` is the same member before it crashed."""
     node = start_node(id_, config, stable, applied)
     history = () if after is None else after.history
     if stable.snapshot.configuration not in [configuration for _, configuration in history]:
-        history = _since(history, stable.snapshot.index, stable.snapshot.configuration)
+        history = _add_configuration(history, stable.snapshot.index, stable.snapshot.configuration)
     member = Member(
         RawNode(node, hard_state=hard_state(node)),
         stable,
@@ -105,7 +105,7 @@ def start(
     return member, start_events(node, dialect)
 
 
-def bootstrap(member: Member, peers: Iterable[MemberId], dialect: Dialect) -> Happened:
+def bootstrap(member: Member, peers: Iterable[MemberId], dialect: Dialect) -> StepResult:
     """Give a new node its initial peers (etcd-io/raft ``bootstrap.go``).
 
     The peers become committed entries and are applied immediately. The application applies them
@@ -125,16 +125,16 @@ def bootstrap(member: Member, peers: Iterable[MemberId], dialect: Dialect) -> Ha
         events = (*events, *applied_events(before, node))
     if dialect.bootstrap:
         events = (*events, node_event("Bootstrap", node))
-    history = _since(member.history, Index(len(entries)), node.configuration)
+    history = _add_configuration(member.history, Index(len(entries)), node.configuration)
     return evolve(member, raw=RawNode(node, hard_state=HardState()), history=history), events
 
 
-def take(member: Member) -> tuple[Member, tuple[Event, ...], tuple[Message, ...]]:
+def take_next_ready(member: Member) -> tuple[Member, tuple[Event, ...], tuple[Message, ...]]:
     """Take a Ready. Also returns the messages that the application will send."""
     ready, raw = take_ready(member.raw)
     history, to_apply = member.history, member.to_apply
     if ready.snapshot is not None:
-        history = _since(history, ready.snapshot.index, ready.snapshot.configuration)
+        history = _add_configuration(history, ready.snapshot.index, ready.snapshot.configuration)
         to_apply = ()
     changes = tuple(entry for entry in ready.committed_entries if entry.change is not None)
     taken = evolve(
@@ -142,14 +142,14 @@ def take(member: Member) -> tuple[Member, tuple[Event, ...], tuple[Message, ...]
         raw=raw,
         out=True,
         ready=member.ready + 1,
-        writing=_written(member.disk, ready),
+        writing=_write_ready(member.disk, ready),
         to_apply=to_apply + changes,
         history=history,
     )
     return taken, (node_event("Ready", raw.node),), ready.messages
 
 
-def _written(disk: Stable, ready: Ready) -> Stable:
+def _write_ready(disk: Stable, ready: Ready) -> Stable:
     """Return the durable state after a Ready is written."""
     snapshot, log = disk.snapshot, disk.log
     if ready.snapshot is not None:
@@ -161,12 +161,12 @@ def _written(disk: Stable, ready: Ready) -> Stable:
     return Stable(hard.term, hard.vote, hard.commit, log, snapshot)
 
 
-def persisted(member: Member) -> Member:
+def persist(member: Member) -> Member:
     """Return the member with the latest Ready's writes made durable."""
     return member if member.writing is None else evolve(member, disk=member.writing)
 
 
-def advance(member: Member, dialect: Dialect) -> Happened:
+def advance(member: Member, dialect: Dialect) -> StepResult:
     """Finish the latest Ready, and deliver the node's pending messages to itself."""
     node = member.node
     events: tuple[Event, ...] = ()
@@ -176,10 +176,10 @@ def advance(member: Member, dialect: Dialect) -> Happened:
     if dialect.advance:
         events = (*events, node_event("Advance", node))
     raw = attrs_evolve(member.raw, node=node, steps_on_advance=())
-    return evolve(persisted(member), raw=raw, out=False, writing=None), events
+    return evolve(persist(member), raw=raw, out=False, writing=None), events
 
 
-def apply_next(member: Member, skipped: int = 0) -> Happened:
+def apply_next(member: Member, skipped: int = 0) -> StepResult:
     """Apply the next configuration change, after ignoring ``skipped`` of them.
 
     A change that has no effect produces no events.
@@ -192,11 +192,11 @@ def apply_next(member: Member, skipped: int = 0) -> Happened:
     after = apply_conf_change(before, change)
     if after is before:
         return left, ()
-    history = _since(member.history, entry.index, after.configuration)
+    history = _add_configuration(member.history, entry.index, after.configuration)
     return evolve(with_node(left, after), history=history), applied_events(before, after)
 
 
-def _since(history: History, index: Index, configuration: Configuration) -> History:
+def _add_configuration(history: History, index: Index, configuration: Configuration) -> History:
     """Add a configuration to the history, unless it is there: entries are applied again after a
     restart.
     """
@@ -227,7 +227,7 @@ def snapshot_at(member: Member, index: Index) -> Snapshot | None:
     return Snapshot(index, term, configuration_at(member, index))
 
 
-def compacted(member: Member, index: Index, upto: Index) -> Member | None:
+def compact_log(member: Member, index: Index, upto: Index) -> Member | None:
     """Return the member with a snapshot at ``index`` and its log compacted up to ``upto``.
 
     Returns None if that is impossible: the index is not applied yet, or its term is no longer in
@@ -246,12 +246,12 @@ def compacted(member: Member, index: Index, upto: Index) -> Member | None:
     if log is node.log and snapshot is node.snapshot:
         return member
     shorter = with_node(member, evolve(node, log=log, snapshot=snapshot))
-    disk = _compacted_disk(member.disk, snapshot, upto)
-    writing = None if member.writing is None else _compacted_disk(member.writing, snapshot, upto)
+    disk = _compact_disk(member.disk, snapshot, upto)
+    writing = None if member.writing is None else _compact_disk(member.writing, snapshot, upto)
     return evolve(shorter, disk=disk, writing=writing)
 
 
-def _compacted_disk(disk: Stable, snapshot: Snapshot, upto: Index) -> Stable:
+def _compact_disk(disk: Stable, snapshot: Snapshot, upto: Index) -> Stable:
     if disk.log.term_at(snapshot.index) != snapshot.term:
         return disk  # the disk has not reached the snapshot yet
     return attrs_evolve(disk, log=disk.log.compact(upto), snapshot=snapshot)

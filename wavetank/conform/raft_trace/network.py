@@ -17,7 +17,7 @@ HEARTBEATS = (MessageType.HEARTBEAT, MessageType.HEARTBEAT_RESP)
 
 
 @frozen
-class Sent:
+class SentMessage:
     """A message, and the number of the sender's Ready that contained it.
 
     ``durable`` says that it can have been sent only after that Ready was on disk.
@@ -43,7 +43,7 @@ class Network:
     any node has been in, and ``led`` those that had a leader.
     """
 
-    sent: dict[TraceMessage, tuple[Sent, ...]] = field(factory=dict)
+    sent: dict[TraceMessage, tuple[SentMessage, ...]] = field(factory=dict)
     terms: set[int] = field(factory=set)
     led: set[int] = field(factory=set)
 
@@ -57,9 +57,12 @@ class Network:
             # The earliest copy suffices, because it requires the least on disk, unless a crash
             # undid it.
             if all(each.message != message or each.ready in lost for each in before):
-                self.sent[shown] = (*before, Sent(message, number, ready.waits_for_sync(message)))
+                self.sent[shown] = (
+                    *before,
+                    SentMessage(message, number, ready.waits_for_sync(message)),
+                )
 
-    def matching(self, shown: TraceMessage) -> tuple[Sent, ...]:
+    def matching(self, shown: TraceMessage) -> tuple[SentMessage, ...]:
         """Return the sent messages with these traced fields."""
         return self.sent.get(shown, ())
 

@@ -14,18 +14,18 @@ from typing import Any
 
 from wavetank.conform.raft_trace.event import (
     ACTIONS,
-    ALSO_CALLED,
     MESSAGE_TYPES,
+    NAME_ALIASES,
     NAMES,
     ROLES,
     Event,
-    Place,
+    SourceLocation,
     TraceMessage,
 )
 from wavetank.model.sorts import Index, MemberId, Term
-from wavetank.support.errors import BadInput, nearest
+from wavetank.support.errors import BadInput, did_you_mean
 
-KNOWN = (*NAMES, *ALSO_CALLED)
+KNOWN_NAMES = (*NAMES, *NAME_ALIASES)
 
 WITH_MESSAGE = tuple(name for name in NAMES if name.startswith(("Send", "Receive")))
 
@@ -51,12 +51,12 @@ def parse_trace(
     for number, line in enumerate(lines, start=1):
         if not line.strip():
             continue
-        place = Place(file, number)
+        place = SourceLocation(file, number)
         found = _event_of(line, place)
         if found is None:
             continue
         name = found.get("name") if isinstance(found, dict) else None
-        if passed_over is not None and isinstance(name, str) and name not in KNOWN:
+        if passed_over is not None and isinstance(name, str) and name not in KNOWN_NAMES:
             passed_over[name] += 1
             continue
         events.append(_Reader(place).event(found))
@@ -68,7 +68,7 @@ def parse_trace(
     return tuple(events)
 
 
-def _event_of(line: str, place: Place) -> Any:
+def _event_of(line: str, place: SourceLocation) -> Any:
     """Return the event in a line as JSON data, or None if the line has none."""
     try:
         value = json.loads(line)
@@ -79,13 +79,13 @@ def _event_of(line: str, place: Place) -> Any:
     except RecursionError:
         raise BadInput(f"{place.sentence()}: nested too deeply; expected an event") from None
     if not isinstance(value, dict):
-        raise BadInput(f"{place.sentence()}: expected an object, found {_kind(value)}")
+        raise BadInput(f"{place.sentence()}: expected an object, found {_describe_value(value)}")
     if "event" in value:
         return value["event"] if value.get("tag", "trace") == "trace" else None
     return value if "name" in value and "nid" in value else None
 
 
-def _kind(value: object) -> str:
+def _describe_value(value: object) -> str:
     kinds: dict[type, str] = {
         dict: "an object",
         list: "a list",
@@ -99,12 +99,12 @@ def _kind(value: object) -> str:
 class _Reader:
     """Parses the fields of one line, and reports errors with its location."""
 
-    def __init__(self, place: Place) -> None:
+    def __init__(self, place: SourceLocation) -> None:
         self.place = place
 
     def wrong(self, where: str, expected: str, value: object) -> BadInput:
         return BadInput(
-            f"{self.place.sentence()}: {where}: expected {expected}, found {_kind(value)}"
+            f"{self.place.sentence()}: {where}: expected {expected}, found {_describe_value(value)}"
         )
 
     def object(self, value: Any, where: str) -> dict[str, Any]:
@@ -139,15 +139,15 @@ class _Reader:
             raise self.wrong(where, "a text", found)
         if found not in known:
             raise BadInput(
-                f"{self.place.sentence()}: {where}: unknown {found!r}{nearest(found, known)}; "
+                f"{self.place.sentence()}: {where}: unknown {found!r}{did_you_mean(found, known)}; "
                 f"there are: {', '.join(known)}"
             )
         return found
 
     def event(self, found: Any) -> Event:
         value = self.object(found, "event")
-        name = self.word(self.get(value, "name", "event"), "event.name", KNOWN)
-        name = ALSO_CALLED.get(name, name)
+        name = self.word(self.get(value, "name", "event"), "event.name", KNOWN_NAMES)
+        name = NAME_ALIASES.get(name, name)
         state = self.object(self.get(value, "state", "event"), "event.state")
         conf = self.get(value, "conf", "event")
         if not isinstance(conf, list) or len(conf) != 2:

@@ -18,11 +18,11 @@ from wavetank.conform.raft_trace.member import (
     advance,
     apply_next,
     bootstrap,
-    compacted,
-    give,
-    persisted,
+    compact_log,
+    deliver_message,
+    persist,
     start,
-    take,
+    take_next_ready,
     with_node,
 )
 from wavetank.conform.raft_trace.tracer import NEWEST, Dialect
@@ -40,7 +40,7 @@ from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NodeConfig, Role, Stable
 from wavetank.model.sorts import Index, MemberId
 
-ANSWERS = (
+RESPONSE_TYPES = (
     MessageType.APP_RESP,
     MessageType.VOTE_RESP,
     MessageType.HEARTBEAT_RESP,
@@ -49,7 +49,7 @@ ANSWERS = (
 )
 """The responses that a node accepts only from known members (etcd-io/raft ``RawNode.Step``)."""
 
-OFTEN = (
+DEFAULT_WEIGHTS = (
     ("work", 40),
     ("deliver", 30),
     ("propose", 3),
@@ -57,9 +57,11 @@ OFTEN = (
     ("change_conf", 1),
     ("crash", 0.15),
 )
-"""Default weights of the actions. Any other action that a plan does not name has :data:`SELDOM`."""
+"""Default weights of the actions. Any other action that a plan does not name has
+:data:`OTHER_WEIGHT`.
+"""
 
-SELDOM = 0.3
+OTHER_WEIGHT = 0.3
 
 
 @frozen
@@ -92,8 +94,8 @@ def record(plan: Plan) -> tuple[Event, ...]:
         if name.startswith("do_")
     }
     names = list(actions)
-    often = dict((*OFTEN, *plan.often))
-    weights = [often.get(name, SELDOM) for name in names]
+    often = dict((*DEFAULT_WEIGHTS, *plan.often))
+    weights = [often.get(name, OTHER_WEIGHT) for name in names]
     for _ in range(plan.actions):
         name = recorder.rng.choices(names, weights)[0]
         actions[name](recorder.rng.choice(recorder.ids))
@@ -135,7 +137,7 @@ class _Recorder:
         self.events.extend(events)
 
     def tell(self, id_: MemberId, message: Message) -> None:
-        self.put(id_, give(self.members[id_], message, self.plan.dialect))
+        self.put(id_, deliver_message(self.members[id_], message, self.plan.dialect))
 
     def leads(self, id_: MemberId) -> bool:
         return id_ in self.members and self.members[id_].node.role is Role.LEADER
@@ -148,14 +150,14 @@ class _Recorder:
         if member is None:
             return
         if member.out and id_ in self.held:
-            self.members[id_] = persisted(member)
+            self.members[id_] = persist(member)
             self.flight.extend(self.held.pop(id_))
         elif member.to_apply and self.rng.random() < 0.8:
             self.put(id_, apply_next(member))
         elif member.out:
             self.put(id_, advance(member, self.plan.dialect))
         elif ready.has_ready(member.raw):
-            taken, events, messages = take(member)
+            taken, events, messages = take_next_ready(member)
             self.put(id_, (taken, events))
             self.held[id_] = tuple(m for m in messages if ready.waits_for_sync(m))
             self.flight.extend(m for m in messages if not ready.waits_for_sync(m))
@@ -212,7 +214,7 @@ class _Recorder:
             if last > node.log.compacted:
                 index = self.rng.randint(node.log.compacted + 1, last)
                 upto = self.rng.randint(node.log.compacted, min(index, node.unstable.offset - 1))
-                done = compacted(self.members[id_], Index(index), Index(upto))
+                done = compact_log(self.members[id_], Index(index), Index(upto))
                 self.members[id_] = self.members[id_] if done is None else done
 
     def do_change_conf(self, id_: MemberId) -> None:
@@ -248,7 +250,7 @@ class _Recorder:
         member = self.members.get(message.target)
         if member is None:
             return
-        if message.type in ANSWERS and message.source not in member.node.progress:
+        if message.type in RESPONSE_TYPES and message.source not in member.node.progress:
             return
         self.tell(message.target, message)
 

@@ -3,7 +3,7 @@
 The search keeps every state of every node that is consistent with the events so far. A node's step
 depends only on the node and one message, so the states of different nodes are stored separately,
 not as a product. The transition type of a configuration change is not traced, but all nodes must
-agree on it; each possibility gets its own :class:`World`.
+agree on it; each possibility gets its own :class:`Hypothesis`.
 
 Events are processed one at a time, in file order. An input of the model is chosen at its first
 event, with a look ahead at the node's next events. Its remaining events are then compared one by
@@ -19,22 +19,28 @@ from enum import IntEnum
 from attrs import define, field, frozen
 
 from wavetank.conform.raft_trace.event import Event, agrees
-from wavetank.conform.raft_trace.inputs import Option, Situation, first_starts, options, restarts
-from wavetank.conform.raft_trace.member import Member, persisted, with_node
-from wavetank.conform.raft_trace.network import Network, Sent
-from wavetank.conform.raft_trace.silent import levels
+from wavetank.conform.raft_trace.inputs import (
+    PossibleStep,
+    StepContext,
+    first_starts,
+    possible_steps,
+    restarts,
+)
+from wavetank.conform.raft_trace.member import Member, persist, with_node
+from wavetank.conform.raft_trace.network import Network, SentMessage
 from wavetank.conform.raft_trace.tracer import Dialect
+from wavetank.conform.raft_trace.untraced_steps import levels
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Log
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NodeConfig
 from wavetank.model.sorts import Index
 
-AHEAD = 512
+LOOKAHEAD = 512
 """Number of a node's upcoming events that are used to choose an input."""
 
 
-APPENDING = ("ChangeConf", "Replicate", "SendAppendEntriesResponse")
+APPEND_EVENTS = ("ChangeConf", "Replicate", "SendAppendEntriesResponse")
 """The events with which a leader's append starts. All members must agree on what it appends."""
 
 
@@ -47,15 +53,15 @@ class Candidate:
 
 
 @define
-class World:
+class Hypothesis:
     """One hypothesis about the cluster: the candidates of each node, and their shared network."""
 
     nodes: dict[int, tuple[Candidate, ...]] = field(factory=dict)
     network: Network = field(factory=Network)
 
-    def fork(self) -> World:
+    def fork(self) -> Hypothesis:
         """Return an independent copy."""
-        return World(dict(self.nodes), self.network.fork())
+        return Hypothesis(dict(self.nodes), self.network.fork())
 
     @property
     def size(self) -> int:
@@ -63,9 +69,9 @@ class World:
         return sum(len(candidates) for candidates in self.nodes.values())
 
 
-def written_by(events: Sequence[Event]) -> Iterator[Sequence[Event]]:
+def with_lookahead(events: Sequence[Event]) -> Iterator[Sequence[Event]]:
     """Yield each event with the same node's next events: all of them after InitState, otherwise
-    :data:`AHEAD`.
+    :data:`LOOKAHEAD`.
     """
     by_node: dict[int, list[Event]] = defaultdict(list)
     for event in events:
@@ -74,7 +80,7 @@ def written_by(events: Sequence[Event]) -> Iterator[Sequence[Event]]:
     for event in events:
         here = position[event.node]
         position[event.node] = here + 1
-        yield by_node[event.node][here : None if event.name == "InitState" else here + AHEAD]
+        yield by_node[event.node][here : None if event.name == "InitState" else here + LOOKAHEAD]
 
 
 @define
@@ -83,20 +89,20 @@ class Search:
 
     config: NodeConfig
     dialect: Dialect
-    worlds: list[World] = field(factory=lambda: [World()])
+    worlds: list[Hypothesis] = field(factory=lambda: [Hypothesis()])
 
     @property
     def size(self) -> int:
         """The total number of node states."""
         return sum(world.size for world in self.worlds)
 
-    def situation(self, world: World, coming: Sequence[Event]) -> Situation:
+    def situation(self, world: Hypothesis, coming: Sequence[Event]) -> StepContext:
         """Return the context for the options of the next event."""
         message = coming[0].message
         senders: tuple[Member, ...] = ()
         if message is not None and message.type == MessageType.SNAP.value:
             senders = tuple(each.member for each in world.nodes.get(message.source, ()))
-        return Situation(coming[0], coming, world.network, self.config, self.dialect, senders)
+        return StepContext(coming[0], coming, world.network, self.config, self.dialect, senders)
 
     def step(self, coming: Sequence[Event]) -> bool:
         """Process the first of a node's events. If no state can write it, return False and change
@@ -106,10 +112,12 @@ class Search:
         if not found:
             return False
         name = coming[0].name
-        self.worlds = merged(found) if len(found) > 1 and name == "ApplyConfChange" else found
+        self.worlds = (
+            merge_hypotheses(found) if len(found) > 1 and name == "ApplyConfChange" else found
+        )
         return True
 
-    def step_world(self, world: World, coming: Sequence[Event]) -> Iterator[World]:
+    def step_world(self, world: Hypothesis, coming: Sequence[Event]) -> Iterator[Hypothesis]:
         """Yield the hypothesis after the event, or several if they differ only in untraced
         details.
         """
@@ -119,7 +127,7 @@ class Search:
         going_on: tuple[Candidate, ...] = ()
         if event.name == "InitState":
             # A node may crash in the middle of any step.
-            choice = Choice(coming)
+            choice = BestOptions(coming)
             for member in dict.fromkeys(each.member for each in before):
                 choice.offer(restarts(member, here))
             if not before:
@@ -131,21 +139,21 @@ class Search:
                 if each.expected and agrees(event, each.expected[0])
             )
             idle = [each.member for each in before if not each.expected]
-            choice = explanations(idle, here)
+            choice = find_explanations(idle, here)
         if going_on or choice.options:
             yield from self.accept(world, event, going_on, choice.options)
 
     def accept(
         self,
-        world: World,
+        world: Hypothesis,
         event: Event,
         going_on: tuple[Candidate, ...],
-        found: list[Option],
-    ) -> Iterator[World]:
+        found: list[PossibleStep],
+    ) -> Iterator[Hypothesis]:
         """Yield the hypotheses in which one of these options has happened."""
         alternatives = [found]
-        if event.name in APPENDING and len(found) > 1:
-            by_log: dict[Log, list[Option]] = defaultdict(list)
+        if event.name in APPEND_EVENTS and len(found) > 1:
+            by_log: dict[Log, list[PossibleStep]] = defaultdict(list)
             for option in found:
                 by_log[option.member.node.log].append(option)
             alternatives = list(by_log.values())
@@ -156,10 +164,10 @@ class Search:
 
     def apply(
         self,
-        world: World,
+        world: Hypothesis,
         event: Event,
         going_on: tuple[Candidate, ...],
-        found: list[Option],
+        found: list[PossibleStep],
     ) -> bool:
         """Update the hypothesis with these options. Return False if the sender cannot have sent the
         message.
@@ -193,7 +201,9 @@ def distinct(candidates: tuple[Candidate, ...]) -> tuple[Candidate, ...]:
     return candidates if len(candidates) == 1 else tuple(dict.fromkeys(candidates))
 
 
-def after_arrival(senders: tuple[Candidate, ...], received: list[Sent]) -> tuple[Candidate, ...]:
+def after_arrival(
+    senders: tuple[Candidate, ...], received: list[SentMessage]
+) -> tuple[Candidate, ...]:
     """Return the sender's possible states, given that one of these messages has arrived."""
     return distinct(
         tuple(
@@ -205,7 +215,7 @@ def after_arrival(senders: tuple[Candidate, ...], received: list[Sent]) -> tuple
     )
 
 
-def has_sent(member: Member, sent: Sent) -> Member | None:
+def has_sent(member: Member, sent: SentMessage) -> Member | None:
     """Return the sender's state given that the message has arrived, so that its Ready was durable.
 
     Returns None if a crash has undone that Ready.
@@ -215,7 +225,7 @@ def has_sent(member: Member, sent: Sent) -> Member | None:
     if sent.ready in member.lost:
         return None
     if sent.ready == member.ready and member.writing is not None and member.disk != member.writing:
-        return persisted(member)
+        return persist(member)
     return member
 
 
@@ -232,7 +242,7 @@ class Fit(IntEnum):
     WHOLE = 2
 
 
-def fit(events: tuple[Event, ...], coming: Sequence[Event]) -> tuple[Fit, int]:
+def match_events(events: tuple[Event, ...], coming: Sequence[Event]) -> tuple[Fit, int]:
     """Return how well the events match the logged ones, and how many of them match."""
     for number, (event, logged) in enumerate(zip(events, coming, strict=False)):
         if not agrees(logged, event):
@@ -240,10 +250,10 @@ def fit(events: tuple[Event, ...], coming: Sequence[Event]) -> tuple[Fit, int]:
             return Fit.WHOLE if ended else Fit.BROKEN, number
     if len(coming) <= len(events):
         return Fit.WHOLE, len(events)
-    return beginning(coming[len(events)]), len(events)
+    return starts_new_step(coming[len(events)]), len(events)
 
 
-def beginning(event: Event) -> Fit:
+def starts_new_step(event: Event) -> Fit:
     """Return whether the event starts a new step: certainly, possibly, or never."""
     message, name = event.message, event.name
     if name in ("Commit", "BecomeLeader", "SendRequestVoteRequest", "SendRequestVoteResponse"):
@@ -256,20 +266,20 @@ def beginning(event: Event) -> Fit:
 
 
 @define
-class Choice:
+class BestOptions:
     """The best options so far, and how well they match."""
 
     coming: Sequence[Event]
     fit: Fit = Fit.BROKEN
     count: int = 0
-    options: list[Option] = field(factory=list)
+    options: list[PossibleStep] = field(factory=list)
 
-    def offer(self, found: Iterable[Option]) -> None:
+    def offer(self, found: Iterable[PossibleStep]) -> None:
         """Keep the options that match. While none does, keep those that match the most events."""
         for option in found:
             if not option.events:
                 continue
-            how, count = fit(option.events, self.coming)
+            how, count = match_events(option.events, self.coming)
             if how is Fit.BROKEN:
                 if self.fit is not Fit.BROKEN or not count or count < self.count:
                     continue
@@ -282,30 +292,30 @@ class Choice:
             self.options.append(option)
 
 
-def explanations(idle: Iterable[Member], here: Situation) -> Choice:
+def find_explanations(idle: Iterable[Member], here: StepContext) -> BestOptions:
     """Return the steps that an idle candidate may have taken, with the fewest untraced steps."""
-    every = Choice(here.coming)
+    every = BestOptions(here.coming)
     for member in idle:
-        own = Choice(here.coming)
+        own = BestOptions(here.coming)
         for level in levels(member, here):
-            own.offer(option for each in level for option in options(each, here))
+            own.offer(option for each in level for option in possible_steps(each, here))
             if own.fit is Fit.WHOLE:
                 break
         every.offer(own.options)
     return every
 
 
-def merged(worlds: list[World]) -> list[World]:
+def merge_hypotheses(worlds: list[Hypothesis]) -> list[Hypothesis]:
     """Merge hypotheses that differ only in the transition of a change that all nodes have
     applied.
     """
-    kept: dict[object, World] = {}
+    kept: dict[object, Hypothesis] = {}
     for world in worlds:
         kept.setdefault(signature(world), world)
     return list(kept.values())
 
 
-def signature(world: World) -> object:
+def signature(world: Hypothesis) -> object:
     """Return the parts of a hypothesis that can affect later events."""
     all_candidates = [each for candidates in world.nodes.values() for each in candidates]
     applied = min(each.member.node.applied for each in all_candidates)

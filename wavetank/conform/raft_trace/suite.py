@@ -9,7 +9,7 @@ from typing import Any
 from wavetank.conform.raft_trace.event import Event
 from wavetank.conform.raft_trace.read import read_trace
 from wavetank.conform.raft_trace.validate import Assumptions, validate
-from wavetank.conform.raft_trace.verdict import Outcome, Verdict, summary
+from wavetank.conform.raft_trace.verdict import TraceResult, TraceStatus, format_summary
 from wavetank.conform.suite import Report, Suite
 from wavetank.support.errors import BadInput
 
@@ -17,7 +17,7 @@ TraceFile = tuple[str, tuple[Event, ...]]
 """The name of a file and its events."""
 
 
-class TraceSuite(Suite[TraceFile, Verdict]):
+class TraceSuite(Suite[TraceFile, TraceResult]):
     """A case is a trace. If ``skipped`` is given, events with unknown names are counted in it."""
 
     suffixes = (".ndjson",)
@@ -37,22 +37,22 @@ class TraceSuite(Suite[TraceFile, Verdict]):
     def read(self, path: Path) -> list[TraceFile]:
         return [(str(path), read_trace(str(path), self.skipped))]
 
-    def run(self, case: TraceFile) -> list[Verdict]:
+    def run(self, case: TraceFile) -> list[TraceResult]:
         file, events = case
         return [validate(events, file, self.assumptions)]
 
-    def summary(self, report: Report[TraceFile, Verdict]) -> str:
+    def summary(self, report: Report[TraceFile, TraceResult]) -> str:
         """Return a line for each trace and, if there are several, a line with the totals."""
         verdicts = report.results
-        lines = list(map(summary, verdicts))
+        lines = list(map(format_summary, verdicts))
         if len(verdicts) > 1:
             counts = Counter(each.outcome for each in verdicts)
-            totals = ", ".join(f"{counts[status]} {status.value}" for status in Outcome)
+            totals = ", ".join(f"{counts[status]} {status.value}" for status in TraceStatus)
             events = sum(each.events for each in verdicts)
             lines.append(
                 f"{len(verdicts)} traces: {totals}; {events:,} events, {report.seconds:.1f} s"
             )
         return "\n".join(lines)
 
-    def as_json(self, report: Report[TraceFile, Verdict]) -> Any:
+    def as_json(self, report: Report[TraceFile, TraceResult]) -> Any:
         return [each.as_json() for each in report.results]

@@ -49,7 +49,7 @@ class Dialect:
 
 NEWEST = Dialect()
 
-ROLE_WORDS = {role: role_in_words(role) for role in Role}
+ROLE_NAMES = {role: role_in_words(role) for role in Role}
 
 RECEIVED = {
     MessageType.APP: "ReceiveAppendEntriesRequest",
@@ -62,7 +62,7 @@ RECEIVED = {
 }
 SENT = {kind: name.replace("Receive", "Send") for kind, name in RECEIVED.items()}
 
-ACTION_WORDS = {
+ACTION_NAMES = {
     ChangeType.ADD_NODE: "AddNewServer",
     ChangeType.REMOVE_NODE: "RemoveServer",
     ChangeType.ADD_LEARNER_NODE: "AddLearner",
@@ -78,7 +78,7 @@ def node_event(name: str, node: Node, message: TraceMessage | None = None, **mor
         node.term,
         node.vote,
         node.commit,
-        ROLE_WORDS[node.role],
+        ROLE_NAMES[node.role],
         node.log.last_index,
         (configuration.voters, configuration.outgoing),
         message,
@@ -189,9 +189,9 @@ def traced_changes(change: ConfChange) -> tuple[tuple[int, str], ...]:
     updated.
     """
     return tuple(
-        (single.node, ACTION_WORDS[single.type])
+        (single.node, ACTION_NAMES[single.type])
         for single in change.changes
-        if single.type in ACTION_WORDS
+        if single.type in ACTION_NAMES
     )
 
 

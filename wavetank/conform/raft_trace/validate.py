@@ -10,16 +10,16 @@ from attrs import frozen
 
 from wavetank.conform.raft_trace import MAX_STATES
 from wavetank.conform.raft_trace.event import Event, agrees, differences
-from wavetank.conform.raft_trace.inputs import first_starts, options, restarts
-from wavetank.conform.raft_trace.search import Candidate, Search, World, written_by
-from wavetank.conform.raft_trace.silent import levels
+from wavetank.conform.raft_trace.inflight_limit import DEFAULT_MAX_INFLIGHT, infer_max_inflight
+from wavetank.conform.raft_trace.inputs import first_starts, possible_steps, restarts
+from wavetank.conform.raft_trace.search import Candidate, Hypothesis, Search, with_lookahead
 from wavetank.conform.raft_trace.tracer import Dialect, node_event
-from wavetank.conform.raft_trace.verdict import Outcome, Possible, Verdict
-from wavetank.conform.raft_trace.window import LARGE_WINDOW, shown_window
+from wavetank.conform.raft_trace.untraced_steps import levels
+from wavetank.conform.raft_trace.verdict import PossibleState, TraceResult, TraceStatus
 from wavetank.model.raft.node import NodeConfig
 from wavetank.model.sorts import MemberId
 
-START = ("InitState", "ApplyConfChange", "BecomeFollower")
+START_EVENTS = ("InitState", "ApplyConfChange", "BecomeFollower")
 """The events that a starting node writes before it does anything else."""
 
 
@@ -40,7 +40,7 @@ class Assumptions:
 
 def validate(
     events: Sequence[Event], file: str, assumptions: Assumptions = Assumptions()
-) -> Verdict:
+) -> TraceResult:
     """Return whether the model can produce the trace and, if not, the first event that it
     cannot.
     """
@@ -48,10 +48,10 @@ def validate(
     verdicts = []
     for config in _configs(events, assumptions):
         verdict = _search(events, file, config, assumptions, started)
-        if verdict.outcome is Outcome.EXPLAINED:
+        if verdict.outcome is TraceStatus.EXPLAINED:
             return verdict
         verdicts.append(verdict)
-    undecided = [verdict for verdict in verdicts if verdict.outcome is Outcome.UNDECIDED]
+    undecided = [verdict for verdict in verdicts if verdict.outcome is TraceStatus.UNDECIDED]
     return max(undecided or verdicts, key=lambda verdict: verdict.explained)
 
 
@@ -60,7 +60,7 @@ def _configs(events: Sequence[Event], assumptions: Assumptions) -> Iterator[Node
     pre_vote = any(event.role == "StatePreCandidate" for event in events)
     known = assumptions.check_quorum
     given = assumptions.max_inflight
-    windows = (LARGE_WINDOW, *shown_window(events)) if given is None else (given,)
+    windows = (DEFAULT_MAX_INFLIGHT, *infer_max_inflight(events)) if given is None else (given,)
     for max_inflight in windows:
         for check_quorum in (False, True) if known is None else (known,):
             yield NodeConfig(
@@ -101,25 +101,25 @@ def _search(
     config: NodeConfig,
     assumptions: Assumptions,
     started: float,
-) -> Verdict:
+) -> TraceResult:
     search = Search(config, dialect_of(events))
     nodes = len({event.node for event in events})
     most = 0
     seen: Counter[MemberId] = Counter()
-    in_the_middle = begins_in_the_middle(events)
-    for number, coming in enumerate(written_by(events)):
+    in_the_middle = nodes_with_unknown_logs(events)
+    for number, coming in enumerate(with_lookahead(events)):
         event = coming[0]
         seen[event.node] += 1
         if not search.step(coming):
-            why, possible = _why(search, coming)
-            outcome = Outcome.NOT_EXPLAINED
-            if event.node in in_the_middle and seen[event.node] > len(START):
-                outcome = Outcome.UNDECIDED
+            why, possible = _explain_failure(search, coming)
+            outcome = TraceStatus.NOT_EXPLAINED
+            if event.node in in_the_middle and seen[event.node] > len(START_EVENTS):
+                outcome = TraceStatus.UNDECIDED
                 why += (
                     f"; but node {event.node} begins with a log, whose terms were taken to be equal"
                 )
             seconds = perf_counter() - started
-            return Verdict(
+            return TraceResult(
                 outcome, file, len(events), number, nodes, most, seconds, event, possible, why
             )
         size = search.size
@@ -127,14 +127,23 @@ def _search(
         if size > assumptions.states:
             why = f"{size:,} states are possible here, more than {assumptions.states:,}"
             seconds = perf_counter() - started
-            return Verdict(
-                Outcome.UNDECIDED, file, len(events), number, nodes, most, seconds, event, (), why
+            return TraceResult(
+                TraceStatus.UNDECIDED,
+                file,
+                len(events),
+                number,
+                nodes,
+                most,
+                seconds,
+                event,
+                (),
+                why,
             )
     seconds = perf_counter() - started
-    return Verdict(Outcome.EXPLAINED, file, len(events), len(events), nodes, most, seconds)
+    return TraceResult(TraceStatus.EXPLAINED, file, len(events), len(events), nodes, most, seconds)
 
 
-def begins_in_the_middle(events: Sequence[Event]) -> set[MemberId]:
+def nodes_with_unknown_logs(events: Sequence[Event]) -> set[MemberId]:
     """Return the nodes that first appear with log entries whose terms are unknown."""
     seen: set[MemberId] = set()
     found = set()
@@ -145,16 +154,18 @@ def begins_in_the_middle(events: Sequence[Event]) -> set[MemberId]:
     return found
 
 
-def _why(search: Search, coming: Sequence[Event]) -> tuple[str, tuple[Possible, ...]]:
+def _explain_failure(
+    search: Search, coming: Sequence[Event]
+) -> tuple[str, tuple[PossibleState, ...]]:
     """Return why the event is not explained, and the node's possible states."""
     event = coming[0]
-    possible: list[Possible] = []
+    possible: list[PossibleState] = []
     for world in search.worlds:
         candidates = world.nodes.get(event.node, ())
         if not candidates:
             possible.extend(_closest_start(search, world, coming))
         for candidate in candidates:
-            possible.extend(_instead(search, world, candidate, coming))
+            possible.extend(_nearest_alternative(search, world, candidate, coming))
     found = tuple(dict.fromkeys(possible))
     if not found:
         return f"node {event.node} has not started", ()
@@ -167,13 +178,13 @@ def _why(search: Search, coming: Sequence[Event]) -> tuple[str, tuple[Possible, 
     return f"node {event.node} can do nothing that writes {event.name}", found
 
 
-def _instead(
-    search: Search, world: World, candidate: Candidate, coming: Sequence[Event]
-) -> Iterator[Possible]:
+def _nearest_alternative(
+    search: Search, world: Hypothesis, candidate: Candidate, coming: Sequence[Event]
+) -> Iterator[PossibleState]:
     """Yield the event nearest to the logged one that the candidate could have written."""
     member, event = candidate.member, coming[0]
     if candidate.expected:
-        yield Possible(candidate.expected[0].state(), candidate.expected[0])
+        yield PossibleState(candidate.expected[0].state(), candidate.expected[0])
         return
     state = node_event(event.name, member.node).state()
     here = search.situation(world, coming)
@@ -184,7 +195,7 @@ def _instead(
             option.events[0]
             for level in levels(member, here)
             for each in level
-            for option in options(each, here)
+            for option in possible_steps(each, here)
             if option.events
         ]
     if not found and event.message is not None and event.name.startswith("Receive"):
@@ -197,11 +208,13 @@ def _instead(
     nearest = min(found, key=lambda other: len(list(differences(event, other))), default=None)
     if nearest is not None and agrees(event, nearest):
         nearest = None  # the node could write this, but the sender cannot have sent the message
-    yield Possible(state, nearest)
+    yield PossibleState(state, nearest)
 
 
-def _closest_start(search: Search, world: World, coming: Sequence[Event]) -> Iterator[Possible]:
+def _closest_start(
+    search: Search, world: Hypothesis, coming: Sequence[Event]
+) -> Iterator[PossibleState]:
     """Yield the ways in which a node that is new in the trace could have started."""
     if coming[0].name == "InitState":
         for option in first_starts(search.situation(world, coming)):
-            yield Possible(option.events[0].state(), option.events[0])
+            yield PossibleState(option.events[0].state(), option.events[0])

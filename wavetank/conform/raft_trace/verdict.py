@@ -9,14 +9,14 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.conform.raft_trace.event import Event, Place, differences
+from wavetank.conform.raft_trace.event import Event, SourceLocation, differences
 from wavetank.conform.result import Result
 
-SHOWN = 5
+STATES_SHOWN = 5
 """Number of possible states in the text output. The JSON output has all of them."""
 
 
-class Outcome(Enum):
+class TraceStatus(Enum):
     """Whether the model can produce the events of a trace."""
 
     EXPLAINED = "explained"
@@ -27,7 +27,7 @@ class Outcome(Enum):
 
 
 @frozen
-class Possible:
+class PossibleState:
     """A state that the node could be in before the unexplained event.
 
     ``state`` describes the node. ``event`` is what it would have written instead, or None if it
@@ -39,7 +39,7 @@ class Possible:
 
 
 @frozen
-class Verdict(Result):
+class TraceResult(Result):
     """The result of validating one trace.
 
     ``most`` is the largest number of states that were possible at once, over all nodes. ``event``,
@@ -47,7 +47,7 @@ class Verdict(Result):
     gave up.
     """
 
-    outcome: Outcome
+    outcome: TraceStatus
     file: str
     events: int
     explained: int
@@ -55,34 +55,34 @@ class Verdict(Result):
     most: int
     seconds: float
     event: Event | None = None
-    possible: tuple[Possible, ...] = ()
+    possible: tuple[PossibleState, ...] = ()
     why: str = ""
 
     @property
-    def place(self) -> Place | None:
+    def place(self) -> SourceLocation | None:
         """The file and line of that event."""
         return None if self.event is None else self.event.place
 
     @property
     def agrees(self) -> bool:
-        return self.outcome is Outcome.EXPLAINED
+        return self.outcome is TraceStatus.EXPLAINED
 
     @property
     def is_undecided(self) -> bool:
-        return self.outcome is Outcome.UNDECIDED
+        return self.outcome is TraceStatus.UNDECIDED
 
     @property
     def location(self) -> str:
         return f"{Path(self.file).name}, after {self.explained} events"
 
     def difference(self) -> str:
-        return "\n".join(describe(self))
+        return "\n".join(describe_result(self))
 
     def as_json(self) -> dict[str, Any]:
         return as_json(self)
 
 
-def describe(verdict: Verdict) -> Iterator[str]:
+def describe_result(verdict: TraceResult) -> Iterator[str]:
     """Yield lines that say where and why the trace stops matching the model."""
     event = verdict.event
     if event is None:
@@ -90,20 +90,20 @@ def describe(verdict: Verdict) -> Iterator[str]:
     where = verdict.file if event.place is None else event.place.sentence()
     yield f"{where}: {verdict.outcome.value}: {verdict.why}"
     yield f"  logged:   {event.sentence()}"
-    for possible in verdict.possible[:SHOWN]:
+    for possible in verdict.possible[:STATES_SHOWN]:
         yield f"  possible: {possible.state}"
         if possible.event is not None:
             yield f"            which writes {possible.event.sentence()}"
             yield from (f"            {line}" for line in differences(event, possible.event))
-    hidden = len(verdict.possible) - SHOWN
+    hidden = len(verdict.possible) - STATES_SHOWN
     if hidden > 0:
         yield f"  ... and {hidden} more (--json has all)"
 
 
-def summary(verdict: Verdict) -> str:
+def format_summary(verdict: TraceResult) -> str:
     """Return one line with the figures."""
     done = f"{verdict.events:,} events"
-    if verdict.outcome is not Outcome.EXPLAINED:
+    if verdict.outcome is not TraceStatus.EXPLAINED:
         done = f"{verdict.explained:,} of {done} explained"
     rate = f", {verdict.explained / verdict.seconds:,.0f} events/s" if verdict.seconds > 0 else ""
     return (
@@ -112,7 +112,7 @@ def summary(verdict: Verdict) -> str:
     )
 
 
-def as_json(verdict: Verdict) -> dict[str, Any]:
+def as_json(verdict: TraceResult) -> dict[str, Any]:
     """Return the result as JSON data. ``unexplained`` is null if the whole trace is explained."""
     event = verdict.event
     value: dict[str, Any] = {

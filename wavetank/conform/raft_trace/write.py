@@ -16,10 +16,10 @@ def as_lines(events: Iterable[Event]) -> str:
 
 def as_line(event: Event) -> str:
     """Return one event as a line, with the tag that the library's TLA+ specification expects."""
-    return json.dumps({"tag": "trace", "event": _event(event)}, separators=(",", ":"))
+    return json.dumps({"tag": "trace", "event": _encode_event(event)}, separators=(",", ":"))
 
 
-def _event(event: Event) -> dict[str, Any]:
+def _encode_event(event: Event) -> dict[str, Any]:
     value: dict[str, Any] = {
         "name": event.name,
         "nid": str(event.node),
@@ -29,14 +29,14 @@ def _event(event: Event) -> dict[str, Any]:
         "conf": [[str(member) for member in half] for half in event.conf],
     }
     if event.message is not None:
-        value["msg"] = _message(event.message)
-    properties = _properties(event)
+        value["msg"] = _encode_message(event.message)
+    properties = _encode_properties(event)
     if properties:
         value["prop"] = properties
     return value
 
 
-def _properties(event: Event) -> dict[str, Any]:
+def _encode_properties(event: Event) -> dict[str, Any]:
     if event.name in ("ChangeConf", "ApplyConfChange"):
         change: dict[str, Any] = {}
         if event.changes:
@@ -49,7 +49,7 @@ def _properties(event: Event) -> dict[str, Any]:
     return {} if event.match is None else {"match": event.match, "next": event.next}
 
 
-def _message(message: TraceMessage) -> dict[str, Any]:
+def _encode_message(message: TraceMessage) -> dict[str, Any]:
     return {
         "type": message.type,
         "term": message.term,

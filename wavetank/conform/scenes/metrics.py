@@ -18,7 +18,7 @@ GROUPS = {
 """The kind of each API's responses."""
 
 
-def measured(objects: list[Any], path: list[str], app: str) -> list[Any]:
+def metric_items(objects: list[Any], path: list[str], app: str) -> list[Any]:
     """Return the metric items for ``path`` below a namespace. ``app`` is the selected pods'
     label.
     """
@@ -37,14 +37,14 @@ def measured(objects: list[Any], path: list[str], app: str) -> list[Any]:
             values = _usage(objects, app, metric)
         case [plural, name, metric]:
             such = [each for each in objects if plural.startswith(each["kind"].lower())]
-            values = {k: v for k, v in _declared(such, LOAD + metric).items() if k == name}
+            values = {k: v for k, v in _annotated_values(such, LOAD + metric).items() if k == name}
         case _:
             scalers = [each for each in objects if each["kind"] == "HorizontalPodAutoscaler"]
-            values = _declared(scalers, LOAD + path[0])
+            values = _annotated_values(scalers, LOAD + path[0])
     return [now | {"describedObject": {"name": k}, "value": v} for k, v in values.items()]
 
 
-def _declared(objects: list[Any], annotation: str) -> dict[str, str]:
+def _annotated_values(objects: list[Any], annotation: str) -> dict[str, str]:
     annotations = {
         each["metadata"]["name"]: each["metadata"].get("annotations", {}) for each in objects
     }
@@ -61,7 +61,7 @@ def _usage(objects: list[Any], app: str, metric: str) -> dict[str, str]:
         for each in pods
         if each["status"]["phase"] == "Running"
     }
-    load = _declared(objects, LOAD + metric).get(app)
+    load = _annotated_values(objects, LOAD + metric).get(app)
     share = ceil(parse_quantity(load or "0", 1000) / max(1, sum(takes_load.values())))
     shares = {name: f"{share * does}m" for name, does in takes_load.items() if load}
-    return shares | _declared(pods, USAGE + metric)
+    return shares | _annotated_values(pods, USAGE + metric)

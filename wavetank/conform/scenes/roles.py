@@ -27,12 +27,12 @@ class Role:
 
 _SCHEDULER = Role(SCHEDULER_IN_FULL, ("--vmodule=schedule_one=10",), "kube-scheduler", 1.5)
 
-COUNTED = "queues"
+QUEUES_ROLE = "queues"
 """The role of a scheduler whose queue lengths are compared too, using its metrics."""
 
 ROLES = {
     "scheduler": _SCHEDULER,
-    COUNTED: _SCHEDULER,
+    QUEUES_ROLE: _SCHEDULER,
     "autoscaler": Role(AUTOSCALER, ("--controllers=horizontalpodautoscaling",)),
     "binder": Role(
         BINDER, ("--controllers=persistentvolume-binder", "--pvclaimbinder-sync-period=2s")

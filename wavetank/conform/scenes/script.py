@@ -17,47 +17,51 @@ from typing import Any
 
 import yaml
 
-from wavetank.conform.json_lines import json_lines
+from wavetank.conform.json_lines import read_json_lines
 from wavetank.conform.scenes.roles import ROLES
-from wavetank.conform.scenes.store import merged
+from wavetank.conform.scenes.store import merge_patch
 from wavetank.model.api.rows import KINDS
 from wavetank.support.errors import BadInput
 
 
 @cache
-def _read(name: str) -> Any:
+def _load_yaml(name: str) -> Any:
     return yaml.safe_load(Path(__file__).with_name(f"{name}.yaml").read_text(encoding="utf-8"))
 
 
-def written() -> Iterator[dict[str, Any]]:
+def bundled_scenes() -> Iterator[dict[str, Any]]:
     """Yield the scenes that come with wavetank, each with ``name``, ``role``, ``config`` and
     ``lines``.
     """
     for file in ("placing", "queueing", "volumes", "autoscaling"):
-        for role, scenes in _read(file).items():
+        for role, scenes in _load_yaml(file).items():
             for name, text in scenes.items():
                 lines, config = text.replace(";\n", "; ").splitlines(), {}
                 if lines[0].startswith("config "):
-                    config = _fields("config", "", lines.pop(0).split()[1:])
+                    config = _expand_macros("config", "", lines.pop(0).split()[1:])
                 existing: set[tuple[str, str]] = set()
-                parsed = [{"said": line, "moves": list(_moves(line, existing))} for line in lines]
+                parsed = [
+                    {"said": line, "moves": list(_parse_moves(line, existing))} for line in lines
+                ]
                 yield {"name": f"{role}: {name}", "role": role, "config": config, "lines": parsed}
 
 
-def _moves(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
-    known = _read("words")
+def _parse_moves(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
+    known = _load_yaml("words")
     for move in line.split(";"):
         first, *words = move.split()
         if numbers := re.search(r"\{(\d+)\.\.(\d+)\}", move):
             for number in range(int(numbers[1]), int(numbers[2]) + 1):
-                yield from _moves(move.replace(numbers[0], "#").replace("#", str(number)), existing)
+                yield from _parse_moves(
+                    move.replace(numbers[0], "#").replace("#", str(number)), existing
+                )
         elif first in known["moves"]:
-            yield from _moves(known["moves"][first].replace("$", " ".join(words)), existing)
+            yield from _parse_moves(known["moves"][first].replace("$", " ".join(words)), existing)
         elif first in known:
             kind, name = known["kinds"].get(first, first), words.pop(0)
             start = [] if (kind, name) in existing else ["new"]
             existing.add((kind, name))
-            yield ["put", kind, name, _fields(first, name.rpartition("/")[2], start + words)]
+            yield ["put", kind, name, _expand_macros(first, name.rpartition("/")[2], start + words)]
         else:
             words = [known["kinds"].get(each, each) for each in words]
             if first in ("delete", "replace"):
@@ -65,28 +69,28 @@ def _moves(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
             yield [first, *(int(each) if each.isdecimal() else each for each in words)]
 
 
-def _fields(kind: str, name: str, words: list[str]) -> Any:
-    known, found = _read("words")["any"] | _read("words")[kind], dict[str, Any]()
+def _expand_macros(kind: str, name: str, words: list[str]) -> Any:
+    known, found = _load_yaml("words")["any"] | _load_yaml("words")[kind], dict[str, Any]()
     for word, _, values in (each.partition("=") for each in words):
         text = known[word].replace("$0", name)
         for number, value in enumerate([*values.split(":"), "", "", ""], 1):
             text = text.replace(f"${number}", value)
         for path, value in json.loads(_as_json(text)).items():
             nested = reduce(lambda inner, key: {key: inner}, reversed(path.split(".")), value)
-            found = merged(found, nested, is_patch=True)
+            found = merge_patch(found, nested, is_patch=True)
     return found
 
 
 @cache
 def _as_json(text: str) -> str:
-    for short, long in _read("words")["short"].items():
+    for short, long in _load_yaml("words")["short"].items():
         text = text.replace(short, long)
     return json.dumps(yaml.safe_load(f"{{{text}}}"))
 
 
 def read_scenes(path: Path) -> Iterator[Any]:
     """Yield the recorded scenes of a file. Raises :class:`BadInput` with the file and line."""
-    for number, scene in json_lines(path, "one recorded scene"):
+    for number, scene in read_json_lines(path, "one recorded scene"):
         match scene:
             case {"name": str(), "role": str(role), "config": {}, "lines": [_, *_]} if (
                 role in ROLES and all(map(_is_line, scene["lines"]))

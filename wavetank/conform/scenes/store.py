@@ -9,11 +9,11 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from wavetank.conform.scenes.done import READ, changes
+from wavetank.conform.scenes.effects import READ, changed_fields
 from wavetank.model.api.rows import KINDS
 from wavetank.model.api.times import format_time
 
-MERGED_BY = {"conditions": "type"} | dict.fromkeys(
+MERGE_KEYS = {"conditions": "type"} | dict.fromkeys(
     ("containers", "initContainers", "profiles", "pluginConfig"), "name"
 )
 """The lists that are merged item by item, each with its merge key."""
@@ -21,24 +21,24 @@ MERGED_BY = {"conditions": "type"} | dict.fromkeys(
 _FROM_NOW = re.compile(r"T([+-]\d+)")
 
 
-def merged(old: Any, new: Any, key: str = "", *, is_patch: bool = False) -> Any:
+def merge_patch(old: Any, new: Any, key: str = "", *, is_patch: bool = False) -> Any:
     """Apply the patch ``new`` to ``old``. If ``old`` is a patch too, nulls stay and lists are
     concatenated.
     """
     if isinstance(new, dict):
         both = dict(old or {})
         for name, value in new.items():
-            both[name] = merged(both.get(name), value, name, is_patch=is_patch)
+            both[name] = merge_patch(both.get(name), value, name, is_patch=is_patch)
         return {k: v for k, v in both.items() if (is_patch or v is not None) and k[0] != "$"}
-    if isinstance(new, list) and key in MERGED_BY:
+    if isinstance(new, list) and key in MERGE_KEYS:
         was, now = (
-            {e.get(MERGED_BY[key], str(n)): e for n, e in enumerate(of or ())} for of in (old, new)
+            {e.get(MERGE_KEYS[key], str(n)): e for n, e in enumerate(of or ())} for of in (old, new)
         )
-        return list(merged(was, now, is_patch=is_patch).values())
+        return list(merge_patch(was, now, is_patch=is_patch).values())
     return old + new if is_patch and isinstance(old, list) and new else new
 
 
-class Store:
+class SceneStore:
     """The objects of a scene.
 
     - ``objects``: the objects by kind and key.
@@ -110,7 +110,7 @@ class Store:
         if is_stale:
             return 409, None
         new = self._written(verb, old, body)
-        self.done += [f"{kind} {name}: {each}" for each in changes(old, new)]
+        self.done += [f"{kind} {name}: {each}" for each in changed_fields(old, new)]
         if new != old:
             self._set(kind, key, new)
         return 200, self.objects.get((kind, key), old)
@@ -119,11 +119,11 @@ class Store:
         if verb == "status":
             return old | {"status": body.get("status", {})}
         if verb == "bind":
-            return merged(old, {"spec": {"nodeName": body["target"]["name"]}})
+            return merge_patch(old, {"spec": {"nodeName": body["target"]["name"]}})
         if verb == "delete":
             stays = old["spec"].get("nodeName") or old["metadata"].get("finalizers")
             since = {"metadata": {"deletionTimestamp": format_time(self.now)}}
-            return merged(since, old) if stays else None
+            return merge_patch(since, old) if stays else None
         about = body["metadata"]
         is_free = about.get("deletionTimestamp") and not about.get("finalizers")
         return None if is_free else old | {"metadata": about, "spec": body["spec"]}
@@ -136,15 +136,17 @@ class Store:
             uids = {obj["metadata"]["uid"] for _, obj, _ in self.events}
             uid = next(it for n in range(len(uids) + 1) if (it := f"{name}-{n + 1}") not in uids)
             about = {"name": name, "namespace": space or None, "uid": uid}
-            old = merged({"apiVersion": KINDS[kind].api_version, "kind": kind}, {"metadata": about})
-        self._set(kind, key, merged(old, fields))
+            old = merge_patch(
+                {"apiVersion": KINDS[kind].api_version, "kind": kind}, {"metadata": about}
+            )
+        self._set(kind, key, merge_patch(old, fields))
 
     def _set(self, kind: str, key: str, new: Any) -> None:
         old = self.objects.get((kind, key))
         if not (old or new):
             return
         self.version += 1
-        versioned = merged(new or old, {"metadata": {"resourceVersion": str(self.version)}})
+        versioned = merge_patch(new or old, {"metadata": {"resourceVersion": str(self.version)}})
         self.objects[kind, key] = versioned
         if new is None:
             del self.objects[kind, key]

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.conform.result import ScenarioResult
-from wavetank.conform.scenes.modelled import first_difference
+from wavetank.conform.scenes.replay import first_difference
 from wavetank.conform.scenes.script import read_scenes
 from wavetank.conform.suite import Suite
-from wavetank.support.errors import BadInput, shortened
+from wavetank.support.errors import BadInput, truncate_name
 
 
 class ScenesSuite(Suite[Any, ScenarioResult]):
@@ -28,7 +28,7 @@ class ScenesSuite(Suite[Any, ScenarioResult]):
         selected = [each for each in scenes if self.only in each["name"]]
         if not selected:
             raise BadInput(
-                f"--only {shortened(self.only)}: no scene has it in its name; try 'scheduler'"
+                f"--only {truncate_name(self.only)}: no scene has it in its name; try 'scheduler'"
             )
         return selected
 

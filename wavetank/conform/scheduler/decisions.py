@@ -11,8 +11,8 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.conform.controllers.objects import decoded
-from wavetank.conform.controllers.recording import Outcome, Recording
+from wavetank.conform.controllers.decision import DecisionKind, DecisionResult
+from wavetank.conform.controllers.objects import decode_recorded
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -25,25 +25,29 @@ from wavetank.model.scheduler.snapshot import NodeInfo, take_snapshot
 from wavetank.support.errors import BadInput
 
 
-def decided(given: Any) -> dict[str, Any]:
+def schedule_pod(given: Any) -> dict[str, Any]:
     """Return the feasible nodes and each plugin's result, or the preemption if no node is
     feasible.
     """
-    pod = decoded(Pod, given["pod"])
+    pod = decode_recorded(Pod, given["pod"])
     snapshot = take_snapshot(
-        [decoded(Node, each) for each in given["nodes"]],
-        [decoded(Pod, each) for each in given["pods"] or ()],
-        [decoded(Service, each) for each in given.get("services") or ()],
+        [decode_recorded(Node, each) for each in given["nodes"]],
+        [decode_recorded(Pod, each) for each in given["pods"] or ()],
+        [decode_recorded(Service, each) for each in given.get("services") or ()],
     )
     preemption = Preemption(
         pod,
         snapshot,
-        tuple(decoded(Pod, each) for each in given.get("nominated") or ()),
-        tuple(decoded(PodDisruptionBudget, e) for e in given.get("podDisruptionBudgets") or ()),
+        tuple(decode_recorded(Pod, each) for each in given.get("nominated") or ()),
+        tuple(
+            decode_recorded(PodDisruptionBudget, e) for e in given.get("podDisruptionBudgets") or ()
+        ),
         RELEASE_1_20,
     )
     fitting = [info for info in snapshot.nodes if preemption.refuses(info) is None]
-    nodes = {info.name: _about(preemption, info, fits=info in fitting) for info in snapshot.nodes}
+    nodes = {
+        info.name: _node_result(preemption, info, fits=info in fitting) for info in snapshot.nodes
+    }
     if not fitting:
         return {"nodes": nodes, "preemption": _preemption(preemption)}
     scores = preemption.profile.weighed(pod, fitting, snapshot)
@@ -51,7 +55,7 @@ def decided(given: Any) -> dict[str, Any]:
     return {"nodes": nodes, "scores": scores, "total": total}
 
 
-def _about(preemption: Preemption, info: NodeInfo, *, fits: bool) -> dict[str, Any]:
+def _node_result(preemption: Preemption, info: NodeInfo, *, fits: bool) -> dict[str, Any]:
     if fits:
         return {"fits": True}
     results = {
@@ -85,10 +89,10 @@ def _preemption(preemption: Preemption) -> dict[str, Any]:
     }
 
 
-def _recorded(expected: Any) -> Any:
+def _validate_decision(expected: Any) -> Any:
     """Return the recorded decision. Raises :class:`BadInput` if it is malformed."""
     try:
-        if _verdicts(expected):
+        if _plugin_results(expected):
             return expected
     except (LookupError, TypeError, AttributeError):
         pass
@@ -98,33 +102,35 @@ def _recorded(expected: Any) -> Any:
     )
 
 
-DECISIONS = Recording("scheduler", frozenset({"nodes", "pods", "pod"}), decided, _recorded)
+SCHEDULER_DECISION = DecisionKind(
+    "scheduler", frozenset({"nodes", "pods", "pod"}), schedule_pod, _validate_decision
+)
 
 
 @frozen
-class Compared:
+class PluginCounts:
     """How often one plugin ``agrees`` and ``differs``, over all decisions and nodes."""
 
     agrees: int = 0
     differs: int = 0
 
 
-def by_plugin(outcomes: Iterable[Outcome]) -> dict[str, Compared]:
+def count_by_plugin(outcomes: Iterable[DecisionResult]) -> dict[str, PluginCounts]:
     """Count the results by plugin (``Filter NodePorts``, ``Score ImageLocality``) and by final
     decision.
     """
     same: Counter[str] = Counter()
     other: Counter[str] = Counter()
     for outcome in outcomes:
-        actual, expected = _verdicts(outcome.decided), _verdicts(outcome.expected)
+        actual, expected = _plugin_results(outcome.decided), _plugin_results(outcome.expected)
         for (what, of), result in {**actual, **expected}.items():
             agrees = actual.get((what, of)) == expected.get((what, of)) == result
             (same if agrees else other)[what] += 1
     names = sorted({*same, *other}, key=lambda name: (name.partition(" ")[0] != "Filter", name))
-    return {name: Compared(same[name], other[name]) for name in names}
+    return {name: PluginCounts(same[name], other[name]) for name in names}
 
 
-def _verdicts(decision: Any) -> dict[tuple[str, str], Any]:
+def _plugin_results(decision: Any) -> dict[tuple[str, str], Any]:
     """Return each plugin's result by (plugin, node)."""
     results: dict[tuple[str, str], Any] = {}
     if decision is None:

@@ -14,7 +14,7 @@ def written_back(view: View, it: CustomResource) -> Update:
     return Update(it)
 
 
-def databases(
+def database_operator_config(
     *edits: CustomResource, faults: dict[str, int], servers: int = 1, others: tuple[str, ...] = ()
 ) -> KubeConfig:
     """Return a configuration with one database, its operator, and the controllers in ``others``."""
@@ -36,6 +36,6 @@ DEFECT = Defect(
     layer="kube",
     breaks=("nobody_takes_back_what_he_has_not_seen",),
     faults="none: a user who is faster",
-    config=databases(database("db", 2, 1), faults={}),
+    config=database_operator_config(database("db", 2, 1), faults={}),
     replaces=(Replacement("wavetank.model.controllers.databases", "written_back", written_back),),
 )

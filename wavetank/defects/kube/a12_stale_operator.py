@@ -3,7 +3,7 @@
 from typing import Any
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.defects.kube.a10_unconditional_update import databases
+from wavetank.defects.kube.a10_unconditional_update import database_operator_config
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.view import View
@@ -23,6 +23,8 @@ DEFECT = Defect(
     layer="kube",
     breaks=("an_operator_deletes_for_the_owner_it_knows",),
     faults="an API server that hears nothing of etcd, and an operator that starts again there",
-    config=databases(faults={"crash process": 2, "reconnect": 2, "stall api server": 1}, servers=2),
+    config=database_operator_config(
+        faults={"crash process": 2, "reconnect": 2, "stall api server": 1}, servers=2
+    ),
     replaces=(Replacement("wavetank.model.controllers.databases", "deletion_of", deletion_of),),
 )

@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.defects.kube.a10_unconditional_update import databases
+from wavetank.defects.kube.a10_unconditional_update import database_operator_config
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.config import example_node
@@ -24,7 +24,7 @@ DEFECT = Defect(
     breaks=("a_database_has_its_volumes",),
     faults="none: two changes that are seen as one",
     config=evolve(
-        databases(database("db", 0, 1), faults={}),
+        database_operator_config(database("db", 0, 1), faults={}),
         nodes=(example_node("n1", "zone-a"),),
         controllers=("scheduler", "database-operator"),
     ),

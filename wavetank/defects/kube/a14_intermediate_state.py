@@ -1,7 +1,7 @@
 """A14: an operator crashes between two writes, and after restart assumes the second is done."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.defects.kube.a10_unconditional_update import databases
+from wavetank.defects.kube.a10_unconditional_update import database_operator_config
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.controllers.databases import database
@@ -20,7 +20,7 @@ DEFECT = Defect(
     layer="kube",
     breaks=("a_database_has_its_volumes",),
     faults="a crash between two writes",
-    config=databases(
+    config=database_operator_config(
         database("db", 1, 2), faults={"crash process": 2}, others=("persistentvolume-binder",)
     ),
     replaces=(Replacement("wavetank.model.controllers.databases", "is_too_small", is_too_small),),

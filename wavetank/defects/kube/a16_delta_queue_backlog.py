@@ -5,7 +5,7 @@ therefore modelled as a change that the informer has not received yet, while tim
 """
 
 from wavetank.defects.defect import Anomaly
-from wavetank.defects.kube.a10_unconditional_update import databases
+from wavetank.defects.kube.a10_unconditional_update import database_operator_config
 from wavetank.model.controllers.databases import database
 from wavetank.model.evolve import evolve
 
@@ -18,5 +18,7 @@ DEFECT = Anomaly(
     breaks=("an_operator_deletes_nothing_long_wanted",),
     holds=("an_operator_deletes_for_the_owner_it_knows", "informers_catch_up"),
     faults="none: handlers that are a minute behind their watch",
-    config=evolve(databases(database("db", 0, 1), database("db", 1, 1), faults={}), wishes=12),
+    config=evolve(
+        database_operator_config(database("db", 0, 1), database("db", 1, 1), faults={}), wishes=12
+    ),
 )

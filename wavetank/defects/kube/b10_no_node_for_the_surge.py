@@ -4,10 +4,10 @@ from wavetank.defects.defect import Anomaly
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.codec import decode
 from wavetank.model.cluster.config import web_deployment
-from wavetank.variants.building_blocks import ROLLING, quiet, with_template
+from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config, with_template
 
 _TERM = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": "web"}}}
-_APART = decode(
+_ONE_PER_NODE = decode(
     Affinity, {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [_TERM]}}
 )
 
@@ -20,7 +20,9 @@ DEFECT = Anomaly(
     breaks=("what_fits_can_be_rolled_out",),
     holds=("rollout_completes",),
     faults="none",
-    config=quiet(
-        with_template(web_deployment(2), affinity=_APART), images=("web:2",), controllers=ROLLING
+    config=minimal_config(
+        with_template(web_deployment(2), affinity=_ONE_PER_NODE),
+        images=("web:2",),
+        controllers=DEPLOYMENT_CONTROLLERS,
     ),
 )

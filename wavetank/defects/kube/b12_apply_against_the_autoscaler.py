@@ -4,7 +4,7 @@ from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.variants.building_blocks import quiet, web_autoscaler, with_metadata
+from wavetank.variants.building_blocks import minimal_config, web_autoscaler, with_metadata
 
 _BUSY = with_metadata(web_deployment(1), annotations=FrozenMap({f"{LOAD}cpu": "1100m"}))
 
@@ -17,5 +17,5 @@ DEFECT = Anomaly(
     breaks=("an_autoscaler_alone_decides_the_size",),
     holds=("autoscaled_pods_bear_their_load",),
     faults="none",
-    config=quiet(_BUSY, web_autoscaler(), warm_up=8),
+    config=minimal_config(_BUSY, web_autoscaler(), warm_up=8),
 )

@@ -2,7 +2,7 @@
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import web_deployment
-from wavetank.variants.building_blocks import ROLLING, quiet
+from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config
 
 DEFECT = Anomaly(
     id="B13",
@@ -13,5 +13,5 @@ DEFECT = Anomaly(
     breaks=("a_scale_down_keeps_pods_spread",),
     holds=("pods_that_serve_go_last",),
     faults="none",
-    config=quiet(web_deployment(5), scales=(2,), controllers=ROLLING),
+    config=minimal_config(web_deployment(5), scales=(2,), controllers=DEPLOYMENT_CONTROLLERS),
 )

@@ -3,7 +3,7 @@
 from wavetank.defects.defect import Anomaly
 from wavetank.model.controllers.replica_set import new_pod
 from wavetank.model.sorts import Uid
-from wavetank.variants.building_blocks import quiet, web_replica_set, with_metadata
+from wavetank.variants.building_blocks import minimal_config, web_replica_set, with_metadata
 
 _SET = with_metadata(web_replica_set(0), uid=Uid("uid-0001"))
 _SURPLUS = with_metadata(new_pod(_SET), name="web-1")
@@ -18,7 +18,7 @@ DEFECT = Anomaly(
     breaks=("a_replica_set_deletes_only_its_own",),
     holds=("orphans_stay",),
     faults="none: a cache that lags",
-    config=quiet(
+    config=minimal_config(
         _SET,
         _SURPLUS,
         warm_up=0,

@@ -2,7 +2,7 @@
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import web_deployment
-from wavetank.variants.building_blocks import ROLLING, quiet
+from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config
 
 DEFECT = Anomaly(
     id="B8",
@@ -13,12 +13,12 @@ DEFECT = Anomaly(
     breaks=("a_rollout_keeps_enough_pods_ready",),
     holds=("scale_down_never_counts_on_unavailable_pods",),
     faults="a pod that fails during a rollout",
-    config=quiet(
+    config=minimal_config(
         web_deployment(1),
         nodes=1,
         faults={"unwell pod": 4},
         wishes=2,
         images=("web:2",),
-        controllers=ROLLING,
+        controllers=DEPLOYMENT_CONTROLLERS,
     ),
 )

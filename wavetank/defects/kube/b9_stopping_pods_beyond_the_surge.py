@@ -4,7 +4,7 @@ from wavetank.defects.defect import Anomaly
 from wavetank.model.api.codec import decode
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import web_deployment
-from wavetank.variants.building_blocks import ROLLING, quiet, with_spec
+from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config, with_spec
 
 _NO_SURGE = decode(DeploymentStrategy, {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}})
 
@@ -17,7 +17,9 @@ DEFECT = Anomaly(
     breaks=("pods_on_their_way_out_count_as_surge",),
     holds=("a_rollout_stays_within_its_surge",),
     faults="none",
-    config=quiet(
-        with_spec(web_deployment(1), strategy=_NO_SURGE), images=("web:2",), controllers=ROLLING
+    config=minimal_config(
+        with_spec(web_deployment(1), strategy=_NO_SURGE),
+        images=("web:2",),
+        controllers=DEPLOYMENT_CONTROLLERS,
     ),
 )

@@ -7,13 +7,13 @@ from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, Statef
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.controllers.stateful_set import controller
 
-_RIGHT = controller.outdated
+_ORIGINAL_OUTDATED = controller.outdated
 _WEB = web_deployment().spec
 
 
 def outdated(sync: controller.Sync) -> list[Pod]:
     """Bug: report no outdated pods once the update is complete, as all existing pods were new."""
-    return [] if sync.current is sync.versions.wanted else _RIGHT(sync)
+    return [] if sync.current is sync.versions.wanted else _ORIGINAL_OUTDATED(sync)
 
 
 def is_complete(status: StatefulSetStatus, replicas: int) -> bool:

@@ -10,21 +10,21 @@ from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.variants.kube import important
+from wavetank.variants.kube import deployment_with_priority
 
 HIGH, MID, LOW = (
     PriorityClass(ObjectMeta(name, ""), value)
     for name, value in (("high", 1000), ("mid", 100), ("low", 10))
 )
 
-NOTHING_FAILS: FrozenMap[str, int] = FrozenMap()
+NO_FAULTS: FrozenMap[str, int] = FrozenMap()
 
 
-def crowded(
+def full_cluster_config(
     cpu: Mapping[str, int],
     objects: tuple[KubeObject, ...],
     *arrive: Deployment,
-    faults: FrozenMap[str, int] = NOTHING_FAILS,
+    faults: FrozenMap[str, int] = NO_FAULTS,
 ) -> KubeConfig:
     """Return a cluster with ``cpu`` millicores per node that runs ``objects``; others ``arrive``
     later.
@@ -47,7 +47,7 @@ def crowded(
     )
 
 
-def _only_on(node: str, deployment: Deployment) -> Deployment:
+def _pinned_to_node(node: str, deployment: Deployment) -> Deployment:
     """Return the Deployment with its pods pinned to one node."""
     template = deployment.spec.template
     where = FrozenMap({"kubernetes.io/hostname": node})
@@ -64,15 +64,15 @@ DEFECT = Anomaly(
     breaks=("one_arrival_drives_out_once",),
     holds=("a_cascade_goes_down", "only_less_important_pods_make_room"),
     faults="none: a cluster without room, and three priorities",
-    config=crowded(
+    config=full_cluster_config(
         {"n1": 1000, "n2": 500},
         (
             HIGH,
             MID,
             LOW,
-            important("queue", "mid", 400),
-            _only_on("n2", important("log", "low", 400)),
+            deployment_with_priority("queue", "mid", 400),
+            _pinned_to_node("n2", deployment_with_priority("log", "low", 400)),
         ),
-        important("db", "high", 900),
+        deployment_with_priority("db", "high", 900),
     ),
 )

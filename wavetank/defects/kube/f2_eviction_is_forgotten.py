@@ -1,7 +1,7 @@
 """F2: an eviction is two writes, and a PodDisruptionBudget awaits the second for two minutes."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.variants.building_blocks import quiet, web_budget, web_replica_set
+from wavetank.variants.building_blocks import minimal_config, web_pdb, web_replica_set
 
 DEFECT = Anomaly(
     id="F2",
@@ -12,9 +12,9 @@ DEFECT = Anomaly(
     breaks=("an_eviction_is_counted_until_it_lands",),
     holds=("evictions_are_not_forgotten",),
     faults="an API server that takes minutes between two writes",
-    config=quiet(
+    config=minimal_config(
         web_replica_set(2),
-        web_budget(min_available=1),
+        web_pdb(min_available=1),
         controllers=("replicaset-controller", "scheduler", "disruption-controller"),
     ),
 )

@@ -1,7 +1,7 @@
 """F4: an eviction checks the PodDisruptionBudget's status, which may be stale."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.variants.building_blocks import quiet, web_budget, web_replica_set
+from wavetank.variants.building_blocks import minimal_config, web_pdb, web_replica_set
 
 DEFECT = Anomaly(
     id="F4",
@@ -12,9 +12,9 @@ DEFECT = Anomaly(
     breaks=("an_eviction_leaves_enough_pods_ready",),
     holds=("an_eviction_is_paid_for",),
     faults="a pod that fails",
-    config=quiet(
+    config=minimal_config(
         web_replica_set(2),
-        web_budget(min_available=1),
+        web_pdb(min_available=1),
         controllers=("replicaset-controller", "scheduler", "disruption-controller"),
         faults={"unwell pod": 1},
     ),

@@ -1,11 +1,11 @@
 """F8: after a preemption, a lower-priority pod is bound before the nomination is visible."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.defects.kube.f11_cascade import HIGH, MID, crowded
+from wavetank.defects.kube.f11_cascade import HIGH, MID, full_cluster_config
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.scheduler.memory import Memory
-from wavetank.variants.kube import important
+from wavetank.variants.kube import deployment_with_priority
 
 
 def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
@@ -21,11 +21,11 @@ DEFECT = Defect(
     layer="kube",
     breaks=("room_that_is_made_is_kept",),
     faults="none: two pods that come at once",
-    config=crowded(
+    config=full_cluster_config(
         {"n1": 700},
         (HIGH, MID, web_deployment(1)),
-        important("db", "high", 600),
-        important("log", "mid", 200),
+        deployment_with_priority("db", "high", 600),
+        deployment_with_priority("log", "mid", 200),
     ),
     replaces=(Replacement("wavetank.model.scheduler.memory", "reserve", reserve),),
 )

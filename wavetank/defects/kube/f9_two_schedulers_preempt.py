@@ -3,12 +3,9 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
-from wavetank.defects.kube.f11_cascade import HIGH, crowded
-from wavetank.variants.kube import important
-from wavetank.variants.scheduler import (
-    TWO_SCHEDULERS,
-    web_with,
-)
+from wavetank.defects.kube.f11_cascade import HIGH, full_cluster_config
+from wavetank.variants.kube import deployment_with_priority
+from wavetank.variants.scheduler import TWO_SCHEDULERS, web_with_pod_spec
 
 DEFECT = Anomaly(
     id="F9",
@@ -25,8 +22,10 @@ DEFECT = Anomaly(
     holds=("the_scheduler_binds_where_the_pod_fits", "only_less_important_pods_make_room"),
     faults="none: the second scheduler is quicker",
     config=evolve(
-        crowded(
-            {"n1": 600}, (HIGH, web_with(1, scheduler_name="batch")), important("db", "high", 500)
+        full_cluster_config(
+            {"n1": 600},
+            (HIGH, web_with_pod_spec(1, scheduler_name="batch")),
+            deployment_with_priority("db", "high", 500),
         ),
         schedulers=TWO_SCHEDULERS[::-1],
         wishes=1,

@@ -8,11 +8,7 @@ from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.scheduler.spread import SOFT
-from wavetank.variants.scheduler import (
-    OVER_ZONES,
-    in_zones,
-    web_with,
-)
+from wavetank.variants.scheduler import SPREAD_OVER_ZONES, config_in_zones, web_with_pod_spec
 
 DEFECT = Anomaly(
     id="G10",
@@ -23,9 +19,11 @@ DEFECT = Anomaly(
     breaks=("pods_are_spread_after_evictions",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
     faults="none: a drain, and the node comes back",
-    config=in_zones(
+    config=config_in_zones(
         "abc",
-        web_with(3, topology_spread_constraints=(evolve(OVER_ZONES, when_unsatisfiable=SOFT),)),
+        web_with_pod_spec(
+            3, topology_spread_constraints=(evolve(SPREAD_OVER_ZONES, when_unsatisfiable=SOFT),)
+        ),
         wishes=6,
         warm_up=3,
     ),

@@ -2,11 +2,7 @@
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.variants.scheduler import (
-    APART,
-    in_zones,
-    web_pod,
-)
+from wavetank.variants.scheduler import ONE_PER_NODE, config_in_zones, web_pod
 
 DEFECT = Anomaly(
     id="G1",
@@ -17,10 +13,10 @@ DEFECT = Anomaly(
     breaks=("whoever_leads_keeps_pods_apart",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
     faults="a leader that works on when its lease is over, and a slow cache",
-    config=in_zones(
+    config=config_in_zones(
         "a",
-        web_pod("web-b", affinity=APART),
-        web_pod("web-a", affinity=APART),
+        web_pod("web-b", affinity=ONE_PER_NODE),
+        web_pod("web-a", affinity=ONE_PER_NODE),
         controllers=("scheduler",),
         controller_replicas=2,
         faults=FrozenMap({"miss deadline": 2, "break watch": 4}),

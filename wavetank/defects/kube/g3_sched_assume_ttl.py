@@ -15,7 +15,7 @@ def assumed_pod_expired(bound_at: int, now: int) -> bool:
     return now - bound_at > TTL_SECONDS
 
 
-SMALL = NodeStatus(FrozenMap({"cpu": 600, "memory": GIB, "pods": 10}), (IS_READY,))
+SMALL_NODE_STATUS = NodeStatus(FrozenMap({"cpu": 600, "memory": GIB, "pods": 10}), (IS_READY,))
 
 DEFECT = Defect(
     id="G3",
@@ -26,7 +26,9 @@ DEFECT = Defect(
     breaks=("node_is_not_overcommitted", "an_assumed_pod_has_no_further_cycle"),
     faults="none: a slow cache, and time",
     config=KubeConfig(
-        nodes=tuple(evolve(example_node(n, f"zone-{n}"), status=SMALL) for n in ("n1", "n2")),
+        nodes=tuple(
+            evolve(example_node(n, f"zone-{n}"), status=SMALL_NODE_STATUS) for n in ("n1", "n2")
+        ),
         objects=(web_deployment(2),),
     ),
     replaces=(

@@ -7,11 +7,7 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.informers import receive as rightly
 from wavetank.model.world import Transition
-from wavetank.variants.scheduler import (
-    MAKERS,
-    in_zones,
-    web_with,
-)
+from wavetank.variants.scheduler import DEFAULT_CONTROLLERS, config_in_zones, web_with_pod_spec
 
 
 def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
@@ -32,12 +28,12 @@ DEFECT = Defect(
     layer="kube",
     breaks=("informers_catch_up",),
     faults="none: a node is removed",
-    config=in_zones(
+    config=config_in_zones(
         "ab",
-        web_with(2),
+        web_with_pod_spec(2),
         wishes=3,
         rare_wishes=True,
-        controllers=(*MAKERS, "pod-garbage-collector"),
+        controllers=(*DEFAULT_CONTROLLERS, "pod-garbage-collector"),
     ),
     replaces=(Replacement("wavetank.model.cluster.informers", "receive", receive),),
 )

@@ -1,11 +1,7 @@
 """G6: a rollout ends with skew, because old pods count when the new ones are spread."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.variants.scheduler import (
-    OVER_ZONES,
-    in_zones,
-    web_with,
-)
+from wavetank.variants.scheduler import SPREAD_OVER_ZONES, config_in_zones, web_with_pod_spec
 
 DEFECT = Anomaly(
     id="G6",
@@ -16,9 +12,9 @@ DEFECT = Anomaly(
     breaks=("pods_are_spread_after_a_rollout",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
     faults="none: a rollout without matchLabelKeys",
-    config=in_zones(
+    config=config_in_zones(
         "aab",
-        web_with(2, topology_spread_constraints=(OVER_ZONES,)),
+        web_with_pod_spec(2, topology_spread_constraints=(SPREAD_OVER_ZONES,)),
         images=("web:2",),
         wishes=1,
         warm_up=3,

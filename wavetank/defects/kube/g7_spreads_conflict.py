@@ -4,11 +4,7 @@ from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.scheduler.spread import HOSTNAME
-from wavetank.variants.scheduler import (
-    OVER_ZONES,
-    in_zones,
-    web_with,
-)
+from wavetank.variants.scheduler import SPREAD_OVER_ZONES, config_in_zones, web_with_pod_spec
 
 DEFECT = Anomaly(
     id="G7",
@@ -19,10 +15,14 @@ DEFECT = Anomaly(
     breaks=("spreading_leaves_a_node",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
     faults="none: two zones of unequal size",
-    config=in_zones(
+    config=config_in_zones(
         "aab",
-        web_with(
-            5, topology_spread_constraints=(OVER_ZONES, evolve(OVER_ZONES, topology_key=HOSTNAME))
+        web_with_pod_spec(
+            5,
+            topology_spread_constraints=(
+                SPREAD_OVER_ZONES,
+                evolve(SPREAD_OVER_ZONES, topology_key=HOSTNAME),
+            ),
         ),
         scales=(6,),
         wishes=1,

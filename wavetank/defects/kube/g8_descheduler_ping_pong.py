@@ -8,10 +8,10 @@ from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.config import example_node
 from wavetank.model.scheduler.spread import SOFT
 from wavetank.variants.scheduler import (
-    MAKERS,
-    OVER_ZONES,
-    in_zones,
-    web_with,
+    DEFAULT_CONTROLLERS,
+    SPREAD_OVER_ZONES,
+    config_in_zones,
+    web_with_pod_spec,
 )
 
 DEFECT = Anomaly(
@@ -23,13 +23,15 @@ DEFECT = Anomaly(
     breaks=("descheduling_comes_to_an_end",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
     faults="none: a tainted node",
-    config=in_zones(
+    config=config_in_zones(
         "",
-        web_with(2, topology_spread_constraints=(evolve(OVER_ZONES, when_unsatisfiable=SOFT),)),
+        web_with_pod_spec(
+            2, topology_spread_constraints=(evolve(SPREAD_OVER_ZONES, when_unsatisfiable=SOFT),)
+        ),
         nodes=(
             example_node("n1", "zone-a"),
             evolve(example_node("n2", "zone-b"), spec=NodeSpec(taints=(Taint("dedicated"),))),
         ),
-        controllers=(*MAKERS, "descheduler"),
+        controllers=(*DEFAULT_CONTROLLERS, "descheduler"),
     ),
 )

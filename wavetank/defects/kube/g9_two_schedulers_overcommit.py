@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
-from wavetank.defects.kube.f11_cascade import crowded
+from wavetank.defects.kube.f11_cascade import full_cluster_config
 from wavetank.variants.scheduler import (
     TWO_SCHEDULERS,
     web_pod,
@@ -19,7 +19,7 @@ DEFECT = Anomaly(
     holds=("the_scheduler_binds_where_the_pod_fits", "a_machine_has_what_it_promises"),
     faults="none: two caches",
     config=evolve(
-        crowded({"n1": 600}, (web_pod("web"), web_pod("job", scheduler_name="batch"))),
+        full_cluster_config({"n1": 600}, (web_pod("web"), web_pod("job", scheduler_name="batch"))),
         schedulers=TWO_SCHEDULERS,
         wishes=0,
         warm_up=0,

@@ -1,7 +1,7 @@
 """H11: a node lifecycle controller with a stale Lease cache considers healthy nodes lost."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.variants.building_blocks import quiet
+from wavetank.variants.building_blocks import minimal_config
 
 DEFECT = Anomaly(
     id="H11",
@@ -12,5 +12,5 @@ DEFECT = Anomaly(
     breaks=("a_node_that_renews_its_lease_stays_ready",),
     holds=("silent_nodes_are_emptied_in_time",),
     faults="a watch that is silent for a minute",
-    config=quiet(nodes=1, wishes=0, controllers=("node-lifecycle-controller",)),
+    config=minimal_config(nodes=1, wishes=0, controllers=("node-lifecycle-controller",)),
 )

@@ -5,7 +5,7 @@ from attrs import evolve
 from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.containers import PODS_NEEDED
-from wavetank.variants.building_blocks import ROLLING, quiet, with_template
+from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config, with_template
 
 _WEB = web_deployment(3)
 (_CONTAINER,) = _WEB.spec.template.spec.containers
@@ -20,10 +20,10 @@ DEFECT = Anomaly(
     breaks=("one_failure_leaves_the_others_serving",),
     holds=("replicas_converge",),
     faults="one pod that fails",
-    config=quiet(
+    config=minimal_config(
         with_template(_WEB, {PODS_NEEDED: "3"}, containers=(_PROBED,)),
         wishes=0,
         faults={"unwell pod": 1},
-        controllers=ROLLING,
+        controllers=DEPLOYMENT_CONTROLLERS,
     ),
 )

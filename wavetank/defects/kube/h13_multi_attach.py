@@ -15,10 +15,10 @@ from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-DISKS = StorageClass(ObjectMeta("disks", ""), "disks.example.com")
+STORAGE_CLASS = StorageClass(ObjectMeta("disks", ""), "disks.example.com")
 
 
-def claim(name: str, mode: str = "ReadWriteOnce") -> PersistentVolumeClaim:
+def build_claim(name: str, mode: str = "ReadWriteOnce") -> PersistentVolumeClaim:
     """Return a 1 GiB claim of the storage class ``disks``."""
     size = ResourceRequirements(FrozenMap({"storage": GIB}))
     spec = PersistentVolumeClaimSpec(size, "disks", Rest({"accessModes": (mode,)}))
@@ -46,8 +46,8 @@ DEFECT = Anomaly(
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(
-            DISKS,
-            claim("data"),
+            STORAGE_CLASS,
+            build_claim("data"),
             with_volume(web_deployment(1), {"persistentVolumeClaim": {"claimName": "data"}}),
         ),
         images=(),

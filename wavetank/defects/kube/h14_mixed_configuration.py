@@ -11,7 +11,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.variants.building_blocks import with_template
 
 
-def settings(colour: str) -> ConfigMap:
+def web_config_map(colour: str) -> ConfigMap:
     """Return the ConfigMap ``web`` with this value."""
     return ConfigMap(ObjectMeta("web"), data=FrozenMap({"colour": colour}))
 
@@ -32,8 +32,8 @@ DEFECT = Anomaly(
     faults="none: kubelets that do not look at the same time",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
-        objects=(settings("blue"), with_template(_WEB, containers=_MOUNTING)),
-        edits=(settings("green"),),
+        objects=(web_config_map("blue"), with_template(_WEB, containers=_MOUNTING)),
+        edits=(web_config_map("green"),),
         images=(),
         scales=(),
         faults=FrozenMap(),

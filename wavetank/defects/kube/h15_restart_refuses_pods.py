@@ -8,13 +8,13 @@ from wavetank.model.cluster.config import KubeConfig, example_node, web_deployme
 from wavetank.model.frozen_map import FrozenMap
 
 
-def labelled(node: Node, **labels: str) -> Node:
+def with_labels(node: Node, **labels: str) -> Node:
     """Return the node with these labels added."""
     metadata = evolve(node.metadata, labels=node.metadata.labels.update(labels))
     return evolve(node, metadata=metadata)
 
 
-FEW = ("deployment-controller", "replicaset-controller", "scheduler")
+MINIMAL_CONTROLLERS = ("deployment-controller", "replicaset-controller", "scheduler")
 """The components needed to run pods. With few processes, a crash hits a kubelet more often."""
 
 N1 = example_node("n1", "zone-a")
@@ -33,13 +33,13 @@ DEFECT = Anomaly(
     holds=("kubelets_refuse_what_does_not_fit",),
     faults="a kubelet crashes",
     config=KubeConfig(
-        nodes=(labelled(N1, disk="ssd"),),
+        nodes=(with_labels(N1, disk="ssd"),),
         objects=(ON_SSD,),
         edits=(N1,),
         images=(),
         scales=(),
         faults=FrozenMap({"crash process": 4}),
-        controllers=FEW,
+        controllers=MINIMAL_CONTROLLERS,
         warm_up=4,
     ),
 )

@@ -1,7 +1,7 @@
 """H16: a kubelet with a stale cache rejects a pod that requires a newly added node label."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.defects.kube.h15_restart_refuses_pods import N1, ON_SSD, labelled
+from wavetank.defects.kube.h15_restart_refuses_pods import N1, ON_SSD, with_labels
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
@@ -22,7 +22,7 @@ DEFECT = Defect(
     config=KubeConfig(
         nodes=(N1,),
         objects=(ON_SSD,),
-        edits=(labelled(N1, disk="ssd"),),
+        edits=(with_labels(N1, disk="ssd"),),
         images=(),
         scales=(),
         faults=FrozenMap(),

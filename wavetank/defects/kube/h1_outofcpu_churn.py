@@ -1,7 +1,7 @@
 """H1: a pod deleted from the API still runs on its node, so the kubelet rejects the next pod."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.defects.kube.f11_cascade import crowded
+from wavetank.defects.kube.f11_cascade import full_cluster_config
 from wavetank.model.cluster.config import web_deployment
 
 DEFECT = Anomaly(
@@ -13,5 +13,5 @@ DEFECT = Anomaly(
     breaks=("kubelets_have_room_for_what_is_sent",),
     holds=("a_machine_has_what_it_promises", "kubelets_refuse_what_does_not_fit"),
     faults="none: a user who deletes a pod by force",
-    config=crowded({"n1": 500}, (web_deployment(1),)),
+    config=full_cluster_config({"n1": 500}, (web_deployment(1),)),
 )

@@ -4,7 +4,7 @@ from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.machines.container import ContainerRun
-from wavetank.variants.building_blocks import ROLLING, quiet
+from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config
 
 
 def is_of(told: ContainerStatus, run: ContainerRun) -> bool:
@@ -20,11 +20,11 @@ DEFECT = Defect(
     layer="kube",
     breaks=("containers_are_ready_once_they_answer",),
     faults="a container and its kubelet crash, and a status is not written",
-    config=quiet(
+    config=minimal_config(
         web_deployment(1),
         nodes=1,
         faults={"unwell pod": 3, "crash process": 4, "refuse write": 4},
-        controllers=ROLLING,
+        controllers=DEPLOYMENT_CONTROLLERS,
     ),
     replaces=(Replacement("wavetank.model.kubelet.admission", "is_of", is_of),),
 )

@@ -1,7 +1,7 @@
 """H6: evictions stop when all zones are unreachable, but not when only one zone is."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.variants.building_blocks import quiet
+from wavetank.variants.building_blocks import minimal_config
 
 DEFECT = Anomaly(
     id="H6",
@@ -12,5 +12,7 @@ DEFECT = Anomaly(
     breaks=("a_silent_zone_is_left_alone",),
     holds=("silent_nodes_are_emptied_in_time",),
     faults="a zone that is cut off",
-    config=quiet(wishes=0, controllers=("node-lifecycle-controller",), faults={"cut node": 1}),
+    config=minimal_config(
+        wishes=0, controllers=("node-lifecycle-controller",), faults={"cut node": 1}
+    ),
 )

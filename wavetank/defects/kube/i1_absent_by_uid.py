@@ -9,7 +9,12 @@ from wavetank.model.client.asks import Ask
 from wavetank.model.client.view import View
 from wavetank.model.controllers.garbage_collector import GONE, dependents_of, looked_up
 from wavetank.model.program import Program
-from wavetank.variants.building_blocks import owned, quiet, web_replica_set, with_metadata
+from wavetank.variants.building_blocks import (
+    minimal_config,
+    web_replica_set,
+    with_metadata,
+    with_owners,
+)
 
 
 def by_uid_alone(
@@ -22,7 +27,7 @@ def by_uid_alone(
     return state
 
 
-_STRAY = owned(with_metadata(web_replica_set(0, "stray"), namespace="other"), web=1)
+_STRAY = with_owners(with_metadata(web_replica_set(0, "stray"), namespace="other"), web=1)
 
 DEFECT = Defect(
     id="I1",
@@ -33,7 +38,7 @@ DEFECT = Defect(
     layer="kube",
     breaks=("what_an_owner_holds_is_not_collected",),
     faults="none: a wrong owner reference",
-    config=quiet(
+    config=minimal_config(
         web_replica_set(1),
         nodes=0,
         edits=(_STRAY,),

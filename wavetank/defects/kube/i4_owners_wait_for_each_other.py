@@ -1,7 +1,7 @@
 """I4: two objects own each other, and each one's foreground deletion waits for the other."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.variants.building_blocks import owned, quiet, web_replica_set
+from wavetank.variants.building_blocks import minimal_config, web_replica_set, with_owners
 
 DEFECT = Anomaly(
     id="I4",
@@ -12,9 +12,9 @@ DEFECT = Anomaly(
     breaks=("deletions_come_to_their_end",),
     holds=("foreground_waits_for_what_blocks",),
     faults="none",
-    config=quiet(
-        owned(web_replica_set(0, "a"), b=2),
-        owned(web_replica_set(0, "b"), a=1),
+    config=minimal_config(
+        with_owners(web_replica_set(0, "a"), b=2),
+        with_owners(web_replica_set(0, "b"), a=1),
         nodes=0,
         wishes=2,
         rare_wishes=True,

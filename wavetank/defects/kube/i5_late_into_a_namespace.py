@@ -4,7 +4,7 @@ from wavetank.defects.defect import Anomaly
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
-from wavetank.variants.building_blocks import quiet
+from wavetank.variants.building_blocks import minimal_config
 
 DEFECT = Anomaly(
     id="I5",
@@ -15,7 +15,7 @@ DEFECT = Anomaly(
     breaks=("a_namespace_goes_last",),
     holds=("nothing_new_in_a_terminating_namespace",),
     faults="an API server that lags",
-    config=quiet(
+    config=minimal_config(
         Namespace(ObjectMeta("shop", "")),
         nodes=0,
         edits=(ConfigMap(ObjectMeta("late", "shop")),),

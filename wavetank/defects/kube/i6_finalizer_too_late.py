@@ -7,10 +7,10 @@ from wavetank.model.client.asks import Ask
 from wavetank.model.client.view import View
 from wavetank.model.controllers.databases import database, hold, steps
 from wavetank.model.program import Program
-from wavetank.variants.building_blocks import quiet
+from wavetank.variants.building_blocks import minimal_config
 
 
-def hold_at_last(view: View, it: CustomResource) -> Program[Ask, Response, Response]:
+def add_finalizer_last(view: View, it: CustomResource) -> Program[Ask, Response, Response]:
     """Bug: create the claims and pods first, and then add the finalizer."""
     for request in steps(view, it):
         if isinstance(request, Create):
@@ -26,6 +26,8 @@ DEFECT = Defect(
     layer="kube",
     breaks=("an_operator_holds_its_resource_first", "a_database_has_its_volumes"),
     faults="none",
-    config=quiet(database("db", 1, 1), nodes=0, warm_up=0, controllers=("database-operator",)),
-    replaces=(Replacement("wavetank.model.controllers.databases", "hold", hold_at_last),),
+    config=minimal_config(
+        database("db", 1, 1), nodes=0, warm_up=0, controllers=("database-operator",)
+    ),
+    replaces=(Replacement("wavetank.model.controllers.databases", "hold", add_finalizer_last),),
 )

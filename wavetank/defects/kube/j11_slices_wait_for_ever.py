@@ -11,12 +11,12 @@ from wavetank.model.client.consistency import Written
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-NEVER = 10**9
+UNREACHABLE_VERSION = 10**9
 """A resourceVersion that no cache will ever reach."""
 
 WEB = Service(ObjectMeta("web"), ServiceSpec(FrozenMap({"app": "web"}), (ServicePort(80, 8080),)))
 
-_with_answer = consistency.with_answer
+_original_with_answer = consistency.with_answer
 
 
 def with_answer(
@@ -28,10 +28,10 @@ def with_answer(
     whole: bool = False,
 ) -> Written:
     """Bug: record a slice after its deletion was observed, and so wait for it to reappear."""
-    written = _with_answer(written, key, kinds, request, response, whole)
+    written = _original_with_answer(written, key, kinds, request, response, whole)
     if whole and isinstance(request, Delete) and response.ok and request.kind in kinds:
         versions = written.get(key, FrozenMap())
-        return written.set(key, versions.set(request.kind, NEVER))
+        return written.set(key, versions.set(request.kind, UNREACHABLE_VERSION))
     return written
 
 

@@ -9,18 +9,23 @@ from wavetank.model.apiserver.admission.behaviour import ANNOTATION
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-NAME = "pods.example.com"
-PODS = {"apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"], "operations": ["CREATE"]}
+WEBHOOK_NAME = "pods.example.com"
+POD_CREATE_RULE = {
+    "apiGroups": [""],
+    "apiVersions": ["v1"],
+    "resources": ["pods"],
+    "operations": ["CREATE"],
+}
 HOOK = {
-    "name": NAME,
+    "name": WEBHOOK_NAME,
     "clientConfig": {"service": {"namespace": "default", "name": "web"}},
-    "rules": [PODS],
+    "rules": [POD_CREATE_RULE],
     "failurePolicy": "Fail",
     "sideEffects": "None",
     "admissionReviewVersions": ["v1"],
 }
-GUARD = ValidatingWebhookConfiguration(
-    ObjectMeta("guard", "", annotations=FrozenMap({f"{ANNOTATION}{NAME}": "in-cluster"})),
+WEBHOOK_CONFIGURATION = ValidatingWebhookConfiguration(
+    ObjectMeta("guard", "", annotations=FrozenMap({f"{ANNOTATION}{WEBHOOK_NAME}": "in-cluster"})),
     Rest({"webhooks": freeze([HOOK])}),
 )
 
@@ -35,7 +40,7 @@ DEFECT = Anomaly(
     faults="none: a pod is deleted",
     config=KubeConfig(
         objects=(web_deployment(1), WEB),
-        edits=(GUARD,),
+        edits=(WEBHOOK_CONFIGURATION,),
         images=(),
         scales=(),
         faults=FrozenMap(),

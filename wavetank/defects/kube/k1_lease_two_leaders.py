@@ -21,7 +21,7 @@ WEB = ReplicaSet(
 )
 
 
-def two_controllers(**faults: int) -> KubeConfig:
+def leader_election_config(**faults: int) -> KubeConfig:
     """Return a configuration with only two ReplicaSet controller processes and one ReplicaSet."""
     return KubeConfig(
         nodes=(),
@@ -42,5 +42,5 @@ DEFECT = Anomaly(
     breaks=("one_leader_at_any_time", "only_who_has_the_lease_writes"),
     holds=("one_leader_while_answers_are_quick", "lease_transitions_count_the_holders"),
     faults="an answer that takes more than three seconds",
-    config=two_controllers(slow_answer=6),
+    config=leader_election_config(slow_answer=6),
 )

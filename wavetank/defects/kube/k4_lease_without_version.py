@@ -1,7 +1,7 @@
 """K4: a candidate overwrites the Lease even if it has changed since the candidate read it."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.defects.kube.k1_lease_two_leaders import two_controllers
+from wavetank.defects.kube.k1_lease_two_leaders import leader_election_config
 from wavetank.model.api.coordination import LeaseSpec
 from wavetank.model.apiserver.requests import Update
 from wavetank.model.client.candidacy import Candidacy
@@ -21,6 +21,6 @@ DEFECT = Defect(
     layer="kube",
     breaks=("one_leader_while_answers_are_quick", "lease_transitions_count_the_holders"),
     faults="a leader that gives its lease back, or dies",
-    config=two_controllers(stop_leader=1, crash_process=1),
+    config=leader_election_config(stop_leader=1, crash_process=1),
     replaces=(Replacement("wavetank.model.client.leader_election", "change", change),),
 )

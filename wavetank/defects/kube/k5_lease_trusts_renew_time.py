@@ -3,7 +3,7 @@
 from typing import Any
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.defects.kube.k1_lease_two_leaders import two_controllers
+from wavetank.defects.kube.k1_lease_two_leaders import leader_election_config
 from wavetank.model.client.asks import Ask, Look
 from wavetank.model.client.candidacy import Candidacy
 from wavetank.model.client.view import View
@@ -24,6 +24,6 @@ DEFECT = Defect(
     layer="kube",
     breaks=("one_leader_while_answers_are_quick",),
     faults="a clock that is ahead",
-    config=two_controllers(skew_clock=1),
+    config=leader_election_config(skew_clock=1),
     replaces=(Replacement("wavetank.model.client.leader_election", "silence", silence),),
 )

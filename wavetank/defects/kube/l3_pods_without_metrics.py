@@ -6,10 +6,16 @@ from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.controllers.autoscaling.metrics import USAGE
 from wavetank.model.controllers.autoscaling.replicas import Measured, Proposal, for_average
-from wavetank.variants.building_blocks import ROLLING, per_pod, quiet, web_autoscaler, with_template
+from wavetank.variants.building_blocks import (
+    DEPLOYMENT_CONTROLLERS,
+    minimal_config,
+    per_pod_metric,
+    web_autoscaler,
+    with_template,
+)
 
 
-def either_way(of: Measured, target: int) -> Proposal | str:
+def propose_without_direction_check(of: Measured, target: int) -> Proposal | str:
     """Bug: do not check whether low usage has led to a scale-up."""
     return for_average(evolve(of, as_of_1_20=True), target)
 
@@ -22,14 +28,18 @@ DEFECT = Defect(
     layer="kube",
     breaks=("an_autoscaler_is_cautious",),
     faults="none: a version that tells no metric",
-    config=quiet(
+    config=minimal_config(
         with_template(web_deployment(1), {f"{USAGE}requests": "60"}),
-        web_autoscaler(metrics=(per_pod("requests", 100),)),
+        web_autoscaler(metrics=(per_pod_metric("requests", 100),)),
         nodes=1,
         edits=(web_deployment(1),),
-        controllers=(*ROLLING, "horizontal-pod-autoscaler"),
+        controllers=(*DEPLOYMENT_CONTROLLERS, "horizontal-pod-autoscaler"),
     ),
     replaces=(
-        Replacement("wavetank.model.controllers.autoscaling.replicas", "for_average", either_way),
+        Replacement(
+            "wavetank.model.controllers.autoscaling.replicas",
+            "for_average",
+            propose_without_direction_check,
+        ),
     ),
 )

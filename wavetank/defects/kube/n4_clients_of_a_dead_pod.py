@@ -8,7 +8,7 @@ from wavetank.model.cluster.config import web_deployment
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import Affinity, Chain
 from wavetank.model.worlds.network import NetworkConfig
-from wavetank.variants.network import service
+from wavetank.variants.network import build_service
 
 
 def still_kept(
@@ -29,7 +29,7 @@ DEFECT = Defect(
     config=NetworkConfig(
         objects=(
             web_deployment(2),
-            service("web", ServicePort(80, 8080), sessionAffinity="ClientIP"),
+            build_service("web", ServicePort(80, 8080), sessionAffinity="ClientIP"),
         ),
         faults=FrozenMap(),
         wishes=2,

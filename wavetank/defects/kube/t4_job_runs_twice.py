@@ -5,7 +5,7 @@ from wavetank.model.api.batch import JobSpec
 from wavetank.model.cluster.config import batch_job
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.variants.building_blocks import quiet
+from wavetank.variants.building_blocks import minimal_config
 
 DEFECT = Anomaly(
     id="T4",
@@ -16,7 +16,7 @@ DEFECT = Anomaly(
     breaks=("a_job_of_one_pod_runs_once",),
     holds=("a_job_counts_each_pod_once",),
     faults="a node that is cut off for five minutes",
-    config=quiet(
+    config=minimal_config(
         batch_job(JobSpec(1, 1)),
         wishes=0,
         faults={"cut node": 1},

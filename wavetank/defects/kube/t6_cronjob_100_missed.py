@@ -7,7 +7,7 @@ from wavetank.model.cluster.config import KubeConfig, batch_job
 from wavetank.model.controllers.cron_job.clock import Zone
 from wavetank.model.controllers.cron_job.schedule import Schedule
 
-MOST = 100
+MAX_MISSED_SCHEDULES = 100
 
 
 def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
@@ -15,9 +15,9 @@ def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
     since = cron.status.last_schedule_time
     at = times.after(cron.metadata.creation_timestamp if since is None else since, zone)
     latest, count = None, 0
-    while at is not None and at <= now and count <= MOST:
+    while at is not None and at <= now and count <= MAX_MISSED_SCHEDULES:
         latest, at, count = at, times.after(at, zone), count + 1
-    return None if count > MOST else latest
+    return None if count > MAX_MISSED_SCHEDULES else latest
 
 
 _JOB = JobTemplate(spec=batch_job(JobSpec()).spec)

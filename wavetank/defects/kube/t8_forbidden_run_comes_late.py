@@ -4,7 +4,7 @@ from wavetank.defects.defect import Anomaly
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import batch_job
-from wavetank.variants.building_blocks import quiet
+from wavetank.variants.building_blocks import minimal_config
 
 _TICK = CronJobSpec(
     "* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec), concurrency_policy="Forbid"
@@ -20,7 +20,7 @@ DEFECT = Anomaly(
     breaks=("a_forbidden_run_is_left_out",),
     holds=("jobs_that_may_not_overlap_do_not",),
     faults="none",
-    config=quiet(
+    config=minimal_config(
         CronJob(ObjectMeta("tick"), _TICK),
         nodes=1,
         wishes=0,

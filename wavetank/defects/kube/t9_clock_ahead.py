@@ -4,7 +4,7 @@ from wavetank.defects.defect import Anomaly
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import batch_job
-from wavetank.variants.building_blocks import quiet
+from wavetank.variants.building_blocks import minimal_config
 
 _TICK = CronJobSpec("* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec))
 
@@ -17,7 +17,7 @@ DEFECT = Anomaly(
     breaks=("no_job_starts_before_its_time",),
     holds=("a_time_has_one_job",),
     faults="a clock that jumps",
-    config=quiet(
+    config=minimal_config(
         CronJob(ObjectMeta("tick"), _TICK),
         nodes=1,
         wishes=0,

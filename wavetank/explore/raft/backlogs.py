@@ -12,10 +12,10 @@ from __future__ import annotations
 
 from functools import partial
 
-from wavetank.explore.fingerprints import Table
-from wavetank.explore.raft.moves import Move, Moves, Shown
-from wavetank.explore.raft.places import FIELD, REST, mask_of
-from wavetank.explore.raft.wire import Link, queue_after
+from wavetank.explore.fingerprints import MemoTable
+from wavetank.explore.raft.encoding import FIELD_MASK, SHARED_OFFSET, mask_of
+from wavetank.explore.raft.member_moves import LinkView, Move, MoveTable
+from wavetank.explore.raft.recording_network import Link, apply_operations
 from wavetank.model.raft.group.links import Deliver
 
 
@@ -28,22 +28,27 @@ class Backlogs:
       link. Queues that do not match what the step read are dropped from the backlog.
     """
 
-    def __init__(self, moves: Moves, *, confluence: bool) -> None:
+    def __init__(self, moves: MoveTable, *, confluence: bool) -> None:
         self.moves, self.places = moves, moves.places
         self._confluence = confluence
         places = self.places
-        self._heads = Table[int, int](lambda queue: places.queue(places.queue.values[queue][:1]))
-        self._after = Table(self._queue_after)
-        self.ignored = Table(self._ignored)
-        self.difference = Table(self._difference)
+        self._heads = MemoTable[int, int](
+            lambda queue: places.queue(places.queue.values[queue][:1])
+        )
+        self._after = MemoTable(self._queue_after)
+        self.ignored = MemoTable(self._ignored)
+        self.difference = MemoTable(self._difference)
         self._closing = [
-            (mask_of((REST, at, places.members[link[1]])), Table(partial(self._closed, link)))
+            (
+                mask_of((SHARED_OFFSET, at, places.members[link[1]])),
+                MemoTable(partial(self._closed, link)),
+            )
             for link, at in (places.links.items() if confluence else ())
         ]
 
-    def arriving(self, link: Link, place: int) -> list[Shown]:
+    def arriving(self, link: Link, place: int) -> list[LinkView]:
         """Return the distinct views that the receiver can have of a link; none if it is empty."""
-        queues = self.places.backlog.values[place >> self.places.links[link] & FIELD]
+        queues = self.places.backlog.values[place >> self.places.links[link] & FIELD_MASK]
         return sorted({self._shown(link, queue, place) for queue in queues if queue})
 
     def closed(self, place: int) -> int:
@@ -52,29 +57,29 @@ class Backlogs:
             place += table[place & mask]
         return place
 
-    def _shown(self, link: Link, queue: int, place: int) -> Shown:
+    def _shown(self, link: Link, queue: int, place: int) -> LinkView:
         """Return a view of the head only, unless a rule or an invariant reads further for some
         state of the receiver.
         """
         places = self.places
-        head = Shown(places.links[link], self._heads[queue], is_whole=False)
-        for value, _ in places.bundle.values[place >> places.members[link[1]] & FIELD]:
-            if self.moves.arriving[link, head, value, place & FIELD] is None:
-                return Shown(head.at, queue, is_whole=True)
+        head = LinkView(places.links[link], self._heads[queue], is_whole=False)
+        for value, _ in places.bundle.values[place >> places.members[link[1]] & FIELD_MASK]:
+            if self.moves.arriving[link, head, value, place & FIELD_MASK] is None:
+                return LinkView(head.at, queue, is_whole=True)
         return head
 
     def _closed(self, link: Link, place: int) -> int:
         places, at = self.places, self.places.links[link]
-        backlog, bundle = place >> at & FIELD, place >> places.members[link[1]] & FIELD
+        backlog, bundle = place >> at & FIELD_MASK, place >> places.members[link[1]] & FIELD_MASK
         reachable = set(places.backlog.values[backlog])
         for queue in (pending := [each for each in reachable if each]):
-            done = self.ignored[link, self._shown(link, queue, place), bundle, place & FIELD]
+            done = self.ignored[link, self._shown(link, queue, place), bundle, place & FIELD_MASK]
             if done is not None and (successor := self._after[at, queue, done]) not in reachable:
                 reachable.add(successor)
                 pending += [successor] if successor else []
         return places.difference(at, backlog, places.backlog(frozenset(reachable)))
 
-    def _ignored(self, key: tuple[Link, Shown, int, int]) -> int | None:
+    def _ignored(self, key: tuple[Link, LinkView, int, int]) -> int | None:
         link, shown, bundle, rest = key
         if not self._confluence:
             return None
@@ -92,7 +97,7 @@ class Backlogs:
             return None
         return links[0][1] if [at for at, _ in links] == [self.places.links[link]] else None
 
-    def _difference(self, key: tuple[int, int, int | None, Shown | None]) -> int:
+    def _difference(self, key: tuple[int, int, int | None, LinkView | None]) -> int:
         at, backlog, done, shown = key
         queues = set(self.places.backlog.values[backlog])
         if shown is not None:
@@ -106,5 +111,5 @@ class Backlogs:
         places = self.places
         before, capacity = places.queue.values[queue], places.start.network.capacity
         return places.queue(
-            queue_after(places.whose[at], before, self.moves.done.values[done], capacity)
+            apply_operations(places.whose[at], before, self.moves.done.values[done], capacity)
         )

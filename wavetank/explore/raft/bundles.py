@@ -16,28 +16,28 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
-from wavetank.explore.fingerprints import Table
-from wavetank.explore.raft.moves import Label, Move, Moves, Open
-from wavetank.explore.raft.places import Bundle, Untold
-from wavetank.explore.space import DoesNotApply
+from wavetank.explore.fingerprints import MemoTable
+from wavetank.explore.raft.encoding import Bundle, PendingObservations
+from wavetank.explore.raft.member_moves import DeferredCheck, Move, MoveLabel, MoveTable
+from wavetank.explore.space import ReductionFailed
 from wavetank.model.raft.group.chores import ApplyEntry, HearDisk
 from wavetank.model.raft.group.observed import Applied, Crashed, Restored
 from wavetank.model.sorts import MemberId
 
-SILENT = (ApplyEntry, HearDisk)
+SILENT_ACTIONS = (ApplyEntry, HearDisk)
 """Action types that may be silent; each occurrence is checked. Syncs are excluded because they
 seldom commute: including them adds 25% more search states.
 """
 
-IN_ORDER = (Applied, Crashed, Restored)
+ORDERED_OBSERVATIONS = (Applied, Crashed, Restored)
 """Observations that monitors must not receive before the member's earlier silent ones. A step that
 emits one splits the bundle.
 """
 
-VALUES_MOST = 5_000
+MAX_BUNDLE_SIZE = 5_000
 
 
-class Step(NamedTuple):
+class BundleStep(NamedTuple):
     """A transition of a bundle, whose visible effect is the same for all states that take it.
 
     - ``bundle``: the resulting bundle.
@@ -46,25 +46,29 @@ class Step(NamedTuple):
     - ``label``, ``open``, ``is_broken``: as in :class:`Move`.
     """
 
-    label: Label
+    label: MoveLabel
     bundle: int
-    untold: frozenset[Untold]
-    told: Untold
-    open: tuple[Open, ...]
+    untold: frozenset[PendingObservations]
+    told: PendingObservations
+    open: tuple[DeferredCheck, ...]
     is_broken: bool
 
 
 class Bundles:
     """Transitions of bundles. Only actions of the types in ``silent`` may be collapsed."""
 
-    def __init__(self, moves: Moves, silent: tuple[type, ...]) -> None:
+    def __init__(self, moves: MoveTable, silent: tuple[type, ...]) -> None:
         self.moves, self.places, self.silent = moves, moves.places, silent
-        self.closed = Table(self._closed)
-        self._keeps_order = Table[int, bool](
-            lambda seen: any(isinstance(s, IN_ORDER) for s in self.places.seen.values[seen])
+        self.closed = MemoTable(self._closed)
+        self._keeps_order = MemoTable[int, bool](
+            lambda seen: any(
+                isinstance(s, ORDERED_OBSERVATIONS) for s in self.places.seen.values[seen]
+            )
         )
 
-    def _after_silent(self, move: Move, pending: Untold, rest: int) -> tuple[int, Untold] | None:
+    def _after_silent(
+        self, move: Move, pending: PendingObservations, rest: int
+    ) -> tuple[int, PendingObservations] | None:
         """Return the resulting state and pending observations if a move is silent, else None."""
         action, rest_after, links, observed = move.label
         if (
@@ -88,16 +92,20 @@ class Bundles:
                 if successor is not None and successor not in reachable:
                     reachable.add(successor)
                     stack.append(successor)
-            if len(reachable) > VALUES_MOST:
-                raise DoesNotApply("confluence", f"the silent steps of member {member} do not end")
+            if len(reachable) > MAX_BUNDLE_SIZE:
+                raise ReductionFailed(
+                    "confluence", f"the silent steps of member {member} do not end"
+                )
         return self.places.bundle(frozenset(reachable))
 
     def steps(
         self, member: MemberId, bundle: int, rest: int, moves_of: Callable[[int], Iterable[Move]]
-    ) -> list[Step]:
+    ) -> list[BundleStep]:
         """Group the moves of a bundle's states into bundle steps."""
         values = self.places.bundle.values[bundle]
-        groups: dict[tuple[Label, Untold], list[tuple[Move, Untold]]] = {}
+        groups: dict[
+            tuple[MoveLabel, PendingObservations], list[tuple[Move, PendingObservations]]
+        ] = {}
         for value, pending in values:
             for move in moves_of(value):
                 if self._after_silent(move, pending, rest) not in values:
@@ -107,18 +115,18 @@ class Bundles:
         for (label, _), moves in groups.items():
             self.moves.space.checks["confluence"] += len(moves) - 1
             all_pending = frozenset([pending for _, pending in moves])
-            prefix = _beginning_of(all_pending)
+            prefix = _common_prefix(all_pending)
             successors = frozenset(
                 [(move.value, pending[len(prefix) :]) for move, pending in moves]
             )
             deferred = tuple([each for move, _ in moves for each in move.open])
             is_broken = any(move.is_broken for move, _ in moves)
             after = self.closed[member, successors, label.rest]
-            steps.append(Step(label, after, all_pending, prefix, deferred, is_broken))
+            steps.append(BundleStep(label, after, all_pending, prefix, deferred, is_broken))
         return steps
 
 
-def _beginning_of(rows: frozenset[Untold]) -> Untold:
+def _common_prefix(rows: frozenset[PendingObservations]) -> PendingObservations:
     """Return the longest common prefix of ``rows``."""
     first, last = min(rows), max(rows)
     return next((first[:at] for at, seen in enumerate(first) if seen != last[at]), first)

@@ -11,46 +11,46 @@ from collections.abc import Iterable
 from itertools import chain, product
 from typing import Any
 
-from wavetank.explore.fingerprints import Numbers, Table
-from wavetank.explore.raft.places import Places, Untold
-from wavetank.explore.space import Broken, DoesNotApply, Question
-from wavetank.invariants.checker import Checker, Readings
+from wavetank.explore.fingerprints import Interner, MemoTable
+from wavetank.explore.raft.encoding import GroupEncoding, PendingObservations
+from wavetank.explore.space import ReductionFailed, SearchProblem, ViolationFound
+from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.invariant import Kind
 from wavetank.model.world import Transition
 
 
 class Monitors:
-    """Monitor states, by id. Every method raises :class:`Broken` if a monitor is violated.
+    """Monitor states, by id. Every method raises :class:`ViolationFound` if a monitor is violated.
 
     ``untold[bundle]`` is the id, in ``sets``, of the set of the bundle's pending observation
     sequences.
     """
 
-    def __init__(self, places: Places, question: Question) -> None:
+    def __init__(self, places: GroupEncoding, question: SearchProblem) -> None:
         self.places = places
         self.checker = Checker.of(question.layer, question.of_kind(Kind.HISTORY))
-        self.sets = Numbers[frozenset[Untold]]()
-        self.untold = Table[int, int](
+        self.sets = Interner[frozenset[PendingObservations]]()
+        self.untold = MemoTable[int, int](
             lambda bundle: self.sets(frozenset(seen for _, seen in places.bundle.values[bundle]))
         )
-        self.told = Table(self._told)
-        self.in_any_order = Table(self._in_any_order)
-        self.overtaking = Table(self._overtaking)
+        self.told = MemoTable(self._told)
+        self.in_any_order = MemoTable(self._in_any_order)
+        self.overtaking = MemoTable(self._overtaking)
 
     def _told(self, key: tuple[int, int]) -> int:
         """Return the monitor state that follows a given state and one step's observations."""
         state, observed = key
         places, start = self.places, self.places.start
         none: Any = None
-        readings = Readings(places.monitors.values[state], ())
+        readings = CheckerState(places.monitors.values[state], ())
         try:
             after, findings = self.checker.read(
                 readings, start, none, Transition(start, places.seen.values[observed])
             )
         except Exception:  # replaying the counterexample reports the exception
-            raise Broken from None
+            raise ViolationFound from None
         if findings:
-            raise Broken
+            raise ViolationFound
         return places.monitors(after.monitors)
 
     def after(self, state: int, *rows: Iterable[int]) -> int:
@@ -69,7 +69,7 @@ class Monitors:
             sorted({row[:end] for row in self.sets.values[each] for end in range(len(row) + 1)})
             for each in sets
         ]
-        states: dict[tuple[Untold, ...], int] = {}
+        states: dict[tuple[PendingObservations, ...], int] = {}
         for rows in product(*prefixes):
             reached = {
                 self.told[states[*rows[:at], row[:-1], *rows[at + 1 :]], row[-1]]
@@ -78,7 +78,7 @@ class Monitors:
             }
             states[rows] = self._the_one(reached or {state})
 
-    def _overtaking(self, key: tuple[int, Untold, int, tuple[int, ...]]) -> int:
+    def _overtaking(self, key: tuple[int, PendingObservations, int, tuple[int, ...]]) -> int:
         """Return the monitor state after a step's observations overtake the pending ones.
 
         Checks that the order does not matter. The key consists of the monitor state, the member's
@@ -96,5 +96,5 @@ class Monitors:
         if len(states) > 1:
             one, other = (self.places.monitors.values[states.pop()] for _ in range(2))
             name = next(name for name in one if one[name] != other[name])
-            raise DoesNotApply("confluence", f"{name} can tell when a silent step is taken")
+            raise ReductionFailed("confluence", f"{name} can tell when a silent step is taken")
         return states.pop()

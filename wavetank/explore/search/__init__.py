@@ -6,14 +6,22 @@ built, how work moves between workers, and how a checkpoint is resumed. :func:`s
 the workers.
 """
 
-from wavetank.explore.search.shifts import (
-    ALONE,
+from wavetank.explore.search.coordinator import (
+    DEFAULT_OPTIONS,
     NO_LIMITS,
-    Limits,
-    Means,
-    Progress,
-    Searched,
+    ProgressCallback,
+    SearchLimits,
+    SearchOptions,
+    SearchResult,
     search,
 )
 
-__all__ = ["ALONE", "NO_LIMITS", "Limits", "Means", "Progress", "Searched", "search"]
+__all__ = [
+    "DEFAULT_OPTIONS",
+    "NO_LIMITS",
+    "ProgressCallback",
+    "SearchLimits",
+    "SearchOptions",
+    "SearchResult",
+    "search",
+]

@@ -23,11 +23,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Any
 
-from wavetank.explore.search.trail import RECORD, Trail, Waiting
+from wavetank.explore.search.parent_log import RECORD, Frontier, ParentLog
 from wavetank.support.errors import BadInput
 from wavetank.version import __version__
 
-NAME = "checkpoint"
+CHECKPOINT_FILE = "checkpoint"
 
 CHECKPOINT_VERSION = 2
 """The file format. Format 1, of wavetank 0.1.0, recorded neither itself nor the release."""
@@ -50,9 +50,9 @@ class Checkpoint:
         self.inherited, self.inherited_from = 0, ""
         self.begin_again({})
         folder.mkdir(parents=True, exist_ok=True)
-        if not (folder / f"{NAME}.lock").exists() and any(folder.iterdir()):
+        if not (folder / f"{CHECKPOINT_FILE}.lock").exists() and any(folder.iterdir()):
             raise self._bad("there are other files in it; expected a new or empty folder")
-        self._lock = (folder / f"{NAME}.lock").open("ab")
+        self._lock = (folder / f"{CHECKPOINT_FILE}.lock").open("ab")
         try:
             self._read()
         except BaseException:
@@ -66,7 +66,7 @@ class Checkpoint:
     def begin_again(self, method: dict[str, Any]) -> None:
         """Discard the saved progress, so that the search restarts with ``method``."""
         if method:
-            (self.folder / NAME).unlink(missing_ok=True)
+            (self.folder / CHECKPOINT_FILE).unlink(missing_ok=True)
         self.method = method
         self.saved: dict[str, Any] = {}
         self.waiting: dict[int, array[int]] = {}
@@ -83,11 +83,11 @@ class Checkpoint:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise self._bad("another search is using it") from None
-        if not (self.folder / NAME).exists():
+        if not (self.folder / CHECKPOINT_FILE).exists():
             return
-        content = (self.folder / NAME).read_bytes()
+        content = (self.folder / CHECKPOINT_FILE).read_bytes()
         if len(content) <= 4 or content[-4:] != zlib.crc32(content[:-4]).to_bytes(4):
-            raise self._damaged(NAME)
+            raise self._damaged(CHECKPOINT_FILE)
         line, _, rest = content[:-4].partition(b"\n")
         head, numbers = json.loads(line), array("Q", rest)
         if head.get("version", 1) > CHECKPOINT_VERSION:
@@ -120,7 +120,7 @@ class Checkpoint:
             self.inherited, self.inherited_from = states, release
         backup = self.folder / f"wavetank-{release}"
         backup.mkdir(exist_ok=True)
-        for name in (NAME, f"{NAME}.lock"):
+        for name in (CHECKPOINT_FILE, f"{CHECKPOINT_FILE}.lock"):
             shutil.copyfile(self.folder / name, backup / name)
         for path in list(self.folder.glob("trail-*")):
             path.replace(backup / path.name)
@@ -136,16 +136,16 @@ class Checkpoint:
         path, (length, checksum) = self.folder / f"trail-{worker}", self._trails[worker]
         file = path.open("a+b")
         file.truncate(length * RECORD.size)
-        if _checksum(file, 0, 0) != checksum:
+        if _extend_checksum(file, 0, 0) != checksum:
             file.close()
             raise self._damaged(path.name)
         return file
 
-    def save(self, trail: Trail, waiting: list[Waiting], figures: dict[str, Any]) -> None:
+    def save(self, trail: ParentLog, waiting: list[Frontier], figures: dict[str, Any]) -> None:
         """Sync the trail files, then replace the checkpoint file atomically."""
         for worker, (file, length) in enumerate(zip(trail.files, trail.lengths(), strict=True)):
             os.fsync(file.fileno())
-            self._trails[worker] = length, _checksum(file, *self._trails[worker])
+            self._trails[worker] = length, _extend_checksum(file, *self._trails[worker])
         levels = [level for each in waiting for level in each.items()]
         self._write(figures, levels)
 
@@ -163,12 +163,12 @@ class Checkpoint:
         }
         numbers = b"".join(array("Q", each) for _, each in levels)
         content = json.dumps(head).encode() + b"\n" + numbers
-        fresh = self.folder / f"{NAME}.new"
+        fresh = self.folder / f"{CHECKPOINT_FILE}.new"
         with fresh.open("wb") as out:
             out.write(content + zlib.crc32(content).to_bytes(4))
             out.flush()
             os.fsync(out.fileno())
-        fresh.replace(self.folder / NAME)
+        fresh.replace(self.folder / CHECKPOINT_FILE)
 
 
 def _differences(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
@@ -186,7 +186,7 @@ def _differences(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
     return [n for n, value in wanted.items() if normalized(n, saved.get(n)) != normalized(n, value)]
 
 
-def _checksum(file: IO[bytes], records: int, checksum: int) -> int:
+def _extend_checksum(file: IO[bytes], records: int, checksum: int) -> int:
     """Return a file's CRC, given the ``checksum`` of its first ``records`` records."""
     at = records * RECORD.size
     while more := os.pread(file.fileno(), 1 << 20, at):

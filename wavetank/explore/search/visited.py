@@ -12,14 +12,14 @@ from pathlib import Path
 from typing import IO, Any
 
 
-def scratch_file(folder: Path | None) -> IO[bytes]:
+def open_scratch_file(folder: Path | None) -> IO[bytes]:
     """Open an anonymous file in ``folder``; for None, in memory if the system supports it."""
     if folder is None and hasattr(os, "memfd_create"):
         return os.fdopen(os.memfd_create("wavetank"), "r+b")
     return tempfile.TemporaryFile(dir=folder)
 
 
-class Fingerprints:
+class FingerprintSet:
     """Open-addressing hash set in a memory-mapped ``file``. On disk, the OS caches what fits.
 
     ``is_shared`` means that forked processes add to it too. Most fingerprints are already present,
@@ -81,7 +81,7 @@ class Fingerprints:
         return [candidates[at] for at in new]
 
 
-class Remembered:
+class LocalVisitedSet:
     """Single-process visited set that stores each state's depth; keyed by whole states if
     ``exact``.
 

@@ -9,16 +9,16 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.explore.search.trail import Trail, Waiting, breaking
-from wavetank.explore.search.visited import Fingerprints, Remembered
-from wavetank.explore.space import Broken, DoesNotApply, Space
+from wavetank.explore.search.parent_log import Frontier, ParentLog, find_violating_actions
+from wavetank.explore.search.visited import FingerprintSet, LocalVisitedSet
+from wavetank.explore.space import ReductionFailed, StateSpace, ViolationFound
 
-LOOK_EVERY = 16
+CROSS_CHECK_INTERVAL = 16
 """Number of batches per cross-checked state. Early in a search, checks are much more frequent."""
 
 
 @frozen
-class Shift:
+class WorkOrder:
     """A worker's instructions for one round.
 
     - ``depth``: expand the states at this depth; None for the deepest ones.
@@ -37,7 +37,7 @@ class Shift:
 
 
 @frozen
-class Report:
+class WorkerReport:
     """A worker's status after a round.
 
     - ``generated``: transitions taken in this round.
@@ -45,7 +45,7 @@ class Report:
     - ``depth``: the depth of the deepest state that it has found.
     - ``broken``: the number of a state from which a step leads to a violation.
     - ``is_cramped``: whether it needs more capacity in the visited set.
-    - ``taken``, ``remarks``, ``checks``: copied from its :class:`Space`.
+    - ``taken``, ``remarks``, ``checks``: copied from its :class:`StateSpace`.
     """
 
     generated: int
@@ -66,9 +66,9 @@ class Worker:
     def __init__(
         self,
         number: int,
-        space: Space,
-        visited: Fingerprints | Remembered,
-        trail: Trail,
+        space: StateSpace,
+        visited: FingerprintSet | LocalVisitedSet,
+        trail: ParentLog,
         bell: mmap,
     ) -> None:
         self.number, self.space, self.visited, self.trail = number, space, visited, trail
@@ -76,9 +76,9 @@ class Worker:
         self._levels: dict[int, tuple[array[int], list[Any]]] = {}
         self._depth = self._expanded = self._next_look = 0
 
-    def work(self, shift: Shift) -> Report:
+    def work(self, shift: WorkOrder) -> WorkerReport:
         """Run one round."""
-        if isinstance(self.visited, Fingerprints):
+        if isinstance(self.visited, FingerprintSet):
             self.visited.follow()
         space, until = self.space, monotonic() + shift.seconds
         batch = 1 if shift.depth is None else space.batch
@@ -92,7 +92,7 @@ class Worker:
                     break
                 new += self._note(depth + 1, numbers, after)
                 self._look_again(places)
-            except Broken:
+            except ViolationFound:
                 broken = self._culprit(numbers, places)
                 self.bell[0] = 1
                 break
@@ -106,18 +106,18 @@ class Worker:
             self.bell[0] = 1
         waiting = {depth: len(places) for depth, (_, places) in self._levels.items()}
         statistics = space.taken, space.remarks, space.checks
-        return Report(generated, waiting, self._depth, broken, is_cramped, *statistics)
+        return WorkerReport(generated, waiting, self._depth, broken, is_cramped, *statistics)
 
     def _drop_the_nearer(self, depth: int) -> None:
         """Drop states at the depth limit that were since expanded by a shorter path (depth
         first).
         """
-        assert isinstance(self.visited, Remembered)
+        assert isinstance(self.visited, LocalVisitedSet)
         numbers, places = self._levels.pop(depth)
         if remaining := self.visited.still_at(depth, self.space.fingerprints(places), places):
             self._wait(depth, [numbers[at] for at in remaining], [places[at] for at in remaining])
 
-    def _next(self, shift: Shift) -> int | None:
+    def _next(self, shift: WorkOrder) -> int | None:
         if shift.depth is not None:
             return shift.depth if shift.depth in self._levels else None
         return next((depth for depth in reversed(self._levels) if depth != shift.deepest), None)
@@ -141,15 +141,15 @@ class Worker:
 
     def _culprit(self, numbers: Any, places: Any) -> int:
         for number, place in zip(numbers, places, strict=True):
-            if breaking(self.space, place) is not None:
+            if find_violating_actions(self.space, place) is not None:
                 return int(number)
-        raise DoesNotApply("tables", "what has broken holds when it is asked again")
+        raise ReductionFailed("tables", "what has broken holds when it is asked again")
 
     def _look_again(self, places: Any) -> None:
         self._expanded += len(places)
         if self._expanded > self._next_look:
             self.space.look_again(places[0])
-            self._next_look += min(self._expanded // 4, LOOK_EVERY * self.space.batch)
+            self._next_look += min(self._expanded // 4, CROSS_CHECK_INTERVAL * self.space.batch)
 
     def _wait(self, depth: int, numbers: Any, places: list[Any]) -> None:
         level = self._levels.setdefault(depth, (array("Q"), []))
@@ -163,18 +163,18 @@ class Worker:
         if not places:
             del self._levels[depth]
 
-    def give(self, depth: int, count: int) -> Waiting:
+    def give(self, depth: int, count: int) -> Frontier:
         """Remove ``count`` states at ``depth`` from the frontier, for another worker to take."""
         given = {depth: self._levels[depth][0][:count]}
         self._drop(depth, slice(count))
         return given
 
-    def take(self, waiting: Waiting, shift: Shift) -> Report:
+    def take(self, waiting: Frontier, shift: WorkOrder) -> WorkerReport:
         """Rebuild the states in ``waiting``, add them to the frontier, and run one round."""
         for depth, places in self.trail.places(self.space, waiting) if waiting else ():
             self._wait(depth, waiting[depth], places)
         return self.work(shift)
 
-    def waiting(self) -> Waiting:
+    def waiting(self) -> Frontier:
         """Return the numbers of all states in the frontier."""
         return {depth: numbers for depth, (numbers, _) in self._levels.items()}

@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from tests.invariants.kube.apiserver.test_updates import POD, STEP, event
-from wavetank.defects.kube.j8_webhook_guards_itself import GUARD, NAME
+from wavetank.defects.kube.j8_webhook_guards_itself import WEBHOOK_CONFIGURATION, WEBHOOK_NAME
 from wavetank.invariants.kube.apiserver.admission_webhooks import (
     what_a_webhook_denies_is_not_made as check,
 )
@@ -16,8 +16,10 @@ from wavetank.model.worlds.kube import KUBE
 
 
 def with_webhook(says: str) -> ControlPlane:
-    metadata = ObjectMeta("guard", "", annotations=FrozenMap({f"webhook.wavetank/{NAME}": says}))
-    return KUBE.start(KubeConfig(objects=(evolve(GUARD, metadata=metadata),)))
+    metadata = ObjectMeta(
+        "guard", "", annotations=FrozenMap({f"webhook.wavetank/{WEBHOOK_NAME}": says})
+    )
+    return KUBE.start(KubeConfig(objects=(evolve(WEBHOOK_CONFIGURATION, metadata=metadata),)))
 
 
 def test_a_pod_that_is_denied_is_told() -> None:

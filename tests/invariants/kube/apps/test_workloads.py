@@ -13,7 +13,7 @@ import pytest
 from attrs import evolve
 
 from tests.model.controllers.conftest import Driven
-from wavetank.invariants.invariant import declared
+from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.kube.apps.daemon_sets import (
     daemons_are_on_every_node,
     daemons_are_replaced_within_bounds,
@@ -75,7 +75,7 @@ WEB = FrozenMap({"app": "web"})
 SELECTOR = LabelSelector(WEB)
 OLD, NEW = (pod_template(WEB, PodSpec((Container("web", f"web:{n}"),))) for n in (1, 2))
 
-DECLARED = {invariant.name: invariant for invariant in declared()}
+DECLARED = {invariant.name: invariant for invariant in declared_invariants()}
 
 
 def told(monitor: Callable[..., Any], seen: Iterable[Any]) -> list[str]:

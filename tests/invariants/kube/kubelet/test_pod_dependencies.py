@@ -7,7 +7,7 @@ from attrs import evolve
 from tests.invariants.kube.storage.test_attachments import PLANE
 from tests.invariants.kube.test_convergence import with_object
 from tests.model.controllers.test_volumes import pod
-from wavetank.defects.kube.h14_mixed_configuration import settings
+from wavetank.defects.kube.h14_mixed_configuration import web_config_map
 from wavetank.invariants.kube.kubelet.pod_dependencies import (
     mounted_configuration_is_followed,
     replicas_have_one_configuration,
@@ -34,7 +34,7 @@ def mounting(plane: ControlPlane, node: str, name: str, version: int) -> Control
 
 
 def test_a_configuration_that_is_not_followed() -> None:
-    plane = with_object(PLANE, settings("blue"))
+    plane = with_object(PLANE, web_config_map("blue"))
     newest = plane.store.revision
     plane = mounting(plane, "n1", "one", newest)
     assert list(mounted_configuration_is_followed(plane)) == []

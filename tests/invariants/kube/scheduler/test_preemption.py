@@ -9,7 +9,7 @@ import pytest
 from attrs import evolve
 
 from tests.model.controllers.conftest import Driven, granted
-from wavetank.invariants.asking import fold
+from wavetank.invariants.evaluation import drain_generator
 from wavetank.invariants.kube.scheduler.preemption import (
     Cascade,
     a_cascade_goes_down,
@@ -117,9 +117,9 @@ def test_a_wrong_choice_is_seen(
     monitor: Callable[..., Any], wrong: dict[str, Any], words: str
 ) -> None:
     sentences: list[str] = []
-    fold(monitor(None, MADE), sentences)
+    drain_generator(monitor(None, MADE), sentences)
     assert sentences == []
-    fold(monitor(None, evolve(MADE, **wrong)), sentences)
+    drain_generator(monitor(None, evolve(MADE, **wrong)), sentences)
     assert words in "; ".join(sentences)
 
 
@@ -139,7 +139,7 @@ def test_nobody_is_bound_into_the_room_of_a_more_important_pod(
     rooms: Any = FrozenMap()
     for seen in scheduler.observed:
         if isinstance(seen, MakesRoom | ReconcileBegan | Asked):
-            rooms = fold(room_that_is_made_is_kept(rooms, seen), sentences)
+            rooms = drain_generator(room_that_is_made_is_kept(rooms, seen), sentences)
     words = "bind Pod default/successor to n1, where room was made for default/late"
     assert (words in "; ".join(sentences)) is not remembers
 
@@ -149,10 +149,10 @@ def test_a_cascade_that_does_not_go_down_is_seen() -> None:
     there = evolve(MADE, pod="default/small", victims=("default/large",))
     back = evolve(MADE, pod="default/large", victims=("default/small",))
     sentences: list[str] = []
-    so_far = fold(a_cascade_goes_down(Cascade(), there), sentences)
+    so_far = drain_generator(a_cascade_goes_down(Cascade(), there), sentences)
     assert sentences == []
-    fold(a_cascade_goes_down(so_far, back), sentences)
+    drain_generator(a_cascade_goes_down(so_far, back), sentences)
     assert "number 2 that follows from another" in "; ".join(sentences)
     sentences = []
-    fold(one_arrival_drives_out_once(so_far, back), sentences)
+    drain_generator(one_arrival_drives_out_once(so_far, back), sentences)
     assert "stands in for a pod that had to go itself" in "; ".join(sentences)

@@ -7,7 +7,7 @@ from attrs import evolve
 from tests.invariants.kube.test_convergence import with_object
 from tests.model.controllers.conftest import Driven, granted
 from tests.model.controllers.test_volumes import claim, pod, storage
-from wavetank.invariants.asking import fold
+from wavetank.invariants.evaluation import drain_generator
 from wavetank.invariants.kube.scheduler.placement import pods_go_where_their_volumes_are
 from wavetank.invariants.kube.storage.attachments import a_volume_of_one_node_is_attached_once
 from wavetank.model.api.attachment import with_attached
@@ -71,5 +71,5 @@ def test_a_pod_is_sent_away_from_its_volume(monkeypatch) -> None:
         sentences: list[str] = []
         for seen in scheduler.observed:
             if isinstance(seen, Asked):
-                fold(pods_go_where_their_volumes_are(None, seen), sentences)
+                drain_generator(pods_go_where_their_volumes_are(None, seen), sentences)
         assert ("which cannot have its volume disk" in "; ".join(sentences)) is forgets

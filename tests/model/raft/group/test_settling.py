@@ -41,7 +41,7 @@ from wavetank.model.raft.group.rules import (
 from wavetank.model.raft.node import ReadOnly
 from wavetank.model.world import Action
 from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.calm import calm_down
+from wavetank.runs.calm import run_calm_phase
 
 OURS = tuple(
     inv
@@ -92,7 +92,7 @@ def driven(config: dict[str, Any], *actions: Action) -> Any:
             readings, findings = checker.read(readings, group, action, moved)
             assert not findings
             group = moved.world
-    return calm_down(checker, readings, group)
+    return run_calm_phase(checker, readings, group)
 
 
 @pytest.mark.parametrize("setup", SETUPS.values(), ids=list(SETUPS))
@@ -169,7 +169,7 @@ def test_a_change_that_is_under_way_comes_to_its_end(
         group = after(group, action)
     readings, findings = checker.start(group)
     assert not findings
-    verdict = calm_down(checker, readings, group)
+    verdict = run_calm_phase(checker, readings, group)
     assert (verdict.verdict, verdict.findings) == ("reached", ())
 
 

@@ -31,7 +31,7 @@ from wavetank.model.raft.group.rules import (
 )
 from wavetank.model.raft.node import ReadOnly
 from wavetank.support.errors import BadInput
-from wavetank.traces.codec import build, plain
+from wavetank.traces.codec import from_json_data, to_json_data
 from wavetank.worlds import layer_named, world_names
 
 CLIENT_RULES = (PROPOSE, READ_INDEX, RETRY_READ)
@@ -66,14 +66,14 @@ CONFIGS = st.builds(
 @settings(max_examples=100, deadline=None)
 @given(CONFIGS, st.booleans())
 def test_a_configuration_comes_back_from_a_file_as_it_was(config: RaftConfig, terse: bool) -> None:
-    text = json.dumps(plain(config, terse=terse))
-    assert build(RaftConfig, json.loads(text), "file", "config") == config
+    text = json.dumps(to_json_data(config, terse=terse))
+    assert from_json_data(RaftConfig, json.loads(text), "file", "config") == config
 
 
 def test_what_is_as_usual_is_left_out_of_a_file() -> None:
-    assert plain(RaftConfig(), terse=True) == {}
-    assert plain(RaftConfig(members=5), terse=True) == {"members": 5}
-    assert plain(RaftConfig(read_only=ReadOnly.LEASE_BASED), terse=True) == {
+    assert to_json_data(RaftConfig(), terse=True) == {}
+    assert to_json_data(RaftConfig(members=5), terse=True) == {"members": 5}
+    assert to_json_data(RaftConfig(read_only=ReadOnly.LEASE_BASED), terse=True) == {
         "read_only": "lease-based"
     }
 
@@ -92,7 +92,7 @@ def test_what_is_as_usual_is_left_out_of_a_file() -> None:
 )
 def test_what_is_wrong_in_a_file_is_said(data: dict[str, object], words: str) -> None:
     with pytest.raises(BadInput) as error:
-        build(RaftConfig, data, "file", "config")
+        from_json_data(RaftConfig, data, "file", "config")
     assert words in str(error.value)
 
 

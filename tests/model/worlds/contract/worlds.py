@@ -10,8 +10,8 @@ from functools import cache
 from random import Random
 from typing import Any
 
-from wavetank.drivers.decode import STEP_BYTES, Menu
-from wavetank.drivers.random_walk import swarm
+from wavetank.drivers.decode import STEP_BYTES, ActionTable
+from wavetank.drivers.random_walk import draw_swarm_weights
 from wavetank.model.world import Layer
 from wavetank.worlds import layer_named, world_names
 
@@ -35,7 +35,7 @@ def random_worlds(
     start = layer.start(layer.config() if config is None else config)
     yield start
     for _ in range(walks):
-        menu = Menu.of(layer, swarm(layer, random, start))
+        menu = ActionTable.of(layer, draw_swarm_weights(layer, random, start))
         world, taken = start, 0
         for _ in range(length * 40):
             chosen = menu.pick(

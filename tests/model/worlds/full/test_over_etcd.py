@@ -11,9 +11,9 @@ from attrs import evolve
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.etcd.servers import describe
+from wavetank.invariants.etcd.servers import describe_store
 from wavetank.invariants.full import refinement as refinement
-from wavetank.invariants.invariant import declared
+from wavetank.invariants.invariant import declared_invariants
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.clock import PassTime
@@ -46,7 +46,7 @@ from wavetank.model.worlds.full import (
     WorkOff,
 )
 from wavetank.model.worlds.full_world import FullConfig, FullWorld
-from wavetank.runs.calm import calm_down
+from wavetank.runs.calm import run_calm_phase
 
 DEPLOYMENTS = "deployment-controller"
 
@@ -91,8 +91,10 @@ def test_who_has_no_vote_is_not_elected_first() -> None:
 def test_a_spare_server_of_etcd_need_not_have_what_its_members_have() -> None:
     config = FullConfig()
     world = FULL.start(evolve(config, raft=evolve(config.raft, spares=1)))
-    checker = Checker.of(FULL, [i for i in declared() if i.name == "etcds_members_agree"])
-    assert calm_down(checker, checker.start(world)[0], world).verdict == "reached"
+    checker = Checker.of(
+        FULL, [i for i in declared_invariants() if i.name == "etcds_members_agree"]
+    )
+    assert run_calm_phase(checker, checker.start(world)[0], world).verdict == "reached"
 
 
 def port_with(servers: int = 1) -> Port:
@@ -283,5 +285,5 @@ def test_two_stores_are_told_apart_by_the_objects_in_which_they_differ(port: Por
     key = store_key_of(written)
     without = store.delete(key)
     revision = store.keys[key].mod_revision
-    assert describe(store, without) == f"revision {store.revision}: {key}=uid-0009@{revision}"
-    assert describe(without, store) == f"revision {without.revision}: nothing else"
+    assert describe_store(store, without) == f"revision {store.revision}: {key}=uid-0009@{revision}"
+    assert describe_store(without, store) == f"revision {without.revision}: nothing else"

@@ -16,14 +16,14 @@ from wavetank.model.world import Action
 from wavetank.model.worlds.full import FULL, ConnectApiServer, ElectFirst, TimeOutWrite, WorkOff
 from wavetank.model.worlds.full_world import FullConfig, FullWorld
 from wavetank.runs.run import Run
-from wavetank.variants.building_blocks import quiet, web_replica_set
+from wavetank.variants.building_blocks import minimal_config, web_replica_set
 
 SETS, SCHEDULER = "replicaset-controller", "scheduler"
 
 
 def five_pods_for_four_places(members: int = 1) -> Run[FullWorld]:
     faults = {"lose answer": 1, "reconnect": 1}
-    kube = quiet(web_replica_set(5), nodes=1, faults=faults, warm_up=0, api_servers=2)
+    kube = minimal_config(web_replica_set(5), nodes=1, faults=faults, warm_up=0, api_servers=2)
     config = FullConfig(kube, evolve(FullConfig().raft, members=members))
     run = Run(FULL, config, Checker.of(FULL, invariants_for(FULL)))
     do(run, ElectFirst(1))

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.drivers.decode import STEP_BYTES, Menu
+from wavetank.drivers.decode import STEP_BYTES, ActionTable
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action, Layer, Transition
 from wavetank.model.worlds.full import FULL
@@ -20,7 +20,9 @@ def small_steps(
 ) -> Iterator[tuple[Any, Action, Transition[Any]]]:
     """The small steps of a random walk and of a fair round after it, each with the world before."""
     random, world = Random(seed), layer.start(layer.config())
-    menu = Menu.of(layer, {rule.name: rule.weight for rule in layer.rules if rule.allowed(world)})
+    menu = ActionTable.of(
+        layer, {rule.name: rule.weight for rule in layer.rules if rule.allowed(world)}
+    )
 
     def chosen() -> Iterator[Action]:
         for _ in range(draws):

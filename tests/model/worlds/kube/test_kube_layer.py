@@ -9,13 +9,13 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from wavetank.drivers.decode import Menu
+from wavetank.drivers.decode import ActionTable
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.digest import digest
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Rule
 from wavetank.model.worlds.kube import KUBE
-from wavetank.traces.codec import build, plain
+from wavetank.traces.codec import from_json_data, to_json_data
 from wavetank.views.kube import kube_arrow, kube_cards
 
 CONFIG = evolve(
@@ -28,7 +28,7 @@ CONFIG = evolve(
 
 def walk(seed: int, draws: int = 400):
     """Worlds of a random walk, each with the action that is about to be taken."""
-    random, menu = Random(seed), Menu.of(KUBE)
+    random, menu = Random(seed), ActionTable.of(KUBE)
     world = KUBE.start(CONFIG)
     for _ in range(draws):
         chosen = menu.pick(world, random.getrandbits(40).to_bytes(5, "big"))
@@ -87,7 +87,7 @@ def test_domains_only_grow_at_their_end() -> None:
 
 
 def test_a_configuration_survives_a_trace_file() -> None:
-    assert build(KubeConfig, plain(CONFIG), "here", "$") == CONFIG
+    assert from_json_data(KubeConfig, to_json_data(CONFIG), "here", "$") == CONFIG
 
 
 def test_an_object_that_the_api_server_refuses_is_an_error_at_the_start() -> None:

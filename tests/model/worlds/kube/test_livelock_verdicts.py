@@ -27,19 +27,19 @@ from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.calm import CalmVerdict, calm_down
+from wavetank.runs.calm import CalmResult, run_calm_phase
 
 
-def calm_after(config: KubeConfig, actions: Iterable[Action]) -> CalmVerdict[Any]:
+def calm_after(config: KubeConfig, actions: Iterable[Action]) -> CalmResult[Any]:
     world = KUBE.start(config)
     for action in actions:
         world = KUBE.step(world, action).world
     return calm_of(world)
 
 
-def calm_of(world: Any) -> CalmVerdict[Any]:
+def calm_of(world: Any) -> CalmResult[Any]:
     checker = Checker.of(KUBE, invariants_for(KUBE))
-    return calm_down(checker, checker.start(world)[0], world)
+    return run_calm_phase(checker, checker.start(world)[0], world)
 
 
 def catching_up(*processes: str) -> list[Action]:

@@ -20,7 +20,7 @@ from wavetank.model.cluster.users import RollOut
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.world import Action, Layer
 from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.calm import CalmVerdict, calm_down
+from wavetank.runs.calm import CalmResult, run_calm_phase
 
 
 def slow(replicas: int, min_ready_seconds: int) -> Deployment:
@@ -47,10 +47,10 @@ def rolled_out(deployment: Deployment) -> Any:
     return KUBE.step(world, RollOut("default/web", "web:2")).world
 
 
-def calm_of(world: Any, layer: Layer[Any] = KUBE, name: str = "") -> CalmVerdict[Any]:
+def calm_of(world: Any, layer: Layer[Any] = KUBE, name: str = "") -> CalmResult[Any]:
     asked = [inv for inv in invariants_for(KUBE) if name in ("", inv.name)]
     checker = Checker.of(layer, asked)
-    return calm_down(checker, checker.start(world)[0], world)
+    return run_calm_phase(checker, checker.start(world)[0], world)
 
 
 def test_a_rollout_whose_pods_have_to_be_ready_for_long_is_waited_for() -> None:

@@ -18,10 +18,10 @@ from wavetank.model.cluster.rare_wishes import (
 from wavetank.model.cluster.users import Drain, RollOut
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.kube import KUBE
-from wavetank.variants.building_blocks import quiet
+from wavetank.variants.building_blocks import minimal_config
 from wavetank.variants.controllers import pools
 
-WEB = quiet(web_deployment(1), wishes=2, rare_wishes=True)
+WEB = minimal_config(web_deployment(1), wishes=2, rare_wishes=True)
 
 
 def pods_after(config, *wishes, app="web", rounds=3):
@@ -71,5 +71,5 @@ def test_a_budget_may_let_unready_pods_go() -> None:
 def test_a_job_takes_no_name_of_a_stateful_pod() -> None:
     web = web_deployment().spec
     spec = StatefulSetSpec(replicas=2, selector=web.selector, template=web.template)
-    both = quiet(StatefulSet(ObjectMeta("db"), spec), batch_job(JobSpec(), "db"))
+    both = minimal_config(StatefulSet(ObjectMeta("db"), spec), batch_job(JobSpec(), "db"))
     assert [pod.metadata.name for pod in pods_after(both)] == ["db-0", "db-1"]

@@ -12,7 +12,7 @@ import pytest
 from attrs import evolve
 
 from wavetank.defects.bank import defect_named
-from wavetank.drivers.random_walk import episodes
+from wavetank.drivers.random_walk import generate_episodes
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
 from wavetank.model.client.observed import ReconcileRan
@@ -82,7 +82,7 @@ def test_a_hunt_finds_surplus_pods_only_without_it(is_on: bool) -> None:
     known = invariant_named(KUBE, "expectations_hold_for_ever")
     config = evolve(defect_named("B2").config, stale_controller_consistency=is_on)
     found, steps = 0, 0
-    for run in episodes(KUBE, config, Checker.of(KUBE, (known,)), Random(0)):
+    for run in generate_episodes(KUBE, config, Checker.of(KUBE, (known,)), Random(0)):
         found += bool(run.findings)
         steps += len(run.actions) - run.inherited
         if found or steps > 3000:

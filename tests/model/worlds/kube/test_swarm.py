@@ -7,12 +7,12 @@ import pytest
 from wavetank.model.worlds.kube import KUBE
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import dump_trace, load_trace
-from wavetank.variants.kube_swarm import drawn, subjects
+from wavetank.variants.kube_swarm import load_subjects, random_config
 
 
-@pytest.mark.parametrize("subject", subjects())
+@pytest.mark.parametrize("subject", load_subjects())
 def test_a_drawn_world_starts_and_is_the_same_when_read_again(subject: str) -> None:
-    configs = [drawn(Random(seed), subject) for seed in range(3)]
+    configs = [random_config(Random(seed), subject) for seed in range(3)]
     assert len(set(configs)) > 1
     for config in configs:
         text = dump_trace(Trace("kube", config, (), "every_step_ends", ("none",)))

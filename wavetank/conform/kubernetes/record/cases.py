@@ -18,11 +18,11 @@ from typing import Any
 import yaml
 from attrs import frozen
 
-from wavetank.conform.kubernetes.record.client import to_send_again
+from wavetank.conform.kubernetes.record.client import strip_server_fields
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
-from wavetank.conform.kubernetes.record.tape import Tape
-from wavetank.conform.kubernetes.record.themes import lines_of, path_of, send
-from wavetank.conform.kubernetes.record.webhook_server import webhooks_for
+from wavetank.conform.kubernetes.record.sequence_recorder import SequenceRecorder
+from wavetank.conform.kubernetes.record.themes import encode_sequences, path_of, send
+from wavetank.conform.kubernetes.record.webhook_server import serve_webhooks
 from wavetank.conform.kubernetes.recording import (
     COMPACT,
     FOLLOW,
@@ -32,15 +32,15 @@ from wavetank.conform.kubernetes.recording import (
     SECOND,
     TEXT,
     TYPED,
-    plugins_in,
+    parse_plugins,
 )
-from wavetank.support.errors import BadInput, shown
+from wavetank.support.errors import BadInput, short_repr
 
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
-_TOLD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
+_RESPONSE_FIELD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
 _REPEATED = re.compile(r"<([^<>*\"]+)\*(\d+)>")
 _SHORT = {"rv": "metadata.resourceVersion", "uid": "metadata.uid", "continue": "metadata.continue"}
-_WORDS = (
+_KEYWORDS = (
     "MANAGED",
     "WARNINGS",
     "WAIT",
@@ -64,7 +64,7 @@ class _Loader(yaml.SafeLoader):
     pass
 
 
-def _tagged(loader: Any, node: Any) -> Any:
+def _construct_tagged(loader: Any, node: Any) -> Any:
     if node.tag == "!text":
         return {TEXT: loader.construct_scalar(node)}
     if node.tag == "!numbered":
@@ -73,9 +73,9 @@ def _tagged(loader: Any, node: Any) -> Any:
     return _Each(loader.construct_sequence(node, deep=True))
 
 
-_Loader.add_constructor("!each", _tagged)
-_Loader.add_constructor("!text", _tagged)
-_Loader.add_constructor("!numbered", _tagged)
+_Loader.add_constructor("!each", _construct_tagged)
+_Loader.add_constructor("!text", _construct_tagged)
+_Loader.add_constructor("!numbered", _construct_tagged)
 
 
 def read_cases(path: Path) -> dict[str, list[list[Any]]]:
@@ -89,28 +89,28 @@ def read_cases(path: Path) -> dict[str, list[list[Any]]]:
     cases = {}
     for name, steps in data.items():
         if not _NAME.fullmatch(str(name)) or not isinstance(steps, list):
-            raise BadInput(f"{path}: {shown(name)}: expected a namespace's name, and a list")
+            raise BadInput(f"{path}: {short_repr(name)}: expected a namespace's name, and a list")
         if name != "parts":
-            every = (each for step in steps for each in _variants(step))
-            cases[str(name)] = [_step(each, f"{path}: {name}") for each in every]
+            every = (each for step in steps for each in _expand_each(step))
+            cases[str(name)] = [_parse_step(each, f"{path}: {name}") for each in every]
     return cases
 
 
-def _step(data: Any, at: str) -> list[Any]:
+def _parse_step(data: Any, at: str) -> list[Any]:
     step = data if isinstance(data, list) else [data]
     line = step[0] if 1 <= len(step) <= 3 else None
     if isinstance(line, list):
         line = "".join(map(str, line))
-    if not isinstance(line, str) or not (line in _WORDS or re.match(r"[A-Z]+ \S", line)):
-        raise BadInput(f"{at}: expected [METHOD target, body, type], found {shown(data)}")
+    if not isinstance(line, str) or not (line in _KEYWORDS or re.match(r"[A-Z]+ \S", line)):
+        raise BadInput(f"{at}: expected [METHOD target, body, type], found {short_repr(data)}")
     if line.startswith("PLUGINS"):
-        plugins_in(line.partition(" ")[2], at)
+        parse_plugins(line.partition(" ")[2], at)
     if line.startswith("WAIT ") and not re.fullmatch(r"WAIT \d{1,3}(\.\d+)?", line):
-        raise BadInput(f"{at}: expected WAIT and a number of seconds, found {shown(line)}")
+        raise BadInput(f"{at}: expected WAIT and a number of seconds, found {short_repr(line)}")
     return [line, *step[1:]]
 
 
-def by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, list[list[Any]]]]:
+def group_by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, list[list[Any]]]]:
     """Group the cases by their ``PLUGINS`` step. Each group needs its own server."""
     found: dict[str, dict[str, list[list[Any]]]] = {}
     for name, steps in cases.items():
@@ -119,31 +119,35 @@ def by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, list[li
     return found
 
 
-def _variants(data: Any) -> list[Any]:
+def _expand_each(data: Any) -> list[Any]:
     """Expand every combination of ``!each`` values. Fields whose value is ``omit`` are removed."""
     if isinstance(data, _Each):
-        return [each for value in data.among for each in _variants(value)]
+        return [each for value in data.among for each in _expand_each(value)]
     if isinstance(data, dict):
         return [
             {key: value for key, value in zip(data, values, strict=True) if value != "omit"}
-            for values in _variants(list(data.values()))
+            for values in _expand_each(list(data.values()))
         ]
-    return [*map(list, product(*map(_variants, data)))] if isinstance(data, list) else [data]
+    return [*map(list, product(*map(_expand_each, data)))] if isinstance(data, list) else [data]
 
 
-def need_a_proxy(cases: dict[str, list[list[Any]]]) -> bool:
+def needs_etcd_proxy(cases: dict[str, list[list[Any]]]) -> bool:
     """Return whether the cases need a proxy between the API server and etcd."""
     return any(step[0].startswith((HOLD, LAG, COMPACT)) for case in cases.values() for step in case)
 
 
-def recorded_cases(server: RealApiServer, cases: dict[str, list[list[Any]]]) -> Iterator[str]:
+def record_cases(server: RealApiServer, cases: dict[str, list[list[Any]]]) -> Iterator[str]:
     """Run the cases and yield a line of a recording for each."""
-    with webhooks_for(server) as words:
-        yield from lines_of(server, (_asked(server, name, cases[name], words) for name in cases))
+    with serve_webhooks(server) as words:
+        yield from encode_sequences(
+            server, (_run_case(server, name, cases[name], words) for name in cases)
+        )
 
 
-def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict[str, str]) -> Tape:
-    tape = Tape(server, name, managed=["MANAGED"] in steps)
+def _run_case(
+    server: RealApiServer, name: str, steps: list[list[Any]], words: dict[str, str]
+) -> SequenceRecorder:
+    tape = SequenceRecorder(server, name, managed=["MANAGED"] in steps)
     tape.keeps_warnings = ["WARNINGS"] in steps
     responses: dict[str, Any] = {}
     proxy, key, held = server.proxy, "", Thread()
@@ -151,7 +155,7 @@ def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict
         text = _REPEATED.sub(lambda found: found[1] * int(found[2]), json.dumps(step, default=str))
         for word, value in (words | {"NAMESPACE": name}).items():
             text = text.replace(word, value)
-        line, *more = json.loads(_TOLD.sub(lambda found: _field(responses, found), text))
+        line, *more = json.loads(_RESPONSE_FIELD.sub(lambda found: _field(responses, found), text))
         word, _, target = line.partition(" ")
         if word == "AS":
             responses[target] = responses.get("last")
@@ -179,27 +183,27 @@ def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict
                 proxy.compact(tape.revision())
             tape.note(word)
         elif key:
-            held, key = _held(tape, key, line, *more), ""
-        elif word not in _WORDS:
-            responses["last"] = _sent(tape, line, *more)
+            held, key = _start_held_request(tape, key, line, *more), ""
+        elif word not in _KEYWORDS:
+            responses["last"] = _send_step(tape, line, *more)
     return tape
 
 
-def _sent(tape: Tape, line: str, *more: Any) -> Any:
+def _send_step(tape: SequenceRecorder, line: str, *more: Any) -> Any:
     word, _, target = line.partition(" ")
     if word != "EDIT":
         return send(tape, line, *more)
     found = tape.unrecorded(
         "GET", path_of(tape, target.partition("?")[0].removesuffix("/finalize"))
     )[1]
-    return send(tape, f"PUT {target}", _edited(to_send_again(found), *more[:1]))
+    return send(tape, f"PUT {target}", _apply_edit(strip_server_fields(found), *more[:1]))
 
 
-def _held(tape: Tape, key: str, *request: Any) -> Thread:
+def _start_held_request(tape: SequenceRecorder, key: str, *request: Any) -> Thread:
     """Start a client thread, and wait until its request is held before writing ``key`` or is
     complete.
     """
-    proxy, client = tape.server.proxy, Thread(target=_sent, args=(tape.beside(), *request))
+    proxy, client = tape.server.proxy, Thread(target=_send_step, args=(tape.beside(), *request))
     proxy.may_write.clear()
     proxy.is_holding.clear()
     proxy.wanted = key.encode()
@@ -222,8 +226,8 @@ def _field(responses: dict[str, Any], found: re.Match[str]) -> str:
     return str(value or "")
 
 
-def _edited(obj: Any, changes: Any = ...) -> Any:
+def _apply_edit(obj: Any, changes: Any = ...) -> Any:
     if not isinstance(changes, dict) or not isinstance(obj, dict):
         return obj if changes is ... else changes
-    merged = obj | {key: _edited(obj.get(key), value) for key, value in changes.items()}
+    merged = obj | {key: _apply_edit(obj.get(key), value) for key, value in changes.items()}
     return {key: value for key, value in merged.items() if value is not None}

@@ -8,8 +8,13 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from wavetank.conform.kubernetes.record.tape import JSON, Tape
-from wavetank.conform.kubernetes.record.variants import at, merge_patch_to, varied, ways
+from wavetank.conform.kubernetes.record.sample_objects import (
+    field_paths,
+    merge_patch_to,
+    value_at,
+    vary_field,
+)
+from wavetank.conform.kubernetes.record.sequence_recorder import JSON, SequenceRecorder
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.json_patch import copied
 from wavetank.model.apiserver.patch import (
@@ -19,7 +24,7 @@ from wavetank.model.apiserver.patch import (
     STRATEGIC_MERGE_PATCH,
 )
 
-NOBODY = "11111111-2222-3333-4444-555555555555"
+UNKNOWN_UID = "11111111-2222-3333-4444-555555555555"
 """A UID that no object has."""
 _APPS = ("web", "db")
 _SELECTORS = ("app", "app=web", "app in (web,db)", "app!=web", "!app")
@@ -33,7 +38,7 @@ def collection_of(obj: Any, namespace: str) -> str:
     return f"/{'apis' if '/' in version else 'api'}/{version}{inside}/{plural}"
 
 
-def to_send_again(told: Any) -> Any:
+def strip_server_fields(told: Any) -> Any:
     """Return a copy of a received object without server-set times, managed fields and self link."""
     obj = copied(told)
     for key in ("creationTimestamp", "deletionTimestamp", "managedFields", "selfLink"):
@@ -41,12 +46,14 @@ def to_send_again(told: Any) -> Any:
     return obj
 
 
-class Client:
+class RandomClient:
     """Sends requests about objects like ``samples``. With ``wide`` it also uses all options and
     apply.
     """
 
-    def __init__(self, tape: Tape, random: Random, samples: list[Any], *, wide: bool) -> None:
+    def __init__(
+        self, tape: SequenceRecorder, random: Random, samples: list[Any], *, wide: bool
+    ) -> None:
         self.tape, self.random, self.samples, self.wide = tape, random, samples, wide
         self.kind = samples[0]["kind"]
         self.path = collection_of(samples[0], tape.namespace)
@@ -75,7 +82,7 @@ class Client:
             params = self._some(0.1, dryRun=["All"]) | self._some(0.5, fieldManager="ab") | params
         answer = self.tape.ask(method, f"{self.path}/{way}".rstrip("/"), body, type, **params)
         if answer and answer["kind"] == self.kind and "dryRun" not in params:
-            self.told.setdefault(answer["metadata"]["name"], []).append(to_send_again(answer))
+            self.told.setdefault(answer["metadata"]["name"], []).append(strip_server_fields(answer))
 
     def _new(self, name: str) -> Any:
         obj = copied(self.random.choice(self.samples))
@@ -107,7 +114,7 @@ class Client:
                 obj[key] = obj[key] | other[key] if is_merged else other[key]
         if self._at_times(0.2):
             obj["metadata"].pop("resourceVersion", None)
-        obj["metadata"] |= self._some(0.05, uid=[NOBODY])
+        obj["metadata"] |= self._some(0.05, uid=[UNKNOWN_UID])
         return obj
 
     def _version(self, name: str) -> str:
@@ -124,7 +131,7 @@ class Client:
     def create(self, name: str) -> None:
         """POST an object, occasionally with fields that a new object must not have."""
         obj = self._new(name)
-        obj["metadata"] |= self._some(0.05, name=["Bad_Name"], uid=[NOBODY])
+        obj["metadata"] |= self._some(0.05, name=["Bad_Name"], uid=[UNKNOWN_UID])
         obj["metadata"] |= self._some(0.1, resourceVersion=[self._version(name)])
         self._write("POST", "", obj)
 
@@ -161,10 +168,10 @@ class Client:
         if type == JSON_PATCH:
             places: Any = [(f"/metadata/{each}", "web") for each in ("labels", "labels/app")]
             places += [(f"/metadata/{key}", {"app": "web"}) for key in ("labels", "annotations")]
-            for way in self.random.choices([*ways(old)] or [("kind",)], k=4 * self.wide):
+            for way in self.random.choices([*field_paths(old)] or [("kind",)], k=4 * self.wide):
                 if way[-1] not in ("nodePort", "healthCheckNodePort"):
                     pointer = "".join("/" + str(key).replace("/", "~1") for key in way)
-                    places.append((pointer, at(old, way)))
+                    places.append((pointer, value_at(old, way)))
             path, value = self.random.choice(places)
             op = self.random.choice(("add", "remove", "replace", "test"))
             self._write("PATCH", name, [{"op": op, "path": path, "value": value}], type)
@@ -179,8 +186,8 @@ class Client:
         """Send a server-side apply of the whole object or of a part."""
         obj = self._new(name) | (self._status() if part else {})
         for _ in range(self.random.randrange(3)):
-            for way in self.random.sample(every := [*ways(obj)], min(len(every), 1)):
-                obj = varied(self.random, obj, way)
+            for way in self.random.sample(every := [*field_paths(obj)], min(len(every), 1)):
+                obj = vary_field(self.random, obj, way)
         params = self._some(1, fieldManager="abc") | self._some(0.4, force=["true"])
         self._write("PATCH", name + part, obj, APPLY_PATCH, **params)
 
@@ -197,7 +204,7 @@ class Client:
             0.35,
             propagationPolicy=("Background", "Foreground", "Orphan"),
             gracePeriodSeconds=(0, 5, 60),
-            preconditions=[*preconditions, {"uid": NOBODY}],
+            preconditions=[*preconditions, {"uid": UNKNOWN_UID}],
         )
         self._write("DELETE", name, options or None)
 
@@ -226,7 +233,7 @@ class Client:
 
     def binding(self, name: str) -> None:
         """Bind a pod to a node."""
-        uid = self._known(name)["metadata"].get("uid", NOBODY)
+        uid = self._known(name)["metadata"].get("uid", UNKNOWN_UID)
         about = {"name": name} | self._some(0.3, uid=[uid])
         target = {"kind": "Node", "name": self.random.choice(("n1", "n2"))}
         self._write("POST", f"{name}/binding", {"metadata": about, "target": target})
@@ -235,6 +242,6 @@ class Client:
         """Evict a pod."""
         version = "policy/v1beta1" if self.tape.server.release == "1.20" else "policy/v1"
         body = {"apiVersion": version, "kind": "Eviction", "metadata": {"name": name}}
-        options = [{"gracePeriodSeconds": 0}, {"preconditions": {"uid": NOBODY}}]
+        options = [{"gracePeriodSeconds": 0}, {"preconditions": {"uid": UNKNOWN_UID}}]
         more = self._some(0.3 * self.wide, deleteOptions=options)
         self._write("POST", f"{name}/eviction", body | more)

@@ -13,7 +13,7 @@ from typing import Any
 
 import grpc
 
-_CALLS = 500
+_MAX_CALLS = 500
 """Maximum number of concurrent calls. The API server has one watch per kind."""
 
 
@@ -31,7 +31,7 @@ class EtcdProxy:
         self._etcd = etcd
         self._channel = grpc.insecure_channel(etcd, [("grpc.enable_http_proxy", 0)])
         options = [("grpc.http2.max_ping_strikes", 0)]
-        self._server = grpc.server(ThreadPoolExecutor(_CALLS), [self], options=options)
+        self._server = grpc.server(ThreadPoolExecutor(_MAX_CALLS), [self], options=options)
         self.address = f"127.0.0.1:{self._server.add_insecure_port('127.0.0.1:0')}"
         self._server.start()
 

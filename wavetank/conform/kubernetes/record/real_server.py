@@ -22,14 +22,14 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.conform.kubernetes.recording import plugins_in
+from wavetank.conform.kubernetes.recording import parse_plugins
 from wavetank.model.apiserver.admission.config import PLUGINS
 from wavetank.model.apiserver.ranges import NETWORKS
 from wavetank.real_etcd import server as etcd
-from wavetank.support.errors import BadInput, shortened
+from wavetank.support.errors import BadInput, truncate_name
 from wavetank.support.processes import Process, free_ports, run_program
 
-PATIENCE_S = 120
+TIMEOUT_SECONDS = 120
 
 
 @frozen
@@ -54,7 +54,7 @@ class RealApiServer:
         """Return a new connection."""
         context = ssl.create_default_context(cafile=self.certificate)
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the certificate is self-signed
-        return HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)
+        return HTTPSConnection("127.0.0.1", self.port, timeout=TIMEOUT_SECONDS, context=context)
 
     def kubeconfig(self, address: str = "") -> Path:
         """Write a kubeconfig file for this server, or for a proxy to it at ``address``."""
@@ -79,15 +79,15 @@ class RealApiServer:
 def release_of(binary: str) -> str:
     """Return the release that the binary reports, such as ``1.34``. Raises ``BadInput``."""
     if shutil.which(binary) is None:
-        raise BadInput(f"--record {shortened(binary)}: no program of that name can be run")
+        raise BadInput(f"--record {truncate_name(binary)}: no program of that name can be run")
     found = re.match(r"Kubernetes v(1\.\d+)", run_program(binary, "--version", check=False))
     if found is None:
-        raise BadInput(f"--record {shortened(binary)}: expected a kube-apiserver")
+        raise BadInput(f"--record {truncate_name(binary)}: expected a kube-apiserver")
     return found[1]
 
 
 @contextmanager
-def running(
+def run_api_server(
     binary: str,
     etcd_binary: str | None = None,
     *options: str,
@@ -100,8 +100,8 @@ def running(
         raise BadInput("--record needs the program openssl, for the key of service accounts")
     with (
         tempfile.TemporaryDirectory(prefix="wavetank-apiserver-") as folder,
-        etcd.running(etcd.find_binary(etcd_binary), "--unsafe-no-fsync") as store,
-        _proxy(store.address) if proxied else nullcontext() as proxy,
+        etcd.run_etcd(etcd.find_binary(etcd_binary), "--unsafe-no-fsync") as store,
+        _start_proxy(store.address) if proxied else nullcontext() as proxy,
     ):
         (port,) = free_ports(1)
         server = RealApiServer(
@@ -109,14 +109,14 @@ def running(
         )
         Path(folder, "tokens").write_text(f"{server.token},admin,1,system:masters\n")
         run_program("openssl", "genrsa", "-out", f"{folder}/key", "2048")
-        command = [binary, *_options(server, folder, (proxy or store).address), *options]
+        command = [binary, *_server_flags(server, folder, (proxy or store).address), *options]
         with Process("kube-apiserver", command, Path(folder, "log")) as process:
-            process.wait_until(lambda: _is_ready(server), PATIENCE_S, interval=0.3)
+            process.wait_until(lambda: _is_ready(server), TIMEOUT_SECONDS, interval=0.3)
             time.sleep(1)  # it creates its default objects after it reports ready
             yield server
 
 
-def _proxy(etcd_address: str) -> closing[Any]:
+def _start_proxy(etcd_address: str) -> closing[Any]:
     try:
         from wavetank.conform.kubernetes.record.etcd_proxy import EtcdProxy
     except ImportError:
@@ -124,9 +124,9 @@ def _proxy(etcd_address: str) -> closing[Any]:
     return closing(EtcdProxy(etcd_address))
 
 
-def _options(server: RealApiServer, folder: str, store: str) -> list[str]:
+def _server_flags(server: RealApiServer, folder: str, store: str) -> list[str]:
     networks = [NETWORKS["IPv4"]] if server.release == "1.20" else NETWORKS.values()
-    off = [name for name in PLUGINS if name not in plugins_in(server.plugins)]
+    off = [name for name in PLUGINS if name not in parse_plugins(server.plugins)]
     return [
         f"--etcd-servers=http://{store}",
         "--etcd-compaction-interval=0",

@@ -15,14 +15,18 @@ from random import Random
 from typing import Any
 from uuid import uuid4
 
-from wavetank.conform.kubernetes.record.client import Client, collection_of, to_send_again
+from wavetank.conform.kubernetes.record.client import (
+    RandomClient,
+    collection_of,
+    strip_server_fields,
+)
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
-from wavetank.conform.kubernetes.record.tape import Tape
-from wavetank.conform.kubernetes.record.variants import samples, varied, ways
-from wavetank.conform.kubernetes.record.webhook_server import webhooks_for
+from wavetank.conform.kubernetes.record.sample_objects import field_paths, samples, vary_field
+from wavetank.conform.kubernetes.record.sequence_recorder import SequenceRecorder
+from wavetank.conform.kubernetes.record.webhook_server import serve_webhooks
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
-from wavetank.variants.random_yaml import chosen, with_choices
+from wavetank.variants.random_yaml import load_yaml_with_choices, resolve_choices
 
 STEPS = 25
 """Approximate number of requests in a sequence."""
@@ -35,8 +39,10 @@ def _by_kind(objects: list[Any]) -> list[list[Any]]:
     return list(found.values())
 
 
-def _act(tape: Tape, random: Random, kinds: list[list[Any]], *, wide: bool) -> None:
-    clients = [Client(tape, random, each, wide=wide) for each in kinds]
+def _run_clients(
+    tape: SequenceRecorder, random: Random, kinds: list[list[Any]], *, wide: bool
+) -> None:
+    clients = [RandomClient(tape, random, each, wide=wide) for each in kinds]
     for _ in range(STEPS):
         random.choice(clients).act()
         if random.random() < 0.006:
@@ -46,47 +52,49 @@ def _act(tape: Tape, random: Random, kinds: list[list[Any]], *, wide: bool) -> N
         client.watch("x")
 
 
-def lives(tape: Tape, random: Random) -> None:
+def lives(tape: SequenceRecorder, random: Random) -> None:
     """Exercise small objects of common kinds, from creation to deletion."""
     objects = samples("small", tape.namespace)
     for obj in objects:
         if obj["apiVersion"] == "policy/v1" and tape.server.release == "1.20":
             obj["apiVersion"] = "policy/v1beta1"
     every = _by_kind(objects)
-    _act(tape, random, every[:2] if random.random() < 0.2 else [random.choice(every)], wide=False)
+    _run_clients(
+        tape, random, every[:2] if random.random() < 0.2 else [random.choice(every)], wide=False
+    )
 
 
-def kinds(tape: Tape, random: Random) -> None:
+def kinds(tape: SequenceRecorder, random: Random) -> None:
     """Exercise all kinds, with server-side apply, managed fields and dry runs."""
     every = _by_kind(samples("small", tape.namespace) + samples("large", tape.namespace))
-    _act(tape, random, [random.choice(every)], wide=True)
+    _run_clients(tape, random, [random.choice(every)], wide=True)
 
 
-def fields(tape: Tape, random: Random) -> None:
+def fields(tape: SequenceRecorder, random: Random) -> None:
     """Exercise defaulting and validation, with dry runs in which one field is invalid or
     changed.
     """
     every = samples("large", tape.namespace) + samples("custom", tape.namespace)
-    (obj,) = random.choices(every, [len([*ways(each)]) + 10 for each in every])
+    (obj,) = random.choices(every, [len([*field_paths(each)]) + 10 for each in every])
     if obj["kind"] == "Ship":
-        _define(tape)
+        _create_crd(tape)
     path, status = collection_of(obj, tape.namespace), obj.pop("status", None)
     name = obj.setdefault("metadata", {}).setdefault("name", "x")
 
     def try_out(method: str, path: str, obj: Any, count: int, of_status: bool = False) -> None:
-        found = [way for way in ways(obj) if (way[0] == "status") is of_status]
+        found = [way for way in field_paths(obj) if (way[0] == "status") is of_status]
         for way in random.sample(found, min(count, len(found))):
-            tape.ask(method, path, varied(random, obj, way, spoiled=True), dryRun="All")
+            tape.ask(method, path, vary_field(random, obj, way, spoiled=True), dryRun="All")
 
     try_out("POST", path, obj, STEPS)
     if obj["kind"] != "CustomResourceDefinition":
-        made = to_send_again(tape.ask("POST", path, obj))
+        made = strip_server_fields(tape.ask("POST", path, obj))
         try_out("PUT", f"{path}/{name}", made, STEPS // 3)
         if status:
             try_out("PUT", f"{path}/{name}/status", made | {"status": status}, STEPS // 4, True)
 
 
-def _define(tape: Tape, spec: Any = None) -> list[Any]:
+def _create_crd(tape: SequenceRecorder, spec: Any = None) -> list[Any]:
     """Create the custom resource definition and return sample objects. ``spec`` replaces its
     schema.
     """
@@ -100,17 +108,17 @@ def _define(tape: Tape, spec: Any = None) -> list[Any]:
     return objects
 
 
-def custom(tape: Tape, random: Random) -> None:
+def custom(tape: SequenceRecorder, random: Random) -> None:
     """Exercise custom resources with a schema, in two versions."""
-    every = _by_kind(_define(tape))
-    _act(tape, random, every[: random.choice((1, 1, 2))], wide=True)
+    every = _by_kind(_create_crd(tape))
+    _run_clients(tape, random, every[: random.choice((1, 1, 2))], wide=True)
 
 
-def rules(tape: Tape, random: Random) -> None:
+def rules(tape: SequenceRecorder, random: Random) -> None:
     """Exercise CEL validation rules and transition rules."""
     ruled = dict(zip("abcd", random.sample(samples("ruled", ""), 4), strict=True))
     schemas = {field: schema for field, (schema, *_) in ruled.items()}
-    ship = _define(tape, {"type": "object", "properties": schemas})[0]
+    ship = _create_crd(tape, {"type": "object", "properties": schemas})[0]
     path = collection_of(ship, tape.namespace)
     for field, (_, *values) in ruled.items():
         for value in random.sample(values, len(values)):
@@ -119,13 +127,13 @@ def rules(tape: Tape, random: Random) -> None:
             tape.ask("PATCH", f"{path}/{field}", {"spec": {field: value}}, MERGE_PATCH)
 
 
-def watches(tape: Tape, random: Random) -> None:
+def watches(tape: SequenceRecorder, random: Random) -> None:
     """Exercise watches with and without initial events, including from before the cache's start
     (410).
     """
     maps = f"/api/v1/namespaces/{tape.namespace}/configmaps"
     made = [tape.ask("POST", maps, {"metadata": {"name": "early"}})]
-    ship = _define(tape)[0]
+    ship = _create_crd(tape)[0]
     path = collection_of(ship, tape.namespace)
     for name in "abcd":
         about = {"name": name, "labels": {"app": random.choice("xy")}}
@@ -144,7 +152,7 @@ def watches(tape: Tape, random: Random) -> None:
     tape.let_others_write()
 
 
-def admission(tape: Tape, random: Random) -> None:
+def admission(tape: SequenceRecorder, random: Random) -> None:
     """Exercise pods, claims and Services under limits, quotas and classes."""
     for obj in random.sample(samples("governing", tape.namespace), 4):
         path = collection_of(obj, tape.namespace)
@@ -160,7 +168,7 @@ def admission(tape: Tape, random: Random) -> None:
     tape.ask("GET", f"/api/v1/namespaces/{tape.namespace}/resourcequotas")
 
 
-def oddities(tape: Tape, random: Random) -> None:
+def oddities(tape: SequenceRecorder, random: Random) -> None:
     """Send invalid and unusual paths, options and bodies. None of these requests writes
     anything.
     """
@@ -172,7 +180,9 @@ def oddities(tape: Tape, random: Random) -> None:
         send(tape, *request, dryRun="All")
 
 
-def send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_writes: str) -> Any:
+def send(
+    tape: SequenceRecorder, line: str, body: Any = None, type: str = "json", **of_writes: str
+) -> Any:
     """Send ``METHOD target`` and return the response. A target without a leading slash is in the
     namespace.
     """
@@ -188,7 +198,7 @@ def send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_write
     return tape.ask(method, path, body, f"application/{type}", **params)
 
 
-def path_of(tape: Tape, target: str) -> str:
+def path_of(tape: SequenceRecorder, target: str) -> str:
     """Return the full path of a target such as ``pods/x`` or ``nodes``."""
     if target.startswith("/"):
         return target
@@ -200,17 +210,17 @@ def path_of(tape: Tape, target: str) -> str:
     return f"{collection_of(obj, tape.namespace)}{slash}{rest}"
 
 
-SCRIPTS = with_choices(Path(__file__).with_name("scripts.yaml"))
+SCRIPTS = load_yaml_with_choices(Path(__file__).with_name("scripts.yaml"))
 """The themes that are defined in ``scripts.yaml``, by name."""
 
 
-def scripted(name: str, tape: Tape, random: Random) -> None:
+def run_scripted_theme(name: str, tape: SequenceRecorder, random: Random) -> None:
     """Send the requests of a theme in ``scripts.yaml``."""
     script, versions = SCRIPTS[name], ["0"]
     tape.keeps_warnings = name == "warnings"
-    with webhooks_for(tape.server) as words:
+    with serve_webhooks(tape.server) as words:
         for request in (*script["first"], *random.choices(script["then"], k=STEPS)):
-            text = json.dumps(chosen(request, random))
+            text = json.dumps(resolve_choices(request, random))
             words |= {"NAMESPACE": tape.namespace, "VERSION": random.choice(versions[-2:])}
             for word, value in words.items():
                 text = text.replace(word, value)
@@ -225,36 +235,38 @@ def scripted(name: str, tape: Tape, random: Random) -> None:
                     tape.let_caches_follow()
 
 
-THEMES: Mapping[str, Callable[[Tape, Random], None]] = {
+THEMES: Mapping[str, Callable[[SequenceRecorder, Random], None]] = {
     theme.__name__: theme
     for theme in (lives, kinds, fields, custom, admission, oddities, rules, watches)
-} | {name: partial(scripted, name) for name in SCRIPTS if name != "parts"}
+} | {name: partial(run_scripted_theme, name) for name in SCRIPTS if name != "parts"}
 
 
-def recorded(server: RealApiServer, themes: Sequence[str], seed: int, count: int) -> Iterator[str]:
+def record_sequences(
+    server: RealApiServer, themes: Sequence[str], seed: int, count: int
+) -> Iterator[str]:
     """Record ``count`` sequences, cycling through the themes, and yield their lines."""
 
-    def asked(number: int) -> Tape:
+    def asked(number: int) -> SequenceRecorder:
         theme = themes[number % len(themes)]
         name = f"{theme}-{seed}-{number}"
         managed = theme in ("kinds", "custom") or "managed" in SCRIPTS.get(theme, ())
-        tape = Tape(server, name, managed=managed)
+        tape = SequenceRecorder(server, name, managed=managed)
         THEMES[theme](tape, Random(name))
         return tape
 
-    return lines_of(server, map(asked, range(count)))
+    return encode_sequences(server, map(asked, range(count)))
 
 
-def lines_of(server: RealApiServer, tapes: Iterator[Tape]) -> Iterator[str]:
+def encode_sequences(server: RealApiServer, tapes: Iterator[SequenceRecorder]) -> Iterator[str]:
     """Yield the lines of the sequences. Each sequence runs when it is taken from ``tapes``."""
-    first = Tape(server, f"before-{uuid4()}", managed=False)
+    first = SequenceRecorder(server, f"before-{uuid4()}", managed=False)
     for gag in samples("gag", ""):
         first.unrecorded("POST", collection_of(gag, ""), gag)
     first.let_others_write()
-    waiting: deque[Tape] = deque()  # waiting for their watches to end
+    waiting: deque[SequenceRecorder] = deque()  # waiting for their watches to end
     for tape in tapes:
         tape.clean_up()
         waiting.append(tape)
         if len(waiting) > 20:
             yield waiting.popleft().line()
-    yield from map(Tape.line, waiting)
+    yield from map(SequenceRecorder.line, waiting)

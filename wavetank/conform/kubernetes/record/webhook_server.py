@@ -49,7 +49,7 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def webhooks_for(server: RealApiServer) -> Iterator[dict[str, str]]:
+def serve_webhooks(server: RealApiServer) -> Iterator[dict[str, str]]:
     """Serve the webhooks with the API server's certificate. Yields the values of ``HOOKS`` and
     ``BUNDLE``.
     """

@@ -1,0 +1,248 @@
+"""What must hold of etcd's answers: linearizability, and serializable reads.
+
+Sources: etcd documentation, "KV API guarantees"; etcd ``tests/robustness/validate``; Jepsen's
+report on etcd 3.4.3.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from operator import attrgetter
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.invariants.etcd.servers import describe_store
+from wavetank.invariants.etcd.specification import (
+    SPECIFIED_REQUESTS,
+    KeySpace,
+    apply_request,
+    key_space_of,
+)
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.histories.online import (
+    LinearizationSet,
+    record_invocation,
+    record_no_effect,
+    record_response,
+)
+from wavetank.invariants.invariant import history
+from wavetank.model.etcd.call import ITSELF, Call
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.lease_requests import LeaseRequest, LeaseTimeToLiveReply
+from wavetank.model.etcd.observed import Executed, GaveUp, Invoked, Returned
+from wavetank.model.etcd.requests import (
+    Compact,
+    KeyValue,
+    Refused,
+    Reply,
+)
+from wavetank.model.etcd.server import Server
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.observed import Restarted
+from wavetank.model.sorts import MemberId
+
+_REVISION_PRESERVING = Compact | LeaseRequest
+
+
+def _can_linearize_later(state: Any, request: Any, result: Any) -> bool:
+    """Whether other requests may take effect before this one, which was answered with ``result``.
+
+    Revisions only grow: where they have reached the answer's, the request is next or it is late.
+    Compactions and leases come and go at one revision, and so does what is refused for them.
+    """
+    is_of_one = isinstance(request, _REVISION_PRESERVING) or isinstance(result, Refused)
+    return bool(state.revision < result.revision + is_of_one)
+
+
+def initial_key_space(world: EtcdWorld) -> KeySpace:
+    """What the server has that is furthest in the initial world, which may be warmed up."""
+    return key_space_of(most_applied_server(world).store)
+
+
+def most_applied_server(world: EtcdWorld) -> Server:
+    """The server that has applied most; one must run."""
+    return max((server for _, server in world.servers()), key=attrgetter("applied"))
+
+
+@ghost("etcd", start=initial_key_space, sees=(Invoked,))
+def what_there_was_at_first(
+    origin: KeySpace, before: EtcdWorld, seen: Invoked, after: EtcdWorld
+) -> KeySpace:
+    """The atomic store as it was before anything was asked."""
+    return origin
+
+
+@frozen
+class LinearizabilityState:
+    """What the clients have asked and seen, with all explanations of it.
+
+    ``executed``: outcomes of requests that a server has applied and nobody was told yet.
+    ``given_up``: requests that nobody waits for and no server has applied: they cannot be seen.
+    ``own_index``: of the last log entry with a request that a server has made of its own accord.
+    """
+
+    known: LinearizationSet
+    executed: FrozenMap[str, Reply] = FrozenMap()
+    given_up: FrozenMap[str, Call] = FrozenMap()
+    own_index: int = 0
+
+
+_REQUEST_OBSERVATIONS = (Invoked, Executed, Returned, GaveUp)
+
+
+@history(
+    "etcd",
+    source="etcd KV API guarantees; Jepsen etcd 3.4.3",
+    sees=_REQUEST_OBSERVATIONS,
+    ghosts=(what_there_was_at_first,),
+)
+def linearizable_reads_and_writes(
+    asked: LinearizabilityState | None,
+    seen: Invoked | Executed | Returned | GaveUp,
+    origin: KeySpace,
+) -> Generator[str, None, LinearizabilityState | None]:
+    """Reads, writes and transactions take effect once each, between request and answer.
+
+    One without an answer may take effect at any later time, or never; when it does, a server has
+    applied it.
+    """
+    if asked is None:
+        if not isinstance(seen, Invoked):
+            return None
+        asked = LinearizabilityState(LinearizationSet.of(origin))
+    if seen.request.is_serializable or not isinstance(seen.request.request, SPECIFIED_REQUESTS):
+        return asked
+    known, request_id = asked.known, seen.request.id
+    if (
+        isinstance(seen, Executed)
+        and seen.request.client == ITSELF
+        and seen.index > asked.own_index
+    ):
+        unasked = asked.given_up.set(request_id, seen.request)
+        asked = evolve(asked, given_up=unasked, own_index=seen.index)
+    if isinstance(seen, Invoked):
+        return evolve(asked, known=record_invocation(known, request_id, seen.request.request))
+    if isinstance(seen, Executed):
+        if request_id in asked.given_up:
+            left = asked.given_up.discard(request_id)
+            asked = evolve(
+                asked,
+                known=record_invocation(known, request_id, seen.request.request),
+                given_up=left,
+            )
+            return (yield from _record_result(asked, seen, seen.result))
+        if request_id in known.open and request_id not in asked.executed:
+            return evolve(asked, executed=asked.executed.set(request_id, seen.result))
+        return asked
+    if isinstance(seen, GaveUp):
+        if request_id in asked.executed:
+            return (yield from _record_result(asked, seen, asked.executed[request_id]))
+        known = record_no_effect(known, request_id)
+        if not known.configurations:
+            yield f"{seen.sentence()}; what was answered since needs it, but nobody has applied it"
+            return None
+        if seen.request.is_read:
+            return evolve(asked, known=known)
+        return evolve(asked, known=known, given_up=asked.given_up.set(request_id, seen.request))
+    return (yield from _record_result(asked, seen, seen.result))
+
+
+def was_rejected_early(reply: Reply) -> bool:
+    """Whether a server has refused the request without asking its store."""
+    return isinstance(reply, Refused) and not reply.revision
+
+
+def _record_result(
+    asked: LinearizabilityState, seen: Executed | GaveUp | Returned, result: Reply
+) -> Generator[str, None, LinearizabilityState | None]:
+    """A request is known to have taken effect by now, with this result."""
+    known = asked.known
+    if isinstance(result, LeaseTimeToLiveReply) and 0 <= result.ttl <= result.granted_ttl + 1:
+        result = evolve(result, ttl=result.granted_ttl)  # the specification knows no time
+    if was_rejected_early(result):
+        after = record_no_effect(known, seen.request.id)
+    else:
+        after = record_response(known, seen.request.id, result, apply_request, _can_linearize_later)
+    if not after.configurations:
+        states = sorted({describe_store(c.state) for c in known.configurations})
+        yield f"{seen.sentence()}; possible were only: {'; '.join(states)}"
+        return None
+    return LinearizabilityState(
+        after, asked.executed.discard(seen.request.id), asked.given_up, asked.own_index
+    )
+
+
+KeysByRevision = FrozenMap[int, FrozenMap[str, KeyValue]]
+
+
+@ghost(
+    "etcd",
+    start=lambda world: FrozenMap(
+        {initial_key_space(world).revision: initial_key_space(world).keys}
+    ),
+    sees=(Executed,),
+)
+def past_states(
+    past: KeysByRevision, before: EtcdWorld, seen: Executed, after: EtcdWorld
+) -> KeysByRevision:
+    """All keys as they once were together, by revision."""
+    store = seen.store
+    return past if store.revision in past else past.set(store.revision, store.keys)
+
+
+@history(
+    "etcd",
+    source="etcd KV API guarantees: serializable reads",
+    sees=(Returned,),
+    ghosts=(past_states,),
+)
+def serializable_reads_see_a_past_state(
+    nothing: None, seen: Returned, past: KeysByRevision
+) -> Generator[str, None, None]:
+    """A serializable read may be stale, but finds all keys as they once were together."""
+    if seen.request.is_serializable and not was_rejected_early(seen.result):
+        keys = past.get(seen.result.revision)
+        if keys is None or seen.result != _expected_read_reply(seen, keys):
+            yield f"{seen.sentence()}: the store was never like that"
+
+
+def _expected_read_reply(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
+    """What the request would have found among these keys."""
+    there = KeySpace(seen.result.revision, keys)
+    return apply_request(there, seen.request.request)[1]
+
+
+@history(
+    "etcd",
+    source="etcd documentation: serializable reads",
+    start=FrozenMap(),
+    sees=(Restarted, Returned),
+)
+def serializable_reads_never_go_back(
+    shown: FrozenMap[MemberId, int], seen: Restarted | Returned
+) -> Generator[str, None, FrozenMap[MemberId, int]]:
+    """While a server runs, a serializable read shows no older state than one before it did."""
+    if isinstance(seen, Restarted):
+        return shown.discard(seen.member)
+    if seen.request.is_serializable and not was_rejected_early(seen.result):
+        before = shown.get(seen.server, 0)
+        if seen.result.revision < before:
+            yield f"{seen.sentence()}, after server {seen.server} has shown revision {before}"
+        return shown.set(seen.server, max(before, seen.result.revision))
+    return shown
+
+
+@history(
+    "etcd",
+    source="etcd documentation: serializable reads may be stale",
+    start=1,
+    anomaly="E18",
+    sees=(Returned,),
+)
+def serializable_reads_are_fresh(answered_upto: int, seen: Returned) -> Generator[str, None, int]:
+    """A serializable read shows all writes that were answered before. Not so in etcd."""
+    if seen.request.is_serializable and 0 < seen.result.revision < answered_upto:
+        yield f"{seen.sentence()}, after a client was told of revision {answered_upto}"
+    return max(answered_upto, seen.result.revision)

@@ -1,0 +1,173 @@
+"""What one request does beside keys and leases' lives, and when it is let through at all.
+
+Rules of this file: each is asked of one step, with the store that the request has met. Nothing here
+asks the model's alarms or permissions. Sources: etcd documentation, "Maintenance", "Role-based
+access control", "Lease API".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.etcd.consistency import was_rejected_early
+from wavetank.invariants.etcd.rights import find_auth_mismatches
+from wavetank.invariants.etcd.specification import SPECIFIED_REQUESTS, is_in_range
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.raft.quorums import voters_in
+from wavetank.model.etcd.auth import ROOT
+from wavetank.model.etcd.auth_requests import AuthRequest, Permission
+from wavetank.model.etcd.call import ITSELF, Call
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.errors import CORRUPT_CLUSTER, INVALID_TOKEN, NO_SPACE, PERMISSION_DENIED
+from wavetank.model.etcd.lease_requests import (
+    LeaseCheckpoint,
+    LeaseGrant,
+    LeaseKeepAlive,
+    LeaseRevoke,
+)
+from wavetank.model.etcd.maintenance_requests import NOSPACE, Alarm
+from wavetank.model.etcd.member_requests import MemberChange
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.observed import Executed, Returned, reply_sentence
+from wavetank.model.etcd.requests import (
+    Compact,
+    Compare,
+    DeleteRange,
+    Operation,
+    Put,
+    Range,
+    Refused,
+    Request,
+    Txn,
+)
+from wavetank.model.raft.node import ReadOnly
+from wavetank.model.world import Action
+
+_STORE_ERRORS = (NO_SPACE, CORRUPT_CLUSTER, PERMISSION_DENIED, INVALID_TOKEN)
+"""Refusals for what a store holds; a server has others before it looks there."""
+
+
+def _store_before_request(
+    seen: Executed | Returned, before: EtcdWorld, after: EtcdWorld
+) -> Store | None:
+    """The store that an entry or a read has met; None where the step has done more than that."""
+    was = before.server(seen.server)
+    if was is None or was.received:
+        return None
+    if isinstance(seen, Executed):
+        return was.store if was.applied + 1 == seen.index else None
+    now = after.server(seen.server)
+    return was.store if now and now.store is was.store and seen.request.is_read else None
+
+
+@transition("etcd", source="etcd API: Alarm, LeaseCheckpoint, LeaseKeepAlive", sees=(Executed,))
+def a_request_changes_just_what_it_names(
+    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
+) -> Iterator[str]:
+    """Alarms, checkpoints, users and members change by the requests for that, one by one."""
+    for seen in observed:
+        old, new = _store_before_request(seen, before, after), seen.store
+        if old is None:
+            continue
+        done = None if isinstance(seen.result, Refused) else seen.request.request
+        alarms = {*old.alarms}
+        if isinstance(done, Alarm) and done.kind and done.action != "get":
+            (alarms.add if done.action == "activate" else alarms.discard)((done.member, done.kind))
+        if alarms != {*new.alarms}:
+            yield f"{seen.sentence()}: its alarms are {[*new.alarms]}, not {sorted(alarms)}"
+        for number, lease in new.leases.items():
+            due = old.leases[number].remaining_ttl if number in old.leases else 0
+            if isinstance(done, LeaseCheckpoint | LeaseKeepAlive) and done.id == number:
+                due = done.remaining_ttl if isinstance(done, LeaseCheckpoint) else 0
+            if (noted := lease.remaining_ttl) != due:
+                yield f"{seen.sentence()}: the checkpoint of lease {number} is {noted}, not {due}"
+        if new.auth is not old.auth or isinstance(done, AuthRequest):
+            yield from (
+                f"{seen.sentence()}: {w}" for w in find_auth_mismatches(old.auth, done, new.auth)
+            )
+        if new.membership != old.membership and not isinstance(done, MemberChange):
+            yield f"{seen.sentence()}: its members change, which nobody has asked for"
+
+
+def _flatten_request(request: Request) -> Iterator[Request | Compare]:
+    """A request, or all that a transaction compares and may do, in whichever branch."""
+    if isinstance(request, Txn):
+        yield from request.compares
+        for each in (*request.success, *request.failure):
+            yield from _flatten_request(each)
+    else:
+        yield request
+
+
+def _is_granted(granted: list[Permission], key: str, range_end: str = "") -> bool:
+    """A gap in the range would begin at its first key, or where a permission ends."""
+    ends = [each.range_end or f"{each.key}\0" for each in granted]
+    edges = [key, *(end for end in ends if is_in_range(end, key, range_end))]
+    return all(any(is_in_range(edge, p.key, p.range_end) for p in granted) for edge in edges)
+
+
+def _is_permitted(store: Store, roles: tuple[str, ...], part: Request | Compare) -> bool:
+    granted = [each for role in roles for each in store.auth.roles.get(role, ())]
+    reads, writes = ([p for p in granted if p.kind != other] for other in ("write", "read"))
+    match part:
+        case Put(lease=lease) | LeaseRevoke(lease) if lease:
+            held = [key for key, kv in store.keys.items() if kv.lease == lease]
+            if not all(_is_granted(writes, key) for key in held):
+                return False
+    if isinstance(part, Put | DeleteRange):
+        keys = part.key, getattr(part, "range_end", "")
+        return _is_granted(writes, *keys) and (not part.prev_kv or _is_granted(reads, *keys))
+    return not isinstance(part, Range | Compare) or _is_granted(reads, part.key, part.range_end)
+
+
+def _expected_error(store: Store, call: Call) -> str | None:
+    """The error that is due, "" for none; None where that is left open."""
+    auth, parts = store.auth, list(_flatten_request(call.request))
+    if any(kind != NOSPACE for _, kind in store.alarms):
+        writes = Put | DeleteRange | Compact | LeaseGrant | LeaseRevoke
+        return CORRUPT_CLUSTER if any(isinstance(each, writes) for each in parts) else None
+    if store.alarms and any(isinstance(each, Put | LeaseGrant) for each in parts):
+        return NO_SPACE
+    if not auth.enabled or call.client == ITSELF:
+        return ""
+    if call.user not in auth.sessions:
+        return INVALID_TOKEN if call.user and isinstance(call.request, Operation) else None
+    roles = auth.users.get(call.user, ())
+    may = ROOT in roles or all(_is_permitted(store, roles, each) for each in parts)
+    return "" if may else PERMISSION_DENIED
+
+
+@transition("etcd", source="etcd apply_auth.go; space quota", sees=(Executed, Returned))
+def just_what_is_forbidden_is_refused(
+    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed | Returned, ...]
+) -> Iterator[str]:
+    """A request is refused just if any part of it, taken or not, lacks space or leave."""
+    for seen in observed:
+        store, call = _store_before_request(seen, before, after), seen.request
+        if store is None or not (store.alarms or store.auth.enabled):
+            continue
+        due = _expected_error(store, call) if isinstance(call.request, SPECIFIED_REQUESTS) else None
+        told = getattr(seen.result, "error", "") if was_rejected_early(seen.result) else ""
+        if due not in (None, told) and told in ("", *_STORE_ERRORS):
+            yield (
+                f"server {seen.server} says to {call.request.sentence()} of {call.client}: "
+                f"{reply_sentence(seen.result)}; due is {due or 'that it is let through'}"
+            )
+
+
+@transition("etcd", source="etcd KV API guarantees; etcd issue 15247", sees=(Returned,))
+def no_server_answers_for_a_quorum_alone(
+    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Returned, ...]
+) -> Iterator[str]:
+    """Of keys and leases one of several voters tells nothing at once but what may be stale."""
+    for seen in observed:
+        call = seen.request
+        if call.id in before.client(call.client).calls or not isinstance(
+            call.request, SPECIFIED_REQUESTS
+        ):
+            continue
+        node = before.group.node(seen.server)
+        if node is None or call.is_serializable or was_rejected_early(seen.result):
+            continue
+        if node.config.read_only is ReadOnly.SAFE and len(voters_in(node.configuration)) > 1:
+            yield f"{seen.sentence()}, by server {seen.server}, which has heard nobody since"

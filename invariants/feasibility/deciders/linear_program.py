@@ -1,0 +1,53 @@
+"""HiGHS, for linear programs. It computes in floating point: it proposes, and proves nothing."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deciders.constraints import Array
+
+
+class LinearProgram:
+    """The least cost of columns from 0 up, with each row between ``lower`` and ``upper``."""
+
+    def __init__(self, lower: Array, upper: Array, **options: Any) -> None:
+        import highspy
+
+        self.highs: Any = highspy.Highs()
+        for name, value in {"output_flag": False, "threads": 1, **options}.items():
+            self.highs.setOptionValue(name, value)
+        none = np.zeros(0, np.int32)
+        self.highs.addRows(len(lower), lower * 1.0, upper * 1.0, 0, none, none, none * 1.0)
+
+    def add(
+        self, costs: Array, columns: Array, rows: Array, values: Array, most: Any = np.inf
+    ) -> None:
+        """More columns, numbered from 0, by their entries; each is at ``most`` so much."""
+        order, none = np.argsort(columns, kind="stable"), np.zeros(len(costs))
+        starts = np.searchsorted(columns[order], np.arange(len(costs))).astype(np.int32)
+        entries = rows[order].astype(np.int32), values[order] * 1.0
+        self.highs.addCols(len(costs), costs * 1.0, none, none + most, len(rows), starts, *entries)
+
+    def solve(self, left: TimeLeft) -> tuple[Array, Array]:
+        """The value of each column and the price of each row. Raises ``OutOfTime``."""
+        solution = self._run(left)
+        if left() <= 0 or not solution.dual_valid:
+            raise OutOfTime
+        return np.array(solution.col_value), np.array(solution.row_dual)
+
+    def solve_whole(self, left: TimeLeft) -> Array | None:
+        """Whole values of the columns, None where none were found. Raises ``OutOfTime``."""
+        size = self.highs.getNumCol()
+        every = np.arange(size, dtype=np.int32)
+        self.highs.changeColsIntegrality(size, every, np.ones(size, np.uint8))
+        solution = self._run(left)
+        return np.rint(solution.col_value).astype(np.int64) if solution.value_valid else None
+
+    def _run(self, left: TimeLeft) -> Any:
+        check_deadline(left)
+        self.highs.setOptionValue("time_limit", self.highs.getRunTime() + max(left(), 0.001))
+        self.highs.run()
+        return self.highs.getSolution()

@@ -1,0 +1,118 @@
+"""All nodes at once: their domains, and which of them a selector or a toleration lets in."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable
+
+import numpy as np
+
+from wavetank.invariants.feasibility.deciders.constraints import Array, Topology
+from wavetank.invariants.feasibility.messages import format_node_names
+from wavetank.invariants.feasibility.problem import (
+    PlacementProblem,
+    node_terms_of,
+    taints_of,
+    topology_domain,
+)
+from wavetank.invariants.feasibility.volumes import VolumeAffinity
+from wavetank.invariants.selection import find_untolerated_taint, selector_matches
+from wavetank.model.api.pod import PodSpec
+from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Requirement, Taint
+
+
+class NodeMasks:
+    """The nodes of a problem. A set of them is a mask, which nobody changes."""
+
+    def __init__(self, problem: PlacementProblem) -> None:
+        self.problem = problem
+        self.all: Array = np.ones(len(problem.nodes), bool)
+        self._topologies: dict[Hashable, Topology] = {}
+        self._tolerated: dict[Hashable, Array] = {}
+        self._reached: dict[VolumeAffinity, Array] = {(): self.all}
+        self._by_value: dict[str | None, dict[str | None, list[int]]] = {}
+        tainted: dict[Taint, list[int]] = defaultdict(list)
+        for n, room in enumerate(problem.nodes):
+            for taint in taints_of(room.node):
+                tainted[Taint(taint.key, taint.value, taint.effect)].append(n)
+        self._untainted = {taint: ~self.mask(nodes) for taint, nodes in tainted.items()}
+
+    def mask(self, nodes: Iterable[int]) -> Array:
+        """The set of these."""
+        found = ~self.all
+        found[list(nodes)] = True
+        return found
+
+    def but(self, allowed: Array) -> str:
+        """In words, those that are not in the set."""
+        return format_node_names(self.problem, np.flatnonzero(~allowed))
+
+    def topology(self, key: str, among: Array | None = None) -> Topology:
+        """The domains of a label, of all nodes or of some."""
+        among = self.all if among is None else among
+        same = key, among.tobytes()
+        if same not in self._topologies:
+            pairs = zip(self.problem.nodes, among.tolist(), strict=True)
+            values = [topology_domain(room.node, key) if counts else None for room, counts in pairs]
+            known = dict.fromkeys(value for value in values if value is not None)
+            number: dict[str | None, int] = {value: d for d, value in enumerate(known)}
+            of = np.array([number.get(value, len(number)) for value in values], np.int64)
+            self._topologies[same] = Topology(of, len(number))
+        return self._topologies[same]
+
+    def labelled(self, keys: Iterable[str]) -> Array:
+        """Those that have all of these labels."""
+        found = self.all
+        for topology in map(self.topology, keys):
+            found = found & (topology.of < topology.size)
+        return found
+
+    def untolerated(self, spec: PodSpec) -> list[tuple[Taint, Array]]:
+        """Each taint that keeps the pod off, with the nodes that do not have it."""
+        pairs = self._untainted.items()
+        return [pair for pair in pairs if find_untolerated_taint(pair[:1], spec.tolerations)]
+
+    def tolerated(self, spec: PodSpec) -> Array:
+        """Those whose own taints the pod stands; a cordon without its taint does not count."""
+        stood = spec.tolerations
+        if stood not in self._tolerated:
+            taints = (room.node.spec.taints for room in self.problem.nodes)
+            self._tolerated[stood] = np.array(
+                [not find_untolerated_taint(t, stood) for t in taints], bool
+            )
+        return self._tolerated[stood]
+
+    def wanted(self, spec: PodSpec) -> Array:
+        """Those that node selector and required node affinity let the pod onto."""
+        labels = tuple(Requirement(k, "In", (v,)) for k, v in spec.node_selector.items())
+        both = ((NodeSelectorTerm(labels),) if labels else None, node_terms_of(spec))
+        return self.reached(tuple(each for each in both if each is not None))
+
+    def reached(self, reach: VolumeAffinity) -> Array:
+        """Those that match a term of each."""
+        if reach not in self._reached:
+            found = self.all
+            for terms in reach:
+                found = found & np.any([~self.all, *map(self._matching, terms)], axis=0)
+            self._reached[reach] = found
+        return self._reached[reach]
+
+    def _matching(self, term: NodeSelectorTerm) -> Array:
+        masks = [self._meeting(each, each.key) for each in term.match_expressions]
+        masks += [self._meeting(each, None) for each in term.match_fields]
+        return np.asarray(np.all(masks, axis=0)) if masks else ~self.all
+
+    def _meeting(self, requirement: Requirement, key: str | None) -> Array:
+        """By the value of the label ``key``, or for None by name."""
+        if key not in self._by_value:
+            self._by_value[key] = defaultdict(list)
+            for n, room in enumerate(self.problem.nodes):
+                value = room.name if key is None else room.node.metadata.labels.get(key)
+                self._by_value[key][value].append(n)
+        by_value, selector = self._by_value[key], LabelSelector(match_expressions=(requirement,))
+        return self.mask(
+            n
+            for value in (requirement.values if requirement.operator == "In" else by_value)
+            if selector_matches(selector, {} if value is None else {requirement.key: value})
+            for n in by_value.get(value, ())
+        )

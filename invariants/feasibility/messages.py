@@ -1,0 +1,47 @@
+"""Reasons against a placement, in the words of somebody who wrote the manifests."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from itertools import islice
+
+from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
+from wavetank.invariants.plurals import format_count
+from wavetank.model.api.quantity import format_amount
+
+
+def format_demand(group: PodGroup) -> str:
+    """``3 pods of Deployment web, requesting cpu 40 each, must be placed``."""
+    asked = ", ".join(
+        f"{name} {format_amount(name, amount)}"
+        for name, amount in group.requests.items()
+        if name != "pods"
+    )
+    each = " each" if group.count > 1 else ""
+    requesting = f", requesting {asked}{each}," if asked else ""
+    return f"{format_count(group.count, 'pod')} of {group.name}{requesting} must be placed"
+
+
+def format_capacity(resource: str, free: Sequence[int]) -> str:
+    """``free cpu: 12 in all on 3 nodes, at most 4 on one``."""
+    total, most = sum(free), max(free, default=0)
+    in_all = format_amount(resource, total)
+    return (
+        f"free {resource}: {in_all} in all on {format_count(len(free), 'node')}, "
+        f"at most {format_amount(resource, most)} on one"
+    )
+
+
+def format_names(names: Sequence[str], more: str = "more") -> str:
+    """Up to four by name, else three and how many more."""
+    if len(names) > 4:
+        return f"{', '.join(names[:3])} and {len(names) - 3:,} {more}"
+    return ", ".join(names)
+
+
+def format_node_names(problem: PlacementProblem, nodes: Collection[int]) -> str:
+    """The nodes in words: up to four by name."""
+    if len(nodes) == len(problem.nodes) > 1:
+        return f"any of the {len(nodes):,} nodes"
+    first = [problem.nodes[n].name for n in islice(nodes, 4)]
+    return format_names(first + [""] * (len(nodes) - len(first)), "more nodes")

@@ -1,0 +1,128 @@
+"""Pods that come and go one at a time, and the search for an order that gets to the end.
+
+Drains, rollouts and preemption differ in who may leave when; all are searched alike, on the
+checker. A placement that is known is tried first, so that most searches never turn back.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Generator, Iterable, Iterator
+from itertools import chain
+
+from attrs import evolve
+
+from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline
+from wavetank.invariants.feasibility.placement_checker import PlacementChecker
+from wavetank.invariants.feasibility.problem import PodGroup
+from wavetank.invariants.feasibility.results import Infeasible, PlacementStep
+from wavetank.invariants.feasibility.search import find_order
+from wavetank.invariants.feasibility.solve import decide_feasibility
+from wavetank.invariants.feasibility.transforms import apply_steps
+from wavetank.invariants.plurals import format_count
+
+Move = tuple[PlacementStep, ...]
+
+
+class OrderSearch:
+    """A search. ``waiting``: pods to be placed, by group. ``hints``: steps to be tried first."""
+
+    def __init__(
+        self,
+        placing: PlacementChecker,
+        waiting: Iterable[PodGroup],
+        hints: Iterable[PlacementStep],
+        left: TimeLeft,
+    ) -> None:
+        self.placing, self.left = placing, left
+        self.names, self.at = list(placing.rooms), 0
+        self.waiting: Counter[PodGroup] = Counter()
+        for group in waiting:
+            self.wait(group, group.count)
+        self.hints: dict[PodGroup, Counter[str]] = defaultdict(Counter)
+        self._kinds: dict[PodGroup, PodGroup] = {}
+        for step in hints:
+            self._hints_of(step.group)[step.node] += step.count
+        self.path: list[PlacementStep] = []
+        self.stuck: tuple[tuple[PlacementStep, ...], PodGroup] | None = None
+
+    def moves(self) -> Iterator[Move]:
+        """What may happen next; here, that a waiting pod comes."""
+        for group in list(self.waiting):
+            yield from self.arrivals(group)
+
+    def note(self, step: PlacementStep, sign: int) -> None:
+        """The step is taken (1) or taken back (-1)."""
+        if step.count > 0:
+            self.wait(step.group, -sign)
+
+    def is_done(self) -> bool:
+        """Whether the end is reached."""
+        return not self.waiting
+
+    def wait(self, group: PodGroup, pods: int) -> None:
+        """So many more pods of the group wait."""
+        self.waiting[group] += pods
+        if not self.waiting[group]:
+            del self.waiting[group]
+
+    def nodes_for(self, group: PodGroup) -> Iterator[str]:
+        """All nodes: those of the hints, then from where the last pod went."""
+        check_deadline(self.left)
+        hints, first = self._hints_of(group), self.at
+        yield from (name for name, pods in hints.items() if pods > 0)
+        for at in chain(range(first, len(self.names)), range(first)):
+            if hints[self.names[at]] <= 0:
+                self.at = at
+                yield self.names[at]
+
+    def arrivals(self, group: PodGroup, nodes: Iterable[str] | None = None) -> Iterator[Move]:
+        """A pod of the group on each node that lets it in now."""
+        for name in self.nodes_for(group) if nodes is None else nodes:
+            if self.placing.objection(group, name) is None:
+                yield (PlacementStep(group, name),)
+        if self.stuck is None or len(self.path) > len(self.stuck[0]):
+            self.stuck = tuple(self.path), group
+
+    def search(self) -> tuple[PlacementStep, ...] | None:
+        """Steps to the end, None where there are none. Raises ``OutOfTime``.
+
+        The checker is left as it was found.
+        """
+        found = find_order(self._made, self.is_done, self.left)
+        return None if found is None else tuple(chain(*found))
+
+    def dead_end(self, rule: str, left: TimeLeft) -> Infeasible:
+        """Why the order that came furthest goes no further; ``rule``: who may leave when."""
+        assert self.stuck is not None
+        steps, group = self.stuck
+        answer = decide_feasibility(
+            apply_steps(self.placing.problem, steps, [evolve(group, count=1)]), left=left
+        )
+        reasons = answer.reasons if isinstance(answer, Infeasible) else ()
+        summary = (
+            f"every order was tried; the longest ends after {format_count(len(steps), 'step')}"
+        )
+        return Infeasible((rule, *reasons), summary=summary, by="search")
+
+    def _hints_of(self, group: PodGroup) -> Counter[str]:
+        if group not in self._kinds:
+            self._kinds[group] = evolve(group, name="", count=0)
+        return self.hints[self._kinds[group]]
+
+    def _made(self) -> Generator[Move]:
+        for move in self.moves():
+            self._take(move, 1)
+            self.path += move
+            try:
+                yield move
+            finally:
+                del self.path[-len(move) :]
+                self._take(move[::-1], -1)
+
+    def _take(self, move: Move, sign: int) -> None:
+        for step in move:
+            self.placing.place(step.group, step.node, sign * step.count)
+            self.note(step, sign)
+            if step.count > 0 and step.node in (hints := self._hints_of(step.group)):
+                hints[step.node] -= sign

@@ -1,0 +1,348 @@
+"""The independent checker: is each pod let in when it comes? Plain Python, no solver.
+
+It asks of each pod what the scheduler's filters would ask, and of those already there whether they
+stand it. It knows nothing of the numbers that the deciders work on. Counts are kept as pods come
+and go, so that a question costs the same among ten pods as among 150,000.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from attrs import define, field
+
+from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline, no_deadline
+from wavetank.invariants.feasibility.problem import (
+    HostPort,
+    Label,
+    NodeCapacity,
+    PlacementProblem,
+    PodGroup,
+    anti_affinity_of,
+    counts_for_spread,
+    find_blocking_taint,
+    index_labels,
+    is_spread_node,
+    node_terms_of,
+    selector_allows,
+    term_matches,
+    topology_domain,
+)
+from wavetank.invariants.feasibility.results import PlacementStep
+from wavetank.invariants.feasibility.volumes import Claim, Volume, matches_volume_affinity
+from wavetank.model.api.affinity import PodAffinityTerm
+from wavetank.model.api.pod import TopologySpreadConstraint
+from wavetank.model.api.selectors import LabelSelector
+
+
+def _add_count(counts: dict[Any, int], key: Hashable, count: int) -> None:
+    """What comes to 0 is taken out."""
+    counts[key] = now = counts.get(key, 0) + count
+    if not now:
+        del counts[key]
+
+
+@define(eq=False)
+class TopologyDomains:
+    """The value of the label ``key`` ``of`` each node that counts; how many ``nodes`` have each."""
+
+    key: str
+    of: Mapping[str, str]
+    nodes: dict[str, int]
+
+
+@define(eq=False)
+class DomainCounter:
+    """By domain: the ``number`` of pods that a rule ``counts``, and of pods that ``repel`` them.
+
+    ``levels``: how many domains have each number above 0.
+    """
+
+    domains: TopologyDomains
+    counts: Callable[[PodGroup], bool]
+    number: dict[str, int] = field(factory=dict)
+    repel: dict[str, int] = field(factory=dict)
+    levels: dict[int, int] = field(factory=dict)
+
+    def add(self, node: str, count: int) -> None:
+        """So many more pods that count are on the node."""
+        value = self.domains.of.get(node)
+        if value is not None:
+            before = self.number.get(value, 0)
+            _add_count(self.number, value, count)
+            if before:
+                _add_count(self.levels, before, -1)
+            if before + count:
+                _add_count(self.levels, before + count, 1)
+
+    def least(self, min_domains: int | None) -> int:
+        """The number in the emptiest domain; 0 while there are too few domains."""
+        is_full = len(self.number) == len(self.domains.nodes) >= (min_domains or 1)
+        return min(self.levels) if is_full else 0
+
+
+@define(eq=False)
+class GroupState:
+    """The pods of a ``group``: ``where`` they are, who counts them, and their own rules."""
+
+    group: PodGroup
+    where: dict[str, int] = field(factory=dict)
+    counted_by: list[DomainCounter] = field(factory=list)
+    apart: list[DomainCounter] = field(factory=list)
+    near: list[DomainCounter] = field(factory=list)
+    spread: list[tuple[TopologySpreadConstraint, DomainCounter]] = field(factory=list)
+
+
+class PlacementChecker:
+    """Nodes to which pods come, and from which they go. Raises ``OutOfTime`` when it is made."""
+
+    def __init__(self, problem: PlacementProblem, left: TimeLeft = no_deadline) -> None:
+        self.problem = problem
+        self.rooms = {room.name: room for room in problem.nodes}
+        self.free = {room.name: dict(room.free.items()) for room in problem.nodes}
+        self.gone: set[str] = set()
+        self._pods: dict[PodGroup, GroupState] = {}
+        self._domains: dict[Hashable, TopologyDomains] = {}
+        self._tallies: dict[Hashable, DomainCounter] = {}
+        self._pods_with: dict[Label | None, list[GroupState]] = defaultdict(list)
+        self._tallies_of: dict[Label | None, list[DomainCounter]] = defaultdict(list)
+        self._ports: dict[str, dict[HostPort, int]] = defaultdict(dict)
+        self._attached: dict[tuple[str, str], dict[Claim, int]] = defaultdict(dict)
+        self._users: dict[Claim, int] = {}
+        self._bound: dict[tuple[Claim, str], list[Volume]] = defaultdict(list)
+        self._taken: set[Volume] = set()
+        for name, room in self.rooms.items():
+            check_deadline(left)
+            for pod in room.running:
+                self._count(self.pods(pod.group), name, 1)
+
+    def pods(self, group: PodGroup) -> GroupState:
+        """What is known of the pods of a group."""
+        found = self._pods.get(group)
+        if found is None:
+            found = self._pods[group] = GroupState(group)
+            for label in (None, *group.labels.items()):
+                self._pods_with[label].append(found)
+                found.counted_by += [t for t in self._tallies_of[label] if t.counts(group)]
+            space, terms = group.namespace, self.problem.terms(group)
+            found.apart = [self._of_terms((t,), t, space) for t in anti_affinity_of(group.spec)]
+            found.near = [self._of_terms(terms, term, space) for term in terms]
+            found.spread = [(s, self._of_spread(s, group)) for s in self.problem.spreads(group)]
+        return found
+
+    def selected(self, selector: LabelSelector | None) -> list[GroupState]:
+        """The pods that the selector may select, and few others."""
+        return [pods for label in index_labels(selector) for pods in self._pods_with[label]]
+
+    def _of_terms(
+        self, terms: tuple[PodAffinityTerm, ...], term: PodAffinityTerm, space: str
+    ) -> DomainCounter:
+        """The pods that all of the terms are about, in the domains of one of them."""
+        return self._tally(
+            (terms, space),
+            self._over(term.topology_key, None, lambda room: True),
+            term.label_selector,
+            lambda other: all(term_matches(t, space, other.namespace, other.labels) for t in terms),
+        )
+
+    def _of_spread(self, spread: TopologySpreadConstraint, group: PodGroup) -> DomainCounter:
+        spec, keys = group.spec, tuple(each.topology_key for each in self.problem.spreads(group))
+        wanted = spread.node_affinity_policy == "Honor" and (
+            spec.node_selector,
+            node_terms_of(spec),
+        )
+        stood = spread.node_taints_policy == "Honor" and spec.tolerations
+
+        def has_a_say(room: NodeCapacity) -> bool:
+            keyed = all(topology_domain(room.node, key) is not None for key in keys)
+            return keyed and is_spread_node(spread, group, room.node)
+
+        return self._tally(
+            (spread, group.namespace, tuple(map(group.labels.get, spread.match_label_keys))),
+            self._over(spread.topology_key, (keys, wanted, stood), has_a_say),
+            spread.label_selector,
+            lambda it: (
+                not it.stopping and counts_for_spread(spread, it.namespace, it.labels, group)
+            ),
+        )
+
+    def _over(
+        self, key: str, same: Hashable, counts: Callable[[NodeCapacity], bool]
+    ) -> TopologyDomains:
+        if (key, same) not in self._domains:
+            of = {
+                name: value
+                for name, room in self.rooms.items()
+                if (value := topology_domain(room.node, key)) is not None and counts(room)
+            }
+            nodes = Counter(value for name, value in of.items() if name not in self.gone)
+            self._domains[key, same] = TopologyDomains(key, of, nodes)
+        return self._domains[key, same]
+
+    def _tally(
+        self,
+        same: Hashable,
+        domains: TopologyDomains,
+        selector: LabelSelector | None,
+        counts: Callable[[PodGroup], bool],
+    ) -> DomainCounter:
+        found = self._tallies.get((same, domains))
+        if found is None:
+            found = self._tallies[same, domains] = DomainCounter(domains, counts)
+            for label in index_labels(selector):
+                self._tallies_of[label].append(found)
+                for pods in self._pods_with[label]:
+                    if counts(pods.group):
+                        pods.counted_by.append(found)
+                        for name, count in pods.where.items():
+                            found.add(name, count)
+        return found
+
+    # -- the filters ------------------------------------------------------------------------------
+
+    def objection(self, group: PodGroup, name: str) -> str | None:
+        """Why one more pod of the group may not go to the node; None when it may."""
+        return self.objection_of_node(group, name) or self._of_spreads(self.pods(group), name)
+
+    def objection_of_node(self, group: PodGroup, name: str, count: int = 1) -> str | None:
+        """The same for all but topology spread; of resources for ``count`` pods."""
+        room = self.rooms.get(name)
+        if room is None or name in self.gone:
+            return f"there is no node {name}"
+        free, spec = self.free[name], group.spec
+        for resource, amount in group.requests.items():
+            if amount * count > free.get(resource, 0):
+                return f"{name} has not enough {resource} for {group.name}"
+        taint = find_blocking_taint(group, room.node)
+        if taint is not None:
+            return f"{group.name} does not tolerate the taint {taint.key} of {name}"
+        if spec.node_name not in ("", name):
+            return f"{group.name} names the node {spec.node_name}"
+        if (spec.node_selector or spec.affinity) and not selector_allows(group, room.node):
+            return f"{name} does not match the node selector or affinity of {group.name}"
+        for port in self.problem.ports(group):
+            if any(map(port.clashes, self._ports[name])):
+                return f"host port {port.sentence()} of {name} is taken"
+        of_claims = self._of_claims(group, room) if group.claims else None
+        return of_claims or self._of_affinity(self.pods(group), name)
+
+    def _of_affinity(self, pods: GroupState, name: str) -> str | None:
+        for tallies, is_own in ((pods.apart, True), (pods.counted_by, False)):
+            for tally in tallies:
+                key, value = tally.domains.key, tally.domains.of.get(name)
+                if value in (tally.number if is_own else tally.repel):
+                    return f"anti-affinity keeps {pods.group.name} out of {key}={value}"
+        if not pods.near or all(each.domains.of.get(name) in each.number for each in pods.near):
+            return None
+        is_first = all(
+            name in each.domains.of and not each.number and each in pods.counted_by
+            for each in pods.near
+        )
+        return None if is_first else f"no pod near {name} that {pods.group.name} must be near to"
+
+    def _of_spreads(self, pods: GroupState, name: str) -> str | None:
+        for spread, tally in pods.spread:
+            value = tally.domains.of.get(name)
+            if value is None:
+                return f"{name} lacks a label over which {pods.group.name} is spread"
+            here = tally.number.get(value, 0) + (tally in pods.counted_by)
+            if here - tally.least(spread.min_domains) > spread.max_skew:
+                return f"too many pods of {pods.group.name} in {spread.topology_key}={value}"
+        return None
+
+    def _of_claims(self, group: PodGroup, room: NodeCapacity) -> str | None:
+        for claim in group.claims:
+            if claim.refusal:
+                return f"claim {claim.key} {claim.refusal}"
+            if claim.one_pod and claim in self._users:
+                return f"claim {claim.key} is for one pod, and another has it"
+            ways = (claim.reach, *(each.reach for each in self._bound.get((claim, ""), ())))
+            if not all(matches_volume_affinity(each, room.node) for each in ways):
+                return f"{room.name} cannot have the volume of claim {claim.key}"
+        for claim, volume in self._choose(group, room):
+            if volume is None:
+                return f"{room.name} has no free volume for claim {claim.key}"
+        for driver, most in room.attachable.items():
+            there = self._attached[room.name, driver]
+            more = sum(c.driver == driver and (c.each or c not in there) for c in group.claims)
+            if more and more + sum(n if c.each else 1 for c, n in there.items()) > most:
+                return f"{room.name} can attach no more volumes of {driver}"
+        return None
+
+    def _choose(self, group: PodGroup, room: NodeCapacity) -> Iterator[tuple[Claim, Volume | None]]:
+        """For each claim that still needs one, the smallest volume that is left for the node."""
+        chosen: list[Volume | None] = []
+        for claim in sorted(group.claims, key=lambda claim: len(claim.choices or ())):
+            if claim.choices is not None and (claim.each or claim not in self._users):
+                left = (v for v in claim.choices if v not in self._taken and v not in chosen)
+                chosen.append(
+                    next((v for v in left if matches_volume_affinity(v.reach, room.node)), None)
+                )
+                yield claim, chosen[-1]
+
+    # -- coming and going -------------------------------------------------------------------------
+
+    def place(self, group: PodGroup, name: str, count: int = 1) -> None:
+        """Pods of the group come to the node, unasked; below 0 they leave it."""
+        free = self.free[name]
+        for resource, amount in group.requests.items():
+            free[resource] = free.get(resource, 0) - amount * count
+        for _ in range(count if group.claims else 0):
+            for claim, volume in self._choose(group, self.rooms[name]):
+                held = self._bound[claim, name if claim.each else ""]
+                if volume is not None and (claim.each or not held):
+                    held.append(volume)
+                    self._taken.add(volume)
+        self._count(self.pods(group), name, count)
+        for claim in group.claims * -count:
+            held = self._bound[claim, name if claim.each else ""]
+            if held and (claim.each or claim not in self._users):
+                self._taken.remove(held.pop())
+
+    def _count(self, pods: GroupState, name: str, count: int) -> None:
+        _add_count(pods.where, name, count)
+        for tally in pods.counted_by:
+            tally.add(name, count)
+        for tally in pods.apart:
+            if name in tally.domains.of:
+                _add_count(tally.repel, tally.domains.of[name], count)
+        for port in pods.group.ports:
+            _add_count(self._ports[name], port, count)
+        for claim in pods.group.claims:
+            _add_count(self._users, claim, count)
+            _add_count(self._attached[name, claim.driver], claim, count)
+
+    def set_gone(self, name: str, is_gone: bool) -> None:
+        """A node without pods is taken out of the cluster, or put back."""
+        (self.gone.add if is_gone else self.gone.remove)(name)
+        for domains in self._domains.values():
+            if name in domains.of:
+                _add_count(domains.nodes, domains.of[name], -1 if is_gone else 1)
+
+    def take(self, steps: Iterable[PlacementStep], left: TimeLeft = no_deadline) -> str | None:
+        """Takes the steps up to the first that is refused, and says why. Raises ``OutOfTime``.
+
+        Pods without a rule of their own come to a node all at once: a million cost as one does.
+        """
+        for step in steps:
+            check_deadline(left)
+            group, name, pods = step.group, step.node, self.pods(step.group)
+            if step.count < 0:
+                if pods.where.get(name, 0) < -step.count:
+                    return f"no pod of {group.name} is on {name}"
+                self.place(group, name, step.count)
+                continue
+            ruled = pods.apart or pods.spread or group.ports or group.claims
+            for count in (1,) * step.count if ruled else (step.count,):
+                wrong = self.objection_of_node(group, name, count) or self._of_spreads(pods, name)
+                if wrong is not None:
+                    return wrong
+                self.place(group, name, count)
+        return None
+
+    def undo(self, steps: Sequence[PlacementStep]) -> None:
+        """Takes back the steps that were taken last."""
+        for step in reversed(steps):
+            self.place(step.group, step.node, -step.count)

@@ -1,0 +1,130 @@
+"""Specifications that recorded histories are checked against: registers, texts, a whole store.
+
+Rules of this file: requests are tuples ``(kind, argument...)``, results what the client was told.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Sequence
+from typing import Any
+
+from wavetank.invariants.histories.offline import Operation, SearchHints, Specification
+from wavetank.model.frozen_map import FrozenMap
+
+
+def _apply_register(state: Any, request: Any) -> tuple[Any, Any]:
+    """``("read",)``, ``("write", v)``, ``("cas", old, new)``; a cas tells whether it was done."""
+    match request:
+        case ("read",):
+            return state, state
+        case ("write", value):
+            return value, True
+        case ("cas", old, new):
+            return (new, True) if state == old else (state, False)
+    raise ValueError(f"a register has no operation {request!r}")
+
+
+def _apply_text(state: Any, request: Any) -> tuple[Any, Any]:
+    """``("get",)``, ``("put", text)``, ``("append", text)``, for one key."""
+    match request:
+        case ("get",):
+            return state, state
+        case ("put", text):
+            return text, True
+        case ("append", text):
+            return state + text, True
+    raise ValueError(f"a text has no operation {request!r}")
+
+
+def _reads_unwritten_value(part: Sequence[Operation]) -> bool:
+    """Whether somebody has read, or compared with success, a value that nobody writes."""
+    written = {None, *(each.request[-1] for each in part if _is_write(each.request))}
+    answered = [each for each in part if each.returned is not None]
+    found = {each.result for each in answered if each.request[0] == "read"}
+    found |= {each.request[1] for each in answered if each.request[0] == "cas" and each.result}
+    return not found <= written
+
+
+def _is_write(request: Any) -> bool:
+    return request[0] not in ("read", "get")
+
+
+def _observed_state(operation: Operation) -> tuple[Hashable, ...]:
+    if not _is_write(operation.request):
+        return (operation.result,)
+    return (operation.request[1],) if operation.request[0] == "cas" and operation.result else ()
+
+
+def _written_state(operation: Operation) -> tuple[Hashable, ...]:
+    is_set = operation.request[0] in ("write", "put", "cas") and operation.result is not False
+    return (operation.request[-1],) if is_set else ()
+
+
+_OTHER_VALUE = ("any other value",)
+
+
+def _coarsened_histories(part: Sequence[Operation], stuck: int) -> Iterator[list[Operation]]:
+    """The history with all values taken for one, but a few that were found near ``stuck``.
+
+    Where each value is written once, two are enough to show what contradicts itself (Gibbons and
+    Korach, "Testing shared memories", 1997).
+    """
+    answered = (each for each in part if each.returned is not None)
+    near = sorted(answered, key=lambda each: abs((each.returned or 0) - stuck))
+    values = list(dict.fromkeys(value for each in near for value in _observed_state(each)))
+    for count, value in enumerate(values, 1):
+        for kept in (*([value, other] for other in values[:count]), values[:count]):
+            yield list(_merge_other_values({None, *kept}, part))
+
+
+def _merge_other_values(kept: set[Hashable], part: Sequence[Operation]) -> Iterator[Operation]:
+    for each in part:
+        kind, *values = each.request
+        if each.result is False and values and values[0] not in kept:
+            continue  # it has found something else, which may be any other value too
+        request = (kind, *(value if value in kept else _OTHER_VALUE for value in values))
+        result = _OTHER_VALUE if kind == "read" and each.result not in kept else each.result
+        yield Operation(each.client, each.called, each.returned, request, result, each.key)
+
+
+def _apply_transaction(state: FrozenMap[str, Any], request: Any) -> tuple[Any, Any]:
+    """``("txn", ("r", k), ("w", k, v), ("append", k, v), ...)``: what it has read, else True."""
+    found = []
+    for kind, key, *value in request[1:]:
+        if kind == "r":
+            found.append(state.get(key))
+        else:
+            state = state.set(key, value[0] if kind == "w" else (*(state.get(key) or ()), *value))
+    return state, tuple(found) or True
+
+
+REGISTER_SPEC = Specification(
+    None,
+    _apply_register,
+    _is_write,
+    _reads_unwritten_value,
+    SearchHints(
+        lambda each: each.result is False,
+        _observed_state,
+        _written_state,
+        coarser=_coarsened_histories,
+    ),
+)
+"""One register, absent (None) at first: read, write, compare-and-set."""
+
+TEXT_SPEC = Specification(
+    "",
+    _apply_text,
+    _is_write,
+    hints=SearchHints(
+        finds=_observed_state,
+        sets=_written_state,
+        grows_to=lambda text, later: later.startswith(text),
+    ),
+)
+"""Texts by key, all empty at first: get, put, append. Every key is a part of its own."""
+
+STORE_SPEC = Specification(
+    FrozenMap(), _apply_transaction, lambda request: any(part[0] != "r" for part in request[1:])
+)
+"""All keys together, none there at first: transactions that read, write and append."""

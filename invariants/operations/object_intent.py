@@ -1,0 +1,235 @@
+"""What people write an object for: a budget is to guard pods, a claim to get a volume.
+
+As in ``days.py``, none of it is promised by Kubernetes: the manifests decide. Rules of this file:
+each is asked by itself, in a small cluster that has just what it is about and has come to rest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import Invariant, eventually, transition
+from wavetank.invariants.operations.diagnosis import container_statuses_of, explain_missing_pods
+from wavetank.invariants.operations.rollouts_and_drains import (
+    describe_missing_pods,
+    long_running_workloads,
+)
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.selection import selector_matches
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
+from wavetank.model.api.batch import Job
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.api.workloads import Deployment
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.services.cluster_dns import CLUSTER_DNS, looked_up
+from wavetank.model.services.outcome import ANSWERED, Requested
+from wavetank.model.world import Action
+
+ROUNDS_PER_MINUTE = 6
+"""Rounds in which a small cluster does whatever it is going to do."""
+
+
+@eventually(
+    "operations", source="Kubernetes documentation: Pod Lifecycle", within=2 * ROUNDS_PER_MINUTE
+)
+def what_is_asked_for_runs(plane: ControlPlane) -> Iterator[str]:
+    """Every workload has its pods, paused or not, and no pod waits to be started."""
+    for owner in long_running_workloads(plane):
+        yield from describe_missing_pods(plane, owner)
+    for job in plane.objects(Job.kind):
+        if not (job.status.active or job.status.succeeded or job.status.failed):
+            yield f"Job {key_of(job)} gets no pod"
+    for pod in plane.objects(Pod.kind):
+        made_by = controller_of(pod)
+        if pod.status.phase == "Pending" and (made_by is None or made_by.kind == Job.kind):
+            yield f"Pod {key_of(pod)} is not started"
+            yield from explain_missing_pods(plane, (pod,))
+
+
+@transition("operations", source="Kubernetes documentation: Admission Control", sees=(Answered,))
+def pods_are_let_in(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """The API server takes the pods that controllers make of their templates."""
+    for seen in observed:
+        request, answer = seen.request, seen.response
+        if isinstance(request, Create) and isinstance(request.obj, Pod) and answer.code >= 400:
+            yield f"{seen.process} is refused a pod: {answer.message}"
+
+
+@transition("operations", source="Kubernetes documentation: Resource Quotas", sees=(Answered,))
+def manifests_are_let_in(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """The API server takes what users apply."""
+    for seen in observed:
+        if seen.process == KUBECTL and seen.response.code == 403:
+            yield f"the user is told: {seen.response.message}"
+
+
+@transition(
+    "operations",
+    source="Kubernetes documentation: Liveness, Readiness, and Startup Probes",
+    sees=(ApiEvent,),
+)
+def containers_keep_running(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A container that works is not stopped and started again and again."""
+    for seen in observed:
+        for told in container_statuses_of(seen.obj) if seen.kind == Pod.kind else ():
+            if told.restart_count > 1:
+                last = told.last_state.terminated
+                why = " (OOMKilled)" if last is not None and last.reason == "OOMKilled" else ""
+                yield f"container {told.name} of pod {seen.key} is killed again and again{why}"
+
+
+@eventually(
+    "operations",
+    source="Kubernetes documentation: Liveness, Readiness, and Startup Probes",
+    within=ROUNDS_PER_MINUTE,
+)
+def a_container_that_hangs_is_restarted(plane: ControlPlane) -> Iterator[str]:
+    """A liveness probe ends a container that has ceased to answer."""
+    for pod in plane.objects(Pod.kind):
+        restarts = {told.name: told.restart_count for told in container_statuses_of(pod)}
+        for each in (*pod.spec.init_containers, *pod.spec.containers):
+            does = plane.config.behaviours.get(each.image)
+            hangs = does is not None and does.hangs_after is not None
+            if hangs and restarts.get(each.name) == 0:
+                yield f"container {each.name} of pod {key_of(pod)} hangs, and is left running"
+
+
+@eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
+def a_budget_guards_somebody(plane: ControlPlane) -> Iterator[str]:
+    """A disruption budget counts pods."""
+    for budget in plane.objects(PodDisruptionBudget.kind):
+        if not budget.status.expected_pods:
+            yield f"PodDisruptionBudget {key_of(budget)} counts 0 pods: no eviction asks it"
+
+
+@eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
+def a_budget_keeps_a_pod(plane: ControlPlane) -> Iterator[str]:
+    """A disruption budget over several pods does not let all of them go."""
+    for budget in plane.objects(PodDisruptionBudget.kind):
+        if 1 < (pods := budget.status.expected_pods) <= budget.status.disruptions_allowed:
+            yield f"PodDisruptionBudget {key_of(budget)} allows {pods} disruptions of {pods} pods"
+
+
+@eventually(
+    "operations",
+    source="Kubernetes documentation: Horizontal Pod Autoscaling",
+    within=ROUNDS_PER_MINUTE,
+)
+def more_load_brings_more_pods(plane: ControlPlane) -> Iterator[str]:
+    """Where there is far too much to do an autoscaler asks for more than the fewest pods."""
+    for scaler in plane.objects(HorizontalPodAutoscaler.kind):
+        if scaler.status.desired_replicas <= scaler.spec.min_replicas:
+            why = "".join(f": {c.message}" for c in scaler.status.conditions if c.status == "False")
+            yield f"HorizontalPodAutoscaler {key_of(scaler)} adds no pod under full load{why}"
+
+
+@transition("operations", source="kubernetes/kubernetes issues 72775 and 84142", sees=(ApiEvent,))
+def the_same_load_needs_no_more_pods(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """An autoscaler adds no pods while each uses as little as before."""
+    for seen in observed:
+        is_scaled = seen.by == "horizontal-pod-autoscaler" and seen.kind == Deployment.kind
+        if is_scaled and seen.obj.spec.replicas > seen.before.spec.replicas:
+            yield f"the autoscaler has made Deployment {seen.key} larger, and the load is the same"
+
+
+@eventually(
+    "operations", source="Kubernetes documentation: Persistent Volumes", within=ROUNDS_PER_MINUTE
+)
+def a_claim_gets_a_volume(plane: ControlPlane) -> Iterator[str]:
+    """A PersistentVolumeClaim is bound."""
+    for claim in plane.objects(PersistentVolumeClaim.kind):
+        if claim.status.phase != "Bound":
+            yield f"PersistentVolumeClaim {key_of(claim)} is still pending"
+
+
+@eventually(
+    "operations", source="Kubernetes documentation: Deployments, selector", within=ROUNDS_PER_MINUTE
+)
+def a_selector_finds_its_own_pods(plane: ControlPlane) -> Iterator[str]:
+    """Who goes by the selector of a workload finds no more pods than that asks for."""
+    for owner in long_running_workloads(plane):
+        found = sum(
+            pod.metadata.namespace == owner.metadata.namespace
+            and selector_matches(owner.spec.selector, pod.metadata.labels)
+            for pod in plane.objects(Pod.kind)
+        )
+        if found > getattr(owner.spec, "replicas", found):
+            wanted = format_count(owner.spec.replicas, "pod")
+            yield f"{owner.kind} {key_of(owner)} asks for {wanted}, and its selector finds {found}"
+
+
+@eventually(
+    "operations", source="Kubernetes documentation: Finalizers", within=2 * ROUNDS_PER_MINUTE
+)
+def a_deletion_ends(plane: ControlPlane) -> Iterator[str]:
+    """What is deleted is gone in the end."""
+    for stored in plane.store.keys.values():
+        obj = stored.value
+        if is_deleting(obj) and obj.metadata.finalizers:
+            held_by = " and ".join(obj.metadata.finalizers)
+            yield f"{obj.kind} {key_of(obj)} is still there, held by {held_by}"
+
+
+@eventually("operations", source="Kubernetes documentation: DaemonSet", within=ROUNDS_PER_MINUTE)
+def a_daemon_runs_somewhere(plane: ControlPlane) -> Iterator[str]:
+    """A DaemonSet finds a node that is for it."""
+    for owner in plane.objects("DaemonSet"):
+        if not owner.status.desired_number_scheduled:
+            yield f"DaemonSet {key_of(owner)} wants 0 pods"
+
+
+@transition(
+    "operations",
+    source="Kubernetes documentation: Deployments, failed Deployment",
+    sees=(ApiEvent,),
+)
+def a_rollout_keeps_its_deadline(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A Deployment is not declared failed while its pods only take their time."""
+    for seen in observed:
+        for told in seen.obj.status.conditions if seen.kind == Deployment.kind else ():
+            if told.reason == "ProgressDeadlineExceeded":
+                yield f"Deployment {seen.key} says {told.reason}"
+
+
+@transition("traffic", source="Kubernetes documentation: Service; Ingress", sees=(Requested,))
+def whoever_asks_is_answered(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
+) -> Iterator[str]:
+    """A request to a Service or an Ingress comes to a pod that listens."""
+    yield from (seen.sentence() for seen in observed if seen.outcome.fate != ANSWERED)
+
+
+@eventually(
+    "traffic",
+    source="Kubernetes documentation: StatefulSets, stable network ID",
+    within=ROUNDS_PER_MINUTE,
+)
+def a_stateful_pod_is_found_by_name(plane: ControlPlane) -> Iterator[str]:
+    """Cluster DNS knows the first pod of a StatefulSet."""
+    for owner in plane.objects(StatefulSet.kind):
+        meta, spec = owner.metadata, owner.spec
+        name = f"{meta.name}-{spec.start}.{spec.service_name}.{meta.namespace}.svc"
+        if looked_up(plane.view(CLUSTER_DNS), name) is None:
+            yield f"cluster DNS knows no {name}"
+
+
+def is_checked_in_isolation(invariant: Invariant) -> bool:
+    """Whether it is of this file: an ordinary day of a whole cluster is not held to those."""
+    return invariant.check.__module__ == __name__

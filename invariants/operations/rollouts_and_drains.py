@@ -1,0 +1,217 @@
+"""What people who run a cluster expect while they roll out and drain, and nothing breaks.
+
+None of it is promised by Kubernetes: whether it holds is decided by the manifests. So it is asked
+only where one ordinary thing is done to a cluster at rest, without a fault. Rules of this file:
+the first sentence names the object that it is about and is the same whenever that is the cause.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.oracle.convergence import (
+    BASE_ROUNDS,
+    SECONDS_PER_ROUND,
+    rounds_to_converge,
+)
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
+from wavetank.invariants.operations.diagnosis import (
+    RejectionsByWorkload,
+    explain_missing_pods,
+    refusals,
+)
+from wavetank.invariants.plurals import format_count
+from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.api.service import Service
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.kubectl import Drained
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.sorts import NodeName
+from wavetank.model.world import Action
+
+LACKS_PODS_SUFFIX = "does not get its pods ready"
+"""How the first sentence about each such workload ends."""
+
+PER_POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
+"""Labels that tell the pods of a StatefulSet apart."""
+
+ROUNDS_SAVED_WITHOUT_FAULTS = BASE_ROUNDS - 12
+"""Rounds less than after faults, of which some are only noticed after minutes: two minutes stay."""
+
+
+def _rounds_to_finish(plane: ControlPlane) -> int:
+    """Rounds in which every rollout can end, and every pod that is told to stop can be gone."""
+    graces = [pod.spec.termination_grace_period_seconds for pod in plane.objects(Pod.kind)]
+    return (
+        rounds_to_converge(plane)
+        - ROUNDS_SAVED_WITHOUT_FAULTS
+        + max(graces, default=0) // SECONDS_PER_ROUND
+    )
+
+
+def _can_receive_traffic(pod: Pod | None) -> bool:
+    """Whether requests may be sent to the pod: it is ready, and nobody has told it to stop."""
+    return pod is not None and pod.metadata.deletion_timestamp is None and is_ready(pod)
+
+
+@transition(
+    "operations",
+    source="Kubernetes documentation: Service; Disruptions, voluntary disruptions",
+    sees=(ApiEvent,),
+)
+def a_service_keeps_a_ready_pod(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A Service that has ready pods keeps one, whatever is rolled out, drained or scaled."""
+    for seen in observed:
+        if seen.kind != Pod.kind or not _can_receive_traffic(seen.before):
+            continue
+        if seen.verb != "deleted" and (_can_receive_traffic(seen.obj) or is_terminal(seen.obj)):
+            continue  # one that has done its work is no outage
+        space, labels = seen.obj.metadata.namespace, seen.obj.metadata.labels
+        for service in after.objects(Service.kind):
+            selector = LabelSelector(service.spec.selector)
+            if service.metadata.namespace != space or not service.spec.selector:
+                continue
+            if not matches(selector, labels) or _is_per_pod_service(after, service, seen.obj):
+                continue
+            others = (pod for pod in after.objects(Pod.kind) if pod.metadata.namespace == space)
+            if not any(
+                _can_receive_traffic(pod) and matches(selector, pod.metadata.labels)
+                for pod in others
+            ):
+                yield f"Service {key_of(service)} has nobody to send requests to"
+                yield f"pod {seen.key} was the last that was ready"
+
+
+def _is_per_pod_service(plane: ControlPlane, service: Service, pod: Pod) -> bool:
+    """Whether the Service is for one member of a StatefulSet, which is to come again."""
+    owner, ordinal = controller_of(pod), pod.metadata.name.rpartition("-")[2]
+    if owner is None or not any(label in service.spec.selector for label in PER_POD_LABELS):
+        return False
+    its = plane.object(StatefulSet.kind, f"{pod.metadata.namespace}/{owner.name}")
+    return its is not None and int(ordinal) < its.spec.start + its.spec.replicas
+
+
+@eventually(
+    "operations",
+    source="Kubernetes documentation: Safely Drain a Node; Eviction API",
+    within=_rounds_to_finish,
+)
+def a_drain_ends(plane: ControlPlane) -> Iterator[str]:
+    """Whoever drains a node gets it empty."""
+    process = plane.processes[KUBECTL]
+    keys: tuple[Any, ...] = (
+        *process.queue,
+        *(key for _, key in process.later),
+        *(program.key for program in process.running.values()),
+    )
+    for node in sorted({key.node for key in keys if isinstance(key, Drained)}):
+        left = _pods_to_evict(plane, node)
+        for budget in plane.objects(PodDisruptionBudget.kind):
+            held = [pod for pod in left if _budget_selects(budget, pod)]
+            if held:
+                yield f"PodDisruptionBudget {key_of(budget)} lets no pod go"
+                yield from _describe_budget_wait(plane, budget)
+        names = ", ".join(key_of(pod) for pod in left[:3])
+        more = f" and {format_count(len(left) - 3, 'other')}" if len(left) > 3 else ""
+        yield f"still on {node}: {names or 'no pod'}{more}"
+
+
+def _pods_to_evict(plane: ControlPlane, node: NodeName) -> list[Pod]:
+    """The pods that have to go; those of DaemonSets stay."""
+    return [
+        pod
+        for pod in plane.objects(Pod.kind)
+        if pod.spec.node_name == node
+        and not is_terminal(pod)
+        and all(owner.kind != DaemonSet.kind for owner in pod.metadata.owner_references)
+    ]
+
+
+def _describe_budget_wait(plane: ControlPlane, budget: PodDisruptionBudget) -> Iterator[str]:
+    """Those that the budget waits for."""
+    pods = [each for each in plane.objects(Pod.kind) if _budget_selects(budget, each)]
+    waiting = [pod for pod in pods if not pod.spec.node_name and not is_terminal(pod)]
+    unready = [
+        pod for pod in pods if pod.spec.node_name and not (is_terminal(pod) or is_ready(pod))
+    ]
+    if unready:
+        yield f"it waits for {format_count(len(unready), 'pod')} to get ready"
+    elif waiting:
+        yield f"it waits for {format_count(len(waiting), 'pod')} without a node"
+
+
+def _budget_selects(budget: PodDisruptionBudget, pod: Pod) -> bool:
+    same_space = budget.metadata.namespace == pod.metadata.namespace
+    return same_space and matches(budget.spec.selector, pod.metadata.labels)
+
+
+@eventually(
+    "operations",
+    source="Kubernetes documentation: Deployments, complete Deployment; StatefulSets; DaemonSets",
+    within=_rounds_to_finish,
+    ghosts=(refusals,),
+)
+def a_workload_has_its_pods(plane: ControlPlane, refused: RejectionsByWorkload) -> Iterator[str]:
+    """What is rolled out comes to as many ready pods of its current template as it asks for.
+
+    Of a DaemonSet: as its status says. One that is updated by hand, or in part, is not asked.
+    """
+    for owner in long_running_workloads(plane):
+        if not _is_rollout_held(owner):
+            yield from describe_missing_pods(plane, owner, refused.get(owner.metadata.uid))
+
+
+def long_running_workloads(plane: ControlPlane) -> Iterator[Any]:
+    """The workloads that keep pods running; of a Deployment's ReplicaSets the Deployment."""
+    for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet):
+        for owner in plane.objects(kind.kind):
+            if not is_deleting(owner) and (kind is not ReplicaSet or controller_of(owner) is None):
+                yield owner
+
+
+def _is_rollout_held(owner: Any) -> bool:
+    """Whether its author lets old pods stay."""
+    if isinstance(owner, Deployment):
+        return owner.spec.paused
+    if isinstance(owner, ReplicaSet):
+        return False
+    strategy = owner.spec.update_strategy
+    return strategy.type == "OnDelete" or bool(getattr(strategy.rolling_update, "partition", 0))
+
+
+def describe_missing_pods(
+    plane: ControlPlane, owner: Any, refused: str | None = None
+) -> Iterator[str]:
+    """That a workload lacks ready pods of its current template, and why: ``refused``, say."""
+    images = [container.image for container in owner.spec.template.spec.containers]
+    nodes = {node.metadata.name for node in plane.objects(Node.kind)}
+    its = [
+        pod
+        for pod in plane.objects(Pod.kind)
+        if pod.metadata.namespace == owner.metadata.namespace
+        and matches(owner.spec.selector, pod.metadata.labels)
+        and not is_terminal(pod)
+        and (not pod.spec.node_name or pod.spec.node_name in nodes)
+    ]
+    wanted = (
+        owner.status.desired_number_scheduled
+        if isinstance(owner, DaemonSet)
+        else owner.spec.replicas
+    )
+    new = [pod for pod in its if [c.image for c in pod.spec.containers] == images]
+    ready = sum(map(_can_receive_traffic, new))
+    if ready < wanted:
+        yield f"{owner.kind} {key_of(owner)} {LACKS_PODS_SUFFIX}"
+        yield f"{ready} of {wanted:,} pods are ready with its current template"
+        yield from (refused,) if refused else explain_missing_pods(plane, its)

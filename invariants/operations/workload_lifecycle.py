@@ -1,0 +1,178 @@
+"""What people who run a cluster expect of Jobs, autoscalers and pods that nobody makes anew.
+
+As in ``days.py``, none of it is promised by Kubernetes: the manifests decide.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
+from wavetank.invariants.plurals import format_count
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
+from wavetank.model.api.batch import CronJob, Job
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.world import Action
+
+CRON_JOB_OBSERVATION_SECONDS = 330
+"""Seconds for which a CronJob that is due each minute is looked at before it is judged."""
+
+HANGING_JOB_ROUNDS = 42
+"""Rounds, seven minutes: a run that hangs is ended after one, and the next ones have begun."""
+
+
+@transition(
+    "operations",
+    source="Kubernetes documentation: Horizontal Pod Autoscaling, migrating Deployments to it",
+    sees=(ApiEvent,),
+)
+def an_apply_takes_no_pod_away(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """Who applies a manifest that has not changed leaves what an autoscaler has made of it."""
+    for seen in observed:
+        if seen.by != KUBECTL or seen.verb != "updated" or seen.before is None:
+            continue
+        had = getattr(seen.before.spec, "replicas", None)
+        has = getattr(seen.obj.spec, "replicas", None)
+        if had is None or has is None or has >= had:
+            continue
+        for scaler in after.objects(HorizontalPodAutoscaler.kind):
+            target = scaler.spec.scale_target_ref
+            if scaler.metadata.namespace == seen.obj.metadata.namespace and (
+                (target.kind, target.name) == (seen.kind, seen.obj.metadata.name)
+            ):
+                yield f"{seen.kind} {seen.key} loses {had - has:,} of {had:,} pods under full load"
+                yield f"HorizontalPodAutoscaler {key_of(scaler)} had found that it needs {had:,}"
+
+
+@transition(
+    "operations",
+    source="Kubernetes documentation: Safely Drain a Node; kubectl drain --force",
+    sees=(ApiEvent,),
+)
+def who_is_evicted_comes_again(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """Of what a drain takes away somebody makes a new one."""
+    for seen in observed:
+        if seen.kind != Pod.kind or seen.by != KUBECTL or seen.before is None:
+            continue
+        if controller_of(seen.obj) is None and not is_terminal(seen.before):
+            yield f"Pod {seen.key} does not come back"
+            yield "it has no controller that would make a new one"
+
+
+@eventually(
+    "operations",
+    source="Kubernetes documentation: Jobs, terminating a Job; CronJob, concurrency policy",
+    within=lambda plane: HANGING_JOB_ROUNDS if _hanging_jobs(plane) else 0,
+)
+def a_run_that_hangs_is_ended(plane: ControlPlane) -> Iterator[str]:
+    """A Job whose containers never come to their end is ended, and its CronJob goes on.
+
+    Asked where containers are told to hang, and nowhere else.
+    """
+    by_owner: dict[str, list[Job]] = {}
+    hanging = _hanging_jobs(plane)
+    for job in hanging:
+        if not isinstance(job, Job):
+            continue
+        if any(each.type in ("Complete", "Failed") for each in job.status.conditions):
+            continue
+        owner = controller_of(job)
+        if owner is None:
+            yield f"Job {key_of(job)} runs for ever once a container of it hangs"
+        else:
+            by_owner.setdefault(owner.uid, []).append(job)
+    for cron_job in hanging:
+        if not isinstance(cron_job, CronJob):
+            continue
+        if plane.clock - cron_job.metadata.creation_timestamp < CRON_JOB_OBSERVATION_SECONDS:
+            yield f"CronJob {key_of(cron_job)} has not been at work for long enough"
+            continue
+        running = by_owner.get(cron_job.metadata.uid, ())
+        policy = cron_job.spec.concurrency_policy
+        if policy == "Allow" and len(running) > 2:
+            yield f"CronJob {key_of(cron_job)} starts one run after the other while none ends"
+            yield f"{format_count(len(running), 'run')} are at work side by side"
+        elif policy == "Forbid" and any(_is_old(plane, job) for job in running):
+            yield f"CronJob {key_of(cron_job)} never runs again once a run of it hangs"
+            yield "concurrencyPolicy Forbid lets no run begin before the last one has ended"
+
+
+def _hanging_jobs(plane: ControlPlane) -> tuple[Job | CronJob, ...]:
+    """The Jobs and CronJobs whose containers are told to hang."""
+    jobs = ((job, job.spec) for job in plane.objects(Job.kind))
+    cron_jobs = ((each, each.spec.job_template.spec) for each in plane.objects(CronJob.kind))
+    return tuple(
+        obj
+        for obj, spec in (*jobs, *cron_jobs)
+        if spec.template.annotations.get(EXIT_CODES) == HANGS
+    )
+
+
+def _is_old(plane: ControlPlane, job: Job) -> bool:
+    return plane.clock - job.metadata.creation_timestamp > 150
+
+
+MAX_CONSECUTIVE_LOSSES = 3
+"""So often in a row a pod may be made in place of one that was lost; once more is no accident."""
+
+LossesByWorkload = FrozenMap[str, tuple[int, int]]
+"""By the uid of a workload: how many times its pods were lost, and the revision of the last."""
+
+
+@ghost("operations", start=lambda plane: LossesByWorkload(), sees=(ApiEvent,))
+def pods_lost(
+    losses: LossesByWorkload, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> LossesByWorkload:
+    """By the uid of a workload: how often it has lost a pod that was made after the last loss."""
+    owner = controller_of(seen.obj) if _is_involuntary_loss(seen) else None
+    stored = before.store.get(store_key(seen.kind, seen.key))
+    if owner is None or owner.kind == Job.kind or stored is None:
+        return losses
+    times, last = losses.get(owner.uid, (0, 0))
+    is_new = stored.create_revision > last
+    return losses.set(owner.uid, (times + 1, seen.resource_version)) if is_new else losses
+
+
+def _is_involuntary_loss(seen: ApiEvent) -> bool:
+    """Whether a pod ends that neither a user nor its own controller has asked to."""
+    if seen.kind != Pod.kind or seen.before is None or not is_active(seen.before):
+        return False
+    is_meant = seen.by == KUBECTL or seen.by.endswith("set-controller")
+    return not is_meant and (seen.verb == "deleted" or not is_active(seen.obj))
+
+
+@transition(
+    "operations",
+    source="kubernetes/kubernetes issues 38806 and 89007 [OSC-2, HOT-1]",
+    sees=(ApiEvent,),
+    ghosts=(pods_lost,),
+)
+def pods_are_not_replaced_without_end(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    losses: LossesByWorkload,
+) -> Iterator[str]:
+    """A pod that is made in place of a lost one is not lost in its turn, again and again."""
+    for seen in filter(_is_involuntary_loss, observed):
+        owner, space = controller_of(seen.obj), seen.obj.metadata.namespace
+        if owner is None or losses.get(owner.uid, (0, 0))[0] <= MAX_CONSECUTIVE_LOSSES:
+            continue
+        made_by = after.object(owner.kind, f"{space}/{owner.name}")
+        top = (made_by and controller_of(made_by)) or owner
+        fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is driven out"
+        yield f"{top.kind} {space}/{top.name} makes pod after pod, and none stays"
+        yield f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, as those before it"

@@ -1,0 +1,60 @@
+"""What a follower takes from its leader, and what it says of that (Raft paper, figures 2, 13)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.raft.inputs import input_invariant, sent_messages
+from wavetank.invariants.raft.quorums import Members, has_entry, members_of
+from wavetank.model.raft.group.observed import Restored
+from wavetank.model.raft.message import Message
+from wavetank.model.raft.message import MessageType as Type
+from wavetank.model.raft.node import Node
+from wavetank.model.world import Action
+
+
+@input_invariant(Type.APP, Type.SNAP, source="Raft paper, figure 2: AppendEntries; figure 13")
+def acknowledgements_are_of_the_leaders_entries(
+    old: Node, given: Message, new: Node
+) -> Iterator[str]:
+    """A follower acknowledges what it was sent and has, or knew committed; what agrees stays."""
+    if given.snapshot is not None:
+        named = [(given.snapshot.index, given.snapshot.term)]
+    else:
+        named = [(given.index, given.log_term), *((e.index, e.term) for e in given.entries)]
+    matched = named[-1][0] if all(has_entry(new.log, *each) for each in named) else 0
+    sure = max(matched, old.commit)
+    for answer in sent_messages(old, new, Type.APP_RESP):
+        is_old = given.type is Type.APP and given.term >= old.term and given.index < old.commit
+        if is_old and (answer.reject or answer.index != old.commit):
+            yield f"does not answer {given.sentence()} with its commit index {old.commit}"
+        if not answer.reject and answer.index > sure:
+            yield f"acknowledges {answer.index} for {given.sentence()}, which shows {sure} to match"
+    if new.commit > sure:
+        yield f"commits {new.commit} for {given.sentence()}, which shows {sure} to match"
+    if new.log != old.log and all(has_entry(old.log, *each) for each in named):
+        yield f"changes its log for {given.sentence()}, all of which it has"
+
+
+@transition("raft", source="Raft paper, figure 13, step 8", reads=members_of, sees=(Restored,))
+def a_snapshot_is_taken_over(
+    before: Members, action: Action, after: Members, observed: tuple[Restored, ...]
+) -> Iterator[str]:
+    """A snapshot that was received is on the disk, and the state of the application is its own."""
+    for seen in observed[-1:]:
+        member, snapshot = after[seen.member], seen.snapshot
+        if member.disk.synced.snapshot.index < snapshot.index:
+            yield f"the snapshot up to {snapshot.index} is not on the disk of member {seen.member}"
+        memory = member.memory
+        if memory is not None and isinstance(memory.state, tuple) and memory.state != snapshot.data:
+            yield f"member {seen.member} has {memory.state} after a snapshot of {snapshot.data}"
+
+
+@input_invariant(Type.STORAGE_APPEND_RESP, source="etcd-io/raft rawnode.go newStorageAppendRespMsg")
+def a_write_of_an_older_term_makes_nothing_stable(
+    old: Node, given: Message, new: Node
+) -> Iterator[str]:
+    """What the disk has written in an older term may be overwritten by a write that still waits."""
+    if given.term < old.term and new.unstable.offset > old.unstable.offset:
+        yield f"is in term {old.term} and takes {given.index} for stable, as of term {given.term}"

@@ -1,0 +1,159 @@
+"""What a leader owes: heartbeats, a look at its quorum, proposals, transfers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.raft.flow_control import encoded_size
+from wavetank.invariants.raft.inputs import TICK, input_invariant, remains_leader, sent_messages
+from wavetank.invariants.raft.quorums import is_quorum, members_in, voters_in
+from wavetank.model.raft.message import Message
+from wavetank.model.raft.message import MessageType as Type
+from wavetank.model.raft.node import NONE, Node, Role
+from wavetank.model.raft.progress import ProgressState
+
+
+def _is_election_timeout_due(node: Node) -> bool:
+    return node.election_elapsed + 1 >= node.config.election_timeout
+
+
+@input_invariant(TICK, source="Raft paper, section 5.2")
+def a_leader_sends_heartbeats(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """Every member is sent a heartbeat when it is due, and not before."""
+    if remains_leader(old, new) and old.heartbeat_elapsed + 1 >= old.config.heartbeat_timeout:
+        beaten = {message.target for message in sent_messages(old, new, Type.HEARTBEAT)}
+        if forgotten := members_in(new.configuration) - beaten - {new.id}:
+            yield f"leads and sends no heartbeat to {sorted(forgotten)}"
+        if new.heartbeat_elapsed:
+            yield "does not begin anew to count the ticks until its next heartbeat"
+    elif sent_messages(old, new, Type.HEARTBEAT):
+        yield "sends a heartbeat that is not due"
+    elif remains_leader(old, new) and new.heartbeat_elapsed != old.heartbeat_elapsed + 1:
+        yield "does not count the ticks until its next heartbeat"
+
+
+@input_invariant(TICK, Type.APP_RESP, Type.HEARTBEAT_RESP, source="dissertation 6.2: CheckQuorum")
+def a_leader_without_a_quorum_steps_down(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """With CheckQuorum a leader stays just if it has heard a quorum within an election timeout."""
+    if old.role is not Role.LEADER or not old.config.check_quorum:
+        return
+    if given.type is not TICK:
+        known = new.progress.get(given.source)
+        if given.term == old.term and known is not None and not known.active:
+            yield f"hears {given.source} and counts it as silent"
+    elif _is_election_timeout_due(old):
+        heard = [i for i, each in old.progress.items() if each.active or i == old.id]
+        leads = new.role is Role.LEADER
+        if is_quorum(old.configuration, heard) != leads:
+            yield f"has heard {heard} and {'goes on leading' if leads else 'steps down'}"
+        if any(each.active for i, each in new.progress.items() if i != new.id):
+            yield "counts whom it has heard for the next election timeout too"
+        if leads and old.progress.get(old.id) != new.progress.get(old.id):
+            yield "counts itself as silent"
+    elif new.election_elapsed != old.election_elapsed + 1:
+        yield "does not count the ticks until it checks its quorum"
+
+
+@input_invariant(Type.APP, Type.HEARTBEAT, source="etcd-io/raft raft.go Step, of a lower term")
+def a_deposed_leader_is_told(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """Where candidates do not unseat leaders, a leader of an older term is told the newer one."""
+    is_owed = given.term < old.term and (old.config.check_quorum or old.config.pre_vote)
+    if is_owed and all(
+        answer.term != old.term for answer in sent_messages(old, new, Type.APP_RESP)
+    ):
+        yield f"is in term {old.term} and does not answer {given.sentence()}"
+
+
+@input_invariant(Type.PROP, source="Raft paper, section 5.3; etcd-io/raft raft.go MsgProp")
+def proposals_are_taken(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A follower passes a proposal on; a leader appends it, unless it hands over or is full."""
+    if old.role is Role.FOLLOWER and old.leader != NONE:
+        passed = [
+            (message.target, message.entries) for message in sent_messages(old, new, Type.PROP)
+        ]
+        if old.config.disable_proposal_forwarding:
+            if passed:
+                yield "passes a proposal on, which it is told not to"
+        elif passed != [(old.leader, given.entries)]:
+            yield f"does not pass a proposal on to {old.leader}"
+    may_be_full = old.config.max_uncommitted_size is not None and old.applied < old.log.last_index
+    is_open = old.id in voters_in(old.configuration) and old.transferee == NONE and not may_be_full
+    is_taken = new.log.last_index == old.log.last_index + len(given.entries)
+    if old.role is Role.LEADER and is_open and not is_taken:
+        yield "leads and drops a proposal"
+
+
+@input_invariant(TICK, Type.TRANSFER_LEADER, Type.APP_RESP, source="dissertation 3.10")
+def transfers_go_ahead(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A voter that is to lead is told so once it has caught up; a timeout ends the transfer."""
+    if not remains_leader(old, new):
+        return
+    heir = new.transferee
+    is_asked = given.type is Type.TRANSFER_LEADER and given.term in (0, old.term)
+    if is_asked and given.source in voters_in(old.configuration) - {old.id, heir}:
+        yield f"does not hand over to {given.source}"
+    if heir not in new.progress:
+        return
+    if given.type is TICK and _is_election_timeout_due(old):
+        yield f"still hands over to {heir} after an election timeout"
+    match = new.progress[heir].match
+    is_news = heir != old.transferee or match != old.progress[heir].match
+    if is_news and match == new.log.last_index and not sent_messages(old, new, Type.TIMEOUT_NOW):
+        yield f"does not tell {heir} to stand, which has caught up"
+
+
+@input_invariant(Type.HEARTBEAT_RESP, Type.APP_RESP, source="etcd-io/raft raft.go MaxSizePerMsg")
+def appends_are_as_large_as_allowed(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """An append has all the entries that fit into its bytes; more only if it has one alone."""
+    limit, most = new.config.max_size_per_msg, new.config.entries_max
+    for message in () if new.outbox is old.outbox else sent_messages(old, new, Type.APP):
+        if most is not None and len(message.entries) > most:
+            yield f"sends {message.sentence()}, and may send {most} at once"
+        if limit is None:
+            continue
+        count, size = len(message.entries), sum(map(encoded_size, message.entries))
+        left = new.log.entries_after(message.index + count)
+        if count > 1 and size > limit:
+            yield f"sends {size} bytes in {message.sentence()}, {limit} are allowed"
+        if (
+            left
+            and count not in (0, new.config.entries_max)
+            and size + encoded_size(left[0]) <= limit
+        ):
+            yield f"leaves {left[0].sentence()} out of {message.sentence()}, which has room for it"
+
+
+@input_invariant(
+    Type.VOTE_RESP, Type.PROP, source="etcd-io/raft raft.go becomeLeader, pendingConfIndex"
+)
+def a_leader_knows_its_own_log(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A leader needs no probe of itself, and knows up to where its log may hold a change."""
+    if new.role is not Role.LEADER or new.log is old.log:
+        return
+    changes = [each.index for each in new.log.entries[len(old.log.entries) :] if each.change]
+    if old.role is not Role.LEADER:
+        changes, own = [old.log.last_index], new.progress.get(new.id)
+        if own is not None and (own.state, own.active) != (ProgressState.REPLICATE, True):
+            yield "begins to lead, and takes itself for a stranger"
+        if new.heartbeat_elapsed or new.confirmed_reads:
+            yield "begins to lead with ticks or reads of an earlier term"
+    if changes and new.pending_conf_index < changes[-1]:
+        yield f"may have a change at {changes[-1]}, and waits for {new.pending_conf_index}"
+
+
+@input_invariant(
+    source="Raft paper, figure 2: volatile state on leaders; etcd-io/raft raft.go reset"
+)
+def nothing_outlasts_an_office(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """Who begins or ceases to lead has no bytes, reads, transfer or followers of before."""
+    if old.role is new.role or Role.LEADER not in (old.role, new.role):
+        return
+    others = [each for peer, each in new.progress.items() if peer != new.id]
+    kept = {
+        "its count of uncommitted bytes": new.uncommitted_size,
+        "reads that wait for a quorum": new.pending_reads,
+        "a transfer": new.transferee,
+        "what it knew of its followers": any(p.match or p.pending_snapshot for p in others),
+    }
+    for what in filter(kept.get, kept):
+        yield f"becomes a {new.role.value} in term {new.term}, and keeps {what}"

@@ -1,0 +1,162 @@
+"""Timelines of each field during a kubelet scenario, compared with a tolerance in time.
+
+A real kubelet notices that a container has started or exited one or two seconds late; the model's
+notices at once. A value that lasts on one side must therefore appear on the other at about the same
+time. A short-lived value need not appear.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from typing import Any
+
+TOLERANCE_SECONDS = 4.0
+"""Seconds by which the two sides may differ, unless a scenario sets its own ``slack``."""
+
+DRIFT_SECONDS = 1.0
+"""Additional tolerance in seconds for each container start or exit in the same pod so far."""
+
+TRANSIENT_SECONDS = 3.0
+"""A value that lasts at most this many seconds, or half the scenario's slack, is not compared."""
+
+Timeline = list[tuple[float, Any]]
+"""A list of (second, value from then on). The value is None while the field is absent. Times are
+floats.
+"""
+
+_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
+
+
+def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
+    """Yield the compared fields of a pod, a node, a lease or a running container."""
+
+    def second(time: str | None) -> float | None:
+        return datetime.fromisoformat(time).timestamp() - begins if time else None
+
+    yield "is there", True
+    if what.startswith(("Container", "Lease")):
+        yield from ((key, values or None) for key, values in obj.items())
+        return
+    metadata, status = obj["metadata"], obj["status"]
+    conditions = {each["type"]: each for each in status.get("conditions", ())}
+    if what.startswith("Node"):
+        yield (
+            "is",
+            [name for name in _NODE_CONDITIONS if conditions.get(name, {}).get("status") == "True"],
+        )
+        yield "volumesInUse", [each.rpartition("/")[2] for each in status.get("volumesInUse", ())]
+        return
+    yield "created", second(metadata["creationTimestamp"])
+    yield "grace period", metadata.get("deletionGracePeriodSeconds")
+    yield "owners", [each["kind"] for each in metadata.get("ownerReferences", ())] or None
+    yield "phase", f"{status['phase']} {status.get('reason', '')}".strip()
+    has_ended = status["phase"] in ("Succeeded", "Failed")
+    yield "has an address", "podIP" in status or has_ended
+    yield "message", status.get("message", "").partition(":")[0] or None
+    yield "conditions told twice", len(status.get("conditions", ())) - len(conditions) or None
+    yield "startTime", second(status.get("startTime"))
+    for name, each in conditions.items():
+        yield name, f"{each['status']} {each.get('reason', '')}".strip()
+    if conditions.get("Ready", {}).get("status") == "True":
+        yield "Ready since", second(conditions["Ready"].get("lastTransitionTime"))
+    elif status.get("reason") == "DeadlineExceeded":
+        yield "unready since", second(conditions["Ready"].get("lastTransitionTime"))
+    for each in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
+        for key in ("ready", "started", "restartCount"):
+            yield f"{each['name']}.{key}", each.get(key)
+        for key, state, details in _states(each, has_ended):
+            yield f"{each['name']}.{key}", _format_state(state, details)
+            if details.get("reason") != "Unknown":  # its times are only the runtime's estimate
+                since = details.get("finishedAt") or details.get("startedAt")
+                yield f"{each['name']}.{key} since", second(since)
+
+
+def _states(container: Any, has_ended: bool) -> Iterator[tuple[str, str, Any]]:
+    """Yield the container's current and last state.
+
+    CrashLoopBackOff counts as terminated, because a real kubelet reports it only at its next retry.
+    The last state of a terminated container is omitted, because it is garbage-collected at an
+    unknown time.
+    """
+    both = {key: container.get(key, {}) for key in ("state", "lastState")}
+    if both["state"].get("waiting", {}).get("reason") == "CrashLoopBackOff" and not has_ended:
+        both["state"] = both["lastState"]
+    for key in ("state",) if "terminated" in both["state"] else both:
+        yield from ((key, state, said) for state, said in both[key].items())
+
+
+def _format_state(state: str, details: Any) -> str:
+    # these alternate with the retries
+    if details.get("reason") in ("ErrImagePull", "ImagePullBackOff"):
+        return "waiting for its image"
+    words = [state, details.get("reason"), details.get("exitCode")]
+    if details.get("reason") == "CreateContainerConfigError":
+        words.append(details.get("message"))
+    return " ".join(str(each) for each in words if each is not None)
+
+
+def build_timelines(seen: Iterable[Any], begins: int) -> dict[tuple[str, str], Timeline]:
+    """Return the timelines by (object, field), from (second, name, object or None) in time
+    order.
+    """
+    courses: dict[tuple[str, str], Timeline] = {}
+    last: dict[str, dict[str, Any]] = {}
+    for second, what, obj in seen:
+        before = last.get(what, {})
+        now = last[what] = {} if obj is None else dict(_fields(what, obj, begins))
+        for name in before | now:
+            if before.get(name) != now.get(name):
+                course = courses.setdefault((what, name), [(0, None)])
+                course.append((max(second, 0), now.get(name)))
+    return courses
+
+
+def find_differences(story: Any, ours: Iterable[Any]) -> Iterator[str]:
+    """Describe each field whose timeline in the model's observations (``ours``) differs."""
+    real, model = (build_timelines(each, story["begins"]) for each in (story["seen"], ours))
+    for key in real | model:
+        pod = key[0].split()[-1].partition("/")[0]
+        turns = [when for when, what, _ in story["seen"] if what.startswith(f"Container {pod}/")]
+        one, other = (each.get(key, [(0, None)]) for each in (real, model))
+        if not (
+            _is_covered_by(one, other, story, turns) and _is_covered_by(other, one, story, turns)
+        ):
+            yield (
+                f"{key[0]}: {key[1]}\n  recorded {_format_timeline(one)}\n "
+                f" model    {_format_timeline(other)}"
+            )
+
+
+def _intervals(course: Timeline, end: int) -> Iterator[tuple[float, float, Any]]:
+    for (since, value), (until, _) in zip(course, [*course[1:], (end, None)], strict=True):
+        yield since, until, value
+
+
+def _is_covered_by(
+    one: Timeline, other: Timeline, story: Any, container_changes: list[float]
+) -> bool:
+    """Return whether ``other`` has each lasting value of ``one`` at its start, middle and end."""
+    end, moment = story["seconds"], max(TRANSIENT_SECONDS, story.get("slack", 0) / 2)
+    for since, until, value in _intervals(one, end):
+        for when in (since, (since + until) / 2, until) if until - since > moment else ():
+            slack = story.get("slack", TOLERANCE_SECONDS)
+            slack += story.get("drift", DRIFT_SECONDS) * sum(
+                each <= when + TOLERANCE_SECONDS for each in container_changes
+            )
+            if since + slack < end and not any(
+                first - slack <= when <= last + slack and _is_close(value, other_value, slack)
+                for first, last, other_value in _intervals(other, end)
+            ):
+                return False
+    return True
+
+
+def _is_close(one: Any, other: Any, slack: float) -> bool:
+    if isinstance(one, float) and isinstance(other, float):
+        return abs(one - other) <= slack
+    return bool(one == other)
+
+
+def _format_timeline(course: Timeline) -> str:
+    return ", ".join(f"{when:.0f}s {value}" for when, value in course[1:]) or "never"

@@ -1,0 +1,103 @@
+"""A single modelled API server on an atomic store, which handles requests one at a time."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import define, field
+
+from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.api_server import ApiServer, follow
+from wavetank.model.apiserver.atomic import Handled, Running, ask_itself, to_the_end
+from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, HttpResponse, serve
+from wavetank.model.apiserver.release import CURRENT, Release
+from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.apiserver.watch_cache import WatchCache, fill
+from wavetank.model.apiserver.watching import Watch, WatchEvent, next_events, open_watch
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.requests import Txn
+from wavetank.model.program import Waiting, begin, resume
+
+EVENTS_KEPT = 10_000
+
+
+@define
+class StandaloneApiServer:
+    """An API server whose watch cache is up to date with its store.
+
+    - ``release``: the Kubernetes release that it models.
+    - ``now``: its clock, in seconds.
+    - ``store``, ``mint``, ``cache``: the etcd store, the source of UIDs and names, and the watch
+      cache.
+    - ``admission``: the admission configuration.
+    - ``lags``: while true, the watch cache receives no events.
+    """
+
+    release: Release = CURRENT
+    now: int = 1_000_000_000
+    store: Store = Store()
+    mint: Mint = Mint()
+    cache: WatchCache = WatchCache()
+    admission: Admission = ON_BY_DEFAULT
+    lags: bool = False
+    _open: list[tuple[Watch, list[WatchEvent]]] = field(factory=list)
+
+    @property
+    def revision(self) -> int:
+        """The revision of the latest write."""
+        return self.store.revision
+
+    def answer(self, request: HttpRequest) -> HttpResponse:
+        """Handle a request, making all its writes at once, and return the response."""
+        return self.finish(begin(serve, request, self.now, self.release, self.admission))
+
+    def hold(self, request: HttpRequest, key: str) -> Running:
+        """Run a request's handler until it is about to write a key that contains ``key``."""
+        running: Any = begin(serve, request, self.now, self.release, self.admission)
+        while True:
+            handled = ask_itself(Handled(running, self.mint), self.cache)
+            running, self.mint = handled.running, handled.mint
+            pending: Any = running.asked if isinstance(running, Waiting) else None
+            writes: Any = pending.success if isinstance(pending, Txn) else ()
+            if pending is None or any(key in each.key for each in writes):
+                self.follow()
+                return handled.running
+            self.store, reply = self.store.do(pending)
+            running = resume(running, reply)
+
+    def finish(self, running: Running) -> HttpResponse:
+        """Run a started handler to its end and return the response."""
+        handled = Handled(running, self.mint)
+        self.store, self.mint, response = to_the_end(self.store, self.cache, handled)
+        self.follow()
+        found: HttpResponse = response
+        return found
+
+    def follow(self) -> None:
+        """Deliver new events to the watch cache and to the open watches."""
+        while not self.lags and self.store.events_after(self.cache.revision):
+            followed: Any = follow(ApiServer("", self.cache), self.store, EVENTS_KEPT)
+            self.cache = followed.cache
+        for place, (watch, received) in enumerate(self._open):
+            further, events = next_events(watch, self.cache)
+            received.extend(events)
+            self._open[place] = further, received
+
+    def open(self, request: HttpRequest) -> HttpResponse | list[WatchEvent]:
+        """Open a watch. Return a list to which its events are appended, or the error response."""
+        watch = open_watch(request, self.cache, self.release, self.admission)
+        if isinstance(watch, HttpResponse):
+            return watch
+        self._open.append((watch, []))
+        self.follow()
+        return self._open[-1][1]
+
+    def forget(self) -> None:
+        """Compact etcd and restart the server."""
+        self.store = self.store.compact(self.store.revision)
+        self.cache = fill(self.store.revision, self.store.keys.values())
+
+    def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
+        """Return the events that a new watch receives immediately, or the error response."""
+        watch = open_watch(request, self.cache, self.release, self.admission)
+        return watch if isinstance(watch, HttpResponse) else next_events(watch, self.cache)[1]

@@ -1,0 +1,291 @@
+"""Delay-bounded scheduler: runs the system fairly while a few steps are delayed.
+
+Most races need only one delayed step (the next event of one watch, one controller's request, one
+restart) while everything else converges: Burckhardt et al., "A randomized scheduler with
+probabilistic guarantees of finding bugs", ASPLOS 2010; Emmi et al., "Delay-bounded scheduling",
+POPL 2011.
+
+*Work* is the system's own activity, and a *disturbance* is any other action: a user operation, a
+fault or the passing of time. Work and clock actions are inferred from the model's calm phase, so
+they need no declaration. A *lane* is a stream of steps that is delayed as a unit, such as one
+watch.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from functools import lru_cache
+from random import Random
+from typing import Any, Generic, TypeVar
+
+import attrs
+
+from wavetank.drivers.checkpoints import Checkpoint, disturbance_key
+from wavetank.drivers.pool import RunPool
+from wavetank.drivers.random_walk import MAX_RARE_WEIGHT
+from wavetank.invariants.checker import CheckerState
+from wavetank.model.world import Action, Row, Rule, Schedule
+from wavetank.runs.run import Run
+from wavetank.runs.step_failures import STEP_ERRORS, begin_step, end_step
+
+W = TypeVar("W")
+
+MAX_WORK_STEPS = 400
+"""Number of small steps after which a run stops waiting for convergence."""
+
+MAX_BYPASSES = 4
+"""Limit on attempts to bypass a delayed step: a process with a stale cache may retry forever."""
+
+REORDER_PROBABILITY = 0.4
+"""Probability that a run orders its work randomly, and that released steps are reordered."""
+
+REPAIR_DELAY_PROBABILITY = 0.6
+"""Probability that a recovery step (a restart, a link that heals) is delayed."""
+
+
+@lru_cache(maxsize=4096)
+def lane_of(action: Any) -> Action:
+    """Return the action's lane: the action with its optional fields, such as the key, reset."""
+    kind = type(action)
+    required = (f for f in attrs.fields(kind) if f.default is attrs.NOTHING)
+    lane: Action = kind(**{f.alias: getattr(action, f.name) for f in required})
+    return lane
+
+
+@lru_cache(maxsize=4096)
+def actor_of(action: Any) -> tuple[Any, ...]:
+    """Return the action's actor: a tuple of its first field, empty if it has none."""
+    return attrs.astuple(action, recurse=False)[:1]
+
+
+class ActionRoles(Generic[W]):
+    """A classification of the action kinds in the model of ``start``, extended as runs find more.
+
+    - ``rare``: kinds with a low weight.
+    - ``clocks``: rare kinds that the calm phase uses and that are enabled from the start.
+    - ``repairs``: the other rare kinds.
+    - ``work``: the calm phase's kinds, except the clocks.
+    - ``parts``: the kinds of small step that its schedules expand to.
+    - ``workers``: the actors of those schedules.
+    """
+
+    def __init__(self, start: Run[W]) -> None:
+        layer, world = start.layer, start.world
+        calm = {type(action) for action in layer.calm(world)}
+        ready = {type(each) for each in layer.calm(world) if layer.why_not(world, each) is None}
+        self.rare = {row.action for row in layer.rules if 0 < row.weight <= MAX_RARE_WEIGHT}
+        self.clocks, self.repairs = self.rare & ready, self.rare - ready
+        self.work = calm - self.clocks
+        self.workers: set[tuple[Any, ...]] = set()
+        self.parts: dict[type[Action], Row[W]] = {}
+
+
+class DelayScheduler(Generic[W]):
+    """A scheduler for one ``run`` that resumes from ``moment`` and records coverage in ``pool``.
+
+    - ``holds``: the probability that a lane is delayed when it first has a step.
+    - ``held``: the delayed lanes, each with its one delayed step, or None if all its steps wait.
+    - ``disturbances``: the disturbances since the initial state.
+    - ``last``, ``made``: the last small step, and the number of small steps taken.
+    - ``alone``: if set, the only actor that runs. It receives no events, not even for its own
+      writes.
+    """
+
+    def __init__(
+        self,
+        moment: Checkpoint[W],
+        roles: ActionRoles[W],
+        pool: RunPool[W],
+        random: Random,
+        holds: float = 0.0,
+    ) -> None:
+        self.run, self.holds = Run.resume(moment.run), holds
+        self.held, self.disturbances = dict(moment.held), moment.disturbances
+        self._cause = ""
+        self.last: Action | None = None
+        self.alone: tuple[Any, ...] | None = None
+        self.made = 0
+        self._roles, self._pool, self._random = roles, pool, random
+        self._met: Counter[Action] = Counter()
+        self._priorities: dict[Action, float] | None = (
+            {} if random.random() < REORDER_PROBABILITY else None
+        )
+        self._until: Callable[[], bool] = bool
+        self._is_over = False
+        self._blocked: set[Action] = set()
+
+    def take(self, row: Row[W], action: Action) -> None:
+        """Take one enabled action, ignoring any delays."""
+        run = self.run
+        world, readings = run.world, run.readings
+        self.last = action
+        self.made += 1
+        if not run.take(row, action) and run.readings.unreached is not readings.unreached:
+            self._pool.keep_last(run, world, readings)
+
+    def tick(self) -> None:
+        """Advance the clocks by one round of the calm phase."""
+        run = self.run
+        for action in run.layer.calm(run.world):
+            row = run.layer.rule_of(action) if type(action) in self._roles.clocks else None
+            if row and not run.findings and row.why_not(run.world, action) is None:
+                self.take(row, action)
+
+    def disturb(self, row: Row[W], action: Action) -> None:
+        """Apply a disturbance, and give every lane a new chance of being delayed."""
+        self.disturbances, self._cause = (*self.disturbances, action), disturbance_key(action)
+        self._met.clear()
+        self.take(row, action)
+
+    def go_on(
+        self, patience: float = 1.0, most: int = MAX_WORK_STEPS, until: Callable[[], bool] = bool
+    ) -> bool:
+        """Run work without advancing time; return whether it converged with nothing delayed.
+
+        Whenever all other work has converged, release one lane with probability ``patience``, or
+        else stop. Also stop on a violation, after ``most`` small steps, or once ``until()`` is true
+        after a step.
+        """
+        most += self.made
+        self._until = lambda: self.made >= most or until()
+        self._is_over = bool(self.run.findings) or self.made == most
+        while True:
+            self._come_to_rest()
+            if self._is_over or not self.held or self._random.random() >= patience:
+                return not self._is_over and not self.held
+            self._let_go(self._random.choice(list(self.held)))
+
+    def _let_go(self, lane: Action) -> None:
+        """Release a lane. Its queued steps run in order, or sometimes in random order."""
+        del self.held[lane]
+        if self._random.random() < REORDER_PROBABILITY:
+            self._go_around()
+
+    def moment(self) -> Checkpoint[W]:
+        """Return a checkpoint of the current position."""
+        return Checkpoint(Run.resume(self.run), self.disturbances, tuple(self.held.items()))
+
+    def _come_to_rest(self) -> None:
+        self._blocked, detours = set(), 0
+        while not self._is_over:
+            usual, rare = self._round()
+            made = self.made
+            self._try_all(rare)
+            while self._try_all(usual):
+                pass
+            if self._blocked and detours < MAX_BYPASSES and not self._is_over:
+                detours += self._go_around()
+            if self.made == made:
+                return
+
+    def _round(self) -> tuple[list[Action], list[Action]]:
+        """Return the work of one calm round: the distinct common actions, and the repairs."""
+        roles, priorities = self._roles, self._priorities
+        calm = {id(each): each for each in self.run.layer.calm(self.run.world)}.values()
+        usual = list(dict.fromkeys([each for each in calm if type(each) not in roles.rare]))
+        if priorities is not None:
+            usual.sort(key=lambda action: priorities.setdefault(action, self._random.random()))
+        return usual, [each for each in calm if type(each) in roles.repairs]
+
+    def _try_all(self, actions: list[Action]) -> bool:
+        made = self.made
+        for action in actions:
+            self._try(action)
+        return self.made > made
+
+    def _go_around(self) -> bool:
+        """Run individually the small steps that a schedule would take after a delayed step."""
+        made = self.made
+        for row in list(self._roles.parts.values()):
+            actions = list(row.enabled(self.run.world))
+            self._random.shuffle(actions)
+            for action in actions:
+                for _ in range(MAX_BYPASSES):
+                    if not self._try(action):
+                        break
+        return self.made > made
+
+    def _try(self, action: Action) -> bool:
+        row = self.run.layer.rule_of(action)
+        if self.alone and actor_of(action) != self.alone:
+            return False
+        if self._is_over or row is None or row.why_not(self.run.world, action) is not None:
+            return False
+        return self._make(row, action)
+
+    def _make(self, row: Row[W], action: Action) -> bool:
+        """Take an enabled action; return whether it ran to completion."""
+        self._roles.work.add(row.action)
+        if isinstance(row, Schedule):
+            return action not in self._blocked and self._make_all(row, action)
+        if self._is_held(row, action):
+            return False
+        world, readings = self.run.world, self.run.readings
+        self.take(row, action)
+        if not self.run.findings:
+            self._note(action, world, readings)
+        self._is_over = bool(self.run.findings) or self._until()
+        return True
+
+    def _note(self, step: Action, world: W, readings: CheckerState) -> None:
+        """Store a checkpoint from before the step just taken, if its site is worth one."""
+        moments, observed = self._pool.moments, self.run.observed
+        labels = [self._cause + repr(lane_of(step))] if self._met[lane_of(step)] == 1 else []
+        if len(observed) > 1:
+            labels.append(observed[-1].sentence())
+        for place in moments.places_for(labels, len(self.disturbances) + len(self.held)):
+            before = attrs.evolve(self.moment(), step=step)
+            before.run.actions.pop()
+            before.run.world, before.run.readings = world, readings
+            moments.keep(place, before)
+
+    def hold(self, step: Action) -> None:
+        """Delay this step's whole lane, or only the step itself so that others overtake it."""
+        self.held[lane_of(step)] = self._random.choice((None, step))
+
+    def _is_held(self, row: Rule[W], action: Action) -> bool:
+        if self.alone:
+            return actor_of(action) != self.alone
+        lane = lane_of(action)
+        if lane in self.held:
+            only = self.held[lane]
+            return only is None or action in (only, lane)
+        self._met[lane] += 1
+        chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
+        if self._random.random() * self._met[lane] >= chance:
+            return False
+        self.hold(action)
+        return True
+
+    def _make_all(self, row: Schedule[W], action: Action) -> bool:
+        """Run a schedule's small steps. If they complete, record only the compound action."""
+        run = self.run
+        length, before = len(run.actions), (run.world, run.readings)
+        self._roles.workers.add(actor_of(action))
+        steps, world = row.steps(run.world, action), None
+        while not run.findings:
+            begin_step(action)
+            try:
+                small = steps.send(world)  # type: ignore[arg-type]
+                part = run.layer.rule_of(small)
+                is_enabled = row.sure or run.layer.why_not(run.world, small) is None
+            except StopIteration:
+                break
+            except STEP_ERRORS:
+                part, is_enabled = None, False
+            finally:
+                end_step()
+            if part is None or not is_enabled:  # the run reports it as a finding
+                run.world, run.readings = before
+                self._is_over = bool(run.take(row, action))
+                break
+            if isinstance(part, Rule):
+                self._roles.parts[part.action] = part
+            if self._is_over or not self._make(part, small):
+                self._blocked.add(action)
+                return False
+            world = run.world
+        if len(run.actions) > length:
+            run.actions[length:] = [action]
+        return True

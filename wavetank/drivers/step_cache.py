@@ -1,0 +1,45 @@
+"""Cache of checked steps, since most Hypothesis test cases share a prefix with an earlier one.
+
+States are keyed by identity. A cache hit returns the same state object as before, so a whole prefix
+is found in the cache without hashing any state.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.world import Action, Row
+from wavetank.runs.run import Run
+
+MAX_ENTRIES = 4000
+"""Number of entries above which the cache is cleared. Hypothesis mutates only recent cases."""
+
+
+class StepCache:
+    """The step cache for one checker. Each entry keeps alive the objects whose ids are its key."""
+
+    def __init__(self) -> None:
+        self._known: dict[tuple[Any, ...], tuple[Any, ...]] = {}
+
+    def enabled(self, row: Row[Any], world: Any) -> list[Action]:
+        """Return the rule's enabled actions in this state."""
+        key = id(world), id(row)
+        if key not in self._known:
+            self._known[key] = world, list(row.enabled(world))
+        actions: list[Action] = self._known[key][1]
+        return actions
+
+    def take(self, run: Run[Any], row: Row[Any], action: Action) -> None:
+        """Take a step like :meth:`Run.take`. A step that violates an invariant is never cached."""
+        before = run.world, run.readings
+        key = id(run.world), id(run.readings), action
+        if known := self._known.get(key):
+            run.actions.append(action)
+            _, run.world, run.readings, run.observed = known
+        elif not run.take(row, action):
+            self._known[key] = before, run.world, run.readings, run.observed
+
+    def make_room(self) -> None:
+        """Clear the cache if it is over its limit. Call this between test cases."""
+        if len(self._known) > MAX_ENTRIES:
+            self._known.clear()

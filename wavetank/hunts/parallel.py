@@ -1,0 +1,288 @@
+"""Parallel hunt: the same seed gives the same findings with any number of processes.
+
+A hunt is split into tasks with a fixed number of steps, each with its own seed derived from the
+hunt's seed. Tasks and their results are plain data, so any execution engine can run them. Results
+are merged in task order, so it does not matter which worker ran a task, or when.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from functools import cache
+from random import Random
+from typing import Any, Protocol
+
+from attrs import evolve, field, frozen
+
+from wavetank.drivers import corpus
+from wavetank.drivers.corpus import Corpus
+from wavetank.extensions import load_extensions
+from wavetank.hunts.causes import Cause, group_by_cause
+from wavetank.hunts.hunt import HuntProgress, HuntResult
+from wavetank.hunts.request import HuntRequest
+from wavetank.traces.trace_file import dump_trace, load_trace
+
+TRACE_SOURCE = "a process of the hunt"
+
+POLL_SECONDS = 0.5
+"""Seconds between deadline checks."""
+
+SHUTDOWN_GRACE_SECONDS = 10.0
+"""Seconds that workers get to return their results when the hunt ends."""
+
+MAX_TASK_STEPS = 20_000
+"""Maximum number of steps in one task."""
+
+FIRST_ROUND_TASKS = 16
+MAX_ROUND_TASKS = 1024
+"""Number of tasks in the first round, and the maximum; each round doubles the count. An invariant
+violated in one round is not checked in the next, which also inherits its corpus.
+"""
+
+
+@frozen
+class HuntTask:
+    """One part of a hunt.
+
+    - ``number``: its position among all tasks.
+    - ``words``: keyword arguments for :meth:`HuntRequest.of`.
+    - ``extensions``: the user's extension files.
+    - ``findings``: the task ends after this many findings.
+    - ``but``: invariants that are no longer checked.
+    - ``ways``: the corpus.
+    - ``until``: the hunt's deadline, in seconds since the epoch.
+    """
+
+    number: int
+    words: dict[str, Any]
+    extensions: tuple[str, ...]
+    findings: int
+    but: tuple[str, ...] = ()
+    ways: Corpus = field(factory=dict)
+    until: float | None = None
+
+
+@frozen
+class TaskResult:
+    """A task's outcome: its ``result`` without traces and invariants, and serialized ``traces``."""
+
+    number: int
+    result: HuntResult
+    traces: tuple[str, ...]
+
+
+@frozen
+class TaskFinding:
+    """A serialized ``trace`` from task ``number``, reported while the task is still running.
+
+    A trace with ``is_raw`` is not shrunk, and counts only if nothing supersedes it.
+    """
+
+    number: int
+    trace: str
+    is_raw: bool = False
+
+
+class TaskPool(Protocol):
+    """An executor of tasks: local processes, or the workers of a cluster."""
+
+    def give(self, task: HuntTask) -> None:
+        """Submit a task."""
+
+    def wait(self, seconds: float) -> TaskResult | TaskFinding | None:
+        """Return the next result or finding, or None if none arrives within ``seconds``."""
+
+    def stop(self) -> Iterator[TaskResult | TaskFinding]:
+        """Stop all workers, and yield their results and findings so far."""
+
+    def close(self) -> None:
+        """Release all resources of the hunt."""
+
+
+@cache
+def _load_extensions_once(extensions: tuple[str, ...]) -> None:
+    """Load the user's extensions, once per process."""
+    load_extensions(extensions)
+
+
+def run_task(
+    task: HuntTask, on_progress: Callable[[HuntProgress], None] = lambda now: None
+) -> TaskResult:
+    """Run one task in the current process."""
+    _load_extensions_once(task.extensions)
+    order: HuntRequest = evolve(HuntRequest.of(**task.words), but=task.but, corpus=task.ways)
+    if task.until is not None:
+        order = evolve(
+            order, budget=evolve(order.budget, seconds=max(task.until - time.time(), 0.001))
+        )
+    result = order.carry_out(task.findings, on_progress)
+    traces = tuple(dump_trace(trace) for trace in result.traces)
+    return TaskResult(task.number, evolve(result, traces=(), invariants=()), traces)
+
+
+def plan_round(whole: ParallelHunt, first: int, but: tuple[str, ...]) -> Iterator[HuntTask]:
+    """Yield the tasks of the round that starts at task ``first``; fewer if the budget ends."""
+    steps = whole.order.budget.steps
+    for number in range(first, first + min(first + FIRST_ROUND_TASKS, MAX_ROUND_TASKS)):
+        left = MAX_TASK_STEPS if steps is None else steps - number * MAX_TASK_STEPS
+        if left <= 0:
+            return
+        seed = Random(f"{whole.order.seed}/{number}").getrandbits(32)
+        words = {**whole.words, "seed": seed, "budget": str(min(left, MAX_TASK_STEPS))}
+        yield HuntTask(number, words, whole.extensions, whole.findings_max, but)
+
+
+@frozen
+class ParallelHunt:
+    """A whole hunt: its ``order``, the ``words`` that built it, extensions and the finding
+    limit.
+    """
+
+    order: HuntRequest
+    words: dict[str, Any]
+    extensions: tuple[str, ...] = ()
+    findings_max: int = 1
+
+
+def run_parallel_hunt(
+    crew: TaskPool,
+    whole: ParallelHunt,
+    on_progress: Callable[[HuntProgress], None] = lambda progress: None,
+) -> HuntResult:
+    """Run a hunt on a task pool, until the finding limit is reached or the budget is spent."""
+    merged = _ResultMerger(whole, on_progress)
+    seconds = whole.order.budget.seconds
+    until = None if seconds is None else time.time() + seconds
+    with closing(crew):
+        try:
+            first = 0
+            while not merged.is_over:
+                tasks = list(plan_round(whole, first, merged.done))
+                if not tasks:
+                    break
+                for task in tasks:
+                    crew.give(evolve(task, ways=merged.ways, until=until))
+                for task in tasks:
+                    while task.number not in merged.waiting and not merged.is_over:
+                        merged.take(crew.wait(POLL_SECONDS))
+                    merged.merge(task.number)
+                first += len(tasks)
+        except KeyboardInterrupt:
+            merged.interrupted = True
+        if merged.interrupted or merged.is_late:
+            for part in crew.stop():
+                merged.take(part)
+            for number in sorted(merged.waiting):
+                merged.merge(number)
+            for found in merged.early:
+                merged.add(found.trace)
+    return merged.result()
+
+
+class _ResultMerger:
+    """Accumulated state of a parallel hunt. Results are merged in task order."""
+
+    def __init__(self, whole: ParallelHunt, on_progress: Callable[[HuntProgress], None]) -> None:
+        self.whole = whole
+        self.on_progress = on_progress
+        self.began = time.monotonic()
+        self.waiting: dict[int, TaskResult] = {}
+        self.early: list[TaskFinding] = []
+        self.causes: tuple[Cause, ...] = ()
+        self.broken: Counter[str] = Counter()
+        self.ways = whole.order.corpus or {}
+        self.parts: list[HuntResult] = []
+        self.found_after: tuple[int, float] | None = None
+        self.interrupted = False
+
+    @property
+    def seconds(self) -> float:
+        return time.monotonic() - self.began
+
+    @property
+    def steps(self) -> int:
+        return sum(part.steps for part in self.parts)
+
+    @property
+    def done(self) -> tuple[str, ...]:
+        """The invariants that have been violated ``samples`` times."""
+        return tuple(name for name, n in self.broken.items() if n >= self.whole.order.samples)
+
+    @property
+    def is_late(self) -> bool:
+        limit = self.whole.order.budget.seconds
+        return limit is not None and self.seconds >= limit
+
+    @property
+    def is_over(self) -> bool:
+        return len(self.done) >= self.whole.findings_max or self.is_late
+
+    def take(self, news: TaskResult | TaskFinding | None) -> None:
+        """Buffer a result until its turn, or report a finding at once so that it can be saved."""
+        if isinstance(news, TaskFinding):
+            if news.number >= len(self.parts) and news.number not in self.waiting:
+                remaining = (e for e in self.early if e.number != news.number or not e.is_raw)
+                self.early = [*remaining, news]
+                self._tell(found=load_trace(news.trace, TRACE_SOURCE))
+        elif news is not None:
+            self.waiting[news.number] = news
+            self.early = [each for each in self.early if each.number != news.number]
+        self._tell()
+
+    def _tell(self, **updates: Any) -> None:
+        results = (*self.parts, *(each.result for each in self.waiting.values()))
+        runs, steps = sum(each.episodes for each in results), sum(each.steps for each in results)
+        self.on_progress(HuntProgress(runs, steps, self.seconds, **updates))
+
+    def merge(self, number: int) -> None:
+        """Merge a task's result, if it has arrived and the finding limit is not yet reached."""
+        part = self.waiting.pop(number, None)
+        if part is None or len(self.done) >= self.whole.findings_max:
+            return
+        if part.traces and self.found_after is None:
+            steps, _ = part.result.found_after or (0, 0.0)
+            self.found_after = (self.steps + steps, self.seconds)
+        self.parts.append(evolve(part.result, learned={}))
+        self.ways = corpus.merge_corpora(self.ways, part.result.learned)
+        self._tell(learned=part.result.learned)
+        for text, (variant, times) in zip(part.traces, part.result.counts, strict=True):
+            self.add(text, variant, times)
+
+    def add(self, text: str, variant: str = "", times: int = 1) -> None:
+        """Record a trace, unless its invariant already has enough findings."""
+        trace = load_trace(text, TRACE_SOURCE)
+        if trace.invariant not in self.done and len(self.done) < self.whole.findings_max:
+            self.broken[trace.invariant] += times
+            self.causes = group_by_cause((*self.causes, Cause(trace, variant, times)))
+            if self.causes[-1].trace is trace:
+                self._tell(found=trace)
+
+    def result(self) -> HuntResult:
+        """Return everything merged so far as the result of a single hunt."""
+        order, parts = self.whole.order, self.parts
+        kinds = sum((Counter(part.kinds) for part in parts), Counter[str]())
+        first = parts[0].unreached if parts else ()
+        fields = parts[0].unchanged if parts else ()
+        return HuntResult(
+            layer=order.layer.name,
+            seed=order.seed,
+            budget=order.budget,
+            defect=None if order.defect is None else order.defect.id,
+            episodes=sum(part.episodes for part in parts),
+            steps=self.steps,
+            seconds=self.seconds,
+            invariants=order.asked,
+            traces=tuple(cause.trace for cause in self.causes),
+            counts=tuple((cause.variant, cause.times) for cause in self.causes),
+            unreached=tuple(n for n in first if all(n in part.unreached for part in parts)),
+            unchanged=tuple(n for n in fields if all(n in part.unchanged for part in parts)),
+            kinds=dict(kinds),
+            found_after=self.found_after,
+            interrupted=self.interrupted,
+            long=tuple(dict.fromkeys(name for part in parts for name in part.long)),
+            manifests=order.manifests,
+            left_out=order.left_out,
+        )

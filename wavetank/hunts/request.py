@@ -1,0 +1,282 @@
+"""Hunt request: validates command-line or pytest options and runs the hunt they describe.
+
+``world`` is the name of a model, or the path of manifests from which a ``kube`` configuration is
+built. All options are validated before the hunt starts; any problem is reported as one
+``BadInput``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any
+
+from attrs import evolve, frozen
+
+from wavetank.defects.bank import defect_named, is_applicable_to, is_user_defect
+from wavetank.defects.defect import Defect
+from wavetank.drivers.corpus import Corpus
+from wavetank.extensions import has_invariant, invariant_named, invariants_for
+from wavetank.hunts import DEFAULT_BUDGET, WALK
+from wavetank.hunts.budget import Budget
+from wavetank.hunts.fault_filter import check_faults, disable_faults
+from wavetank.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.raft.group.observed import Handled
+from wavetank.model.world import Layer
+from wavetank.runs.run import Run
+from wavetank.support.bundled_files import is_existing_path
+from wavetank.support.errors import BadInput, truncate_name
+from wavetank.support.round_robin import interleave
+from wavetank.traces.trace import Trace
+from wavetank.worlds import (
+    DEFAULT_WORLD,
+    MANIFESTS_WORLD,
+    custom_controllers,
+    layer_named,
+    swarm_of,
+    variants_of,
+    world_names,
+)
+
+if TYPE_CHECKING:
+    from wavetank.inventory.configuration import ManifestWorld
+
+
+@frozen
+class HuntRequest:
+    """A validated hunt request: model, configuration, budget, seed and defect.
+
+    - ``invariant``: the name of the only invariant to check, or None for all.
+    - ``but``: names of invariants to skip.
+    - ``manifests``: the paths from which the configuration was built.
+    - ``made_up``: descriptions of what was generated to complete the manifests.
+    - ``left_out``: descriptions of the parts of the manifests that are not simulated.
+    - ``variants``, ``names``: more configurations to alternate between, and their names.
+    - ``own``: the variants that are for the user's controllers.
+    - ``swarm``: generates random configurations in addition.
+    - ``samples``: the number of findings to collect per invariant and group by cause.
+    - ``corpus``: action sequences from earlier hunts, or None to keep no corpus.
+    - ``driver``, ``polishes``, ``shrinks``: as in :class:`HuntOptions`.
+    """
+
+    layer: Layer[Any]
+    config: Any
+    budget: Budget
+    seed: int = 0
+    defect: Defect | None = None
+    invariant: str | None = None
+    manifests: tuple[str, ...] = ()
+    made_up: tuple[str, ...] = ()
+    left_out: tuple[str, ...] = ()
+    variants: tuple[Any, ...] = ()
+    own: tuple[Any, ...] = ()
+    but: tuple[str, ...] = ()
+    names: tuple[str, ...] = ()
+    swarm: Callable[[Any], Any] | None = None
+    samples: int = 1
+    driver: str = WALK
+    polishes: bool = True
+    shrinks: bool = True
+    corpus: Corpus | None = None
+
+    @classmethod
+    def of(
+        cls,
+        *,
+        world: str | None = None,
+        budget: str = DEFAULT_BUDGET,
+        seed: int = 0,
+        defect: str | None = None,
+        invariant: str | None = None,
+        plain: bool = False,
+        without: Sequence[str] = (),
+        samples: int = 1,
+        driver: str = WALK,
+    ) -> HuntRequest:
+        """Build a request from the user's options. Raises ``BadInput``.
+
+        With ``plain``, no variants are used; neither are they with a defect. ``without`` names
+        faults to disable.
+        """
+        bug = None if defect is None else defect_named(defect)
+        path = world is not None and world not in world_names() and world
+        if path and _looks_like_a_path(path) and not is_existing_path(path):
+            raise BadInput(f"{truncate_name(path)}: no such file or directory; expected manifests")
+        if world is not None and path and is_existing_path(path):
+            layer, loaded = layer_named(MANIFESTS_WORLD), _load_manifests(world)
+            config, made_up, left_out = (
+                loaded.config,
+                loaded.made_up,
+                loaded.left_out,
+            )
+            manifests: tuple[str, ...] = (world,)
+        else:
+            layer = layer_named(world or _choose_model(bug, invariant))
+            config, manifests, made_up, left_out = layer.config(), (), (), ()
+        if bug is not None and not is_applicable_to(bug, layer):
+            raise BadInput(
+                f"defect {bug.id} shows in the {bug.layer} world, not in {layer.name}; "
+                f"leave the world out, or say {bug.layer}"
+            )
+        if bug is not None and bug.config is not None and layer.name == bug.layer and not manifests:
+            config = bug.config
+        if bug is not None and bug.variant_of_full and layer.name == "full":
+            config = variants_of(layer.name)[bug.variant_of_full]
+        check_faults(config, without)
+        config = disable_faults(config, without)
+        kind = None if invariant is None else invariant_named(layer, invariant).kind
+        if driver == "explore" and kind is Kind.EVENTUALLY:
+            raise BadInput(f"--driver explore does not ask {invariant}; `wavetank explore` does")
+        has_fixed_config = bug is not None and (bug.config is not None or not is_user_defect(bug))
+        skip_variants = plain or has_fixed_config or bool(manifests)
+        own = _user_controller_configs(layer, config)
+        own = () if plain else tuple(disable_faults(each, without) for each in own)
+        variants = {} if skip_variants else variants_of(layer.name)
+        swarm = None if skip_variants else swarm_of(layer.name)
+        return cls(
+            layer,
+            config,
+            Budget.parse(budget),
+            seed,
+            bug,
+            invariant,
+            manifests,
+            made_up,
+            left_out,
+            (*own, *(disable_faults(each, without) for each in variants.values())),
+            own,
+            names=(*[""] * len(own), *variants),
+            swarm=None if swarm is None else lambda random: disable_faults(swarm(random), without),
+            samples=samples,
+            driver=driver,
+        )
+
+    @property
+    def name(self) -> str:
+        """A label such as ``raft``, ``raft-R1`` or ``kube-examples/port``."""
+        parts = [self.layer.name, *([self.defect.id] if self.defect else []), *self.manifests]
+        return "-".join(parts)
+
+    @property
+    def asked(self) -> tuple[Invariant, ...]:
+        """The invariants to check.
+
+        A defect from the bug catalogue should be detected by its consequences, such as a stale
+        read. Invariants on single inputs would stop the run at the faulty step itself, so they are
+        omitted.
+        """
+        if self.invariant is not None:
+            return (invariant_named(self.layer, self.invariant),)
+        invariants = invariants_for(self.layer, self.defect.id if self.defect else "")
+        if self.defect is not None and not is_user_defect(self.defect):
+            invariants = tuple(inv for inv in invariants if inv.sees != (Handled,))
+        if self.driver == "explore":
+            invariants = tuple(inv for inv in invariants if inv.kind is not Kind.EVENTUALLY)
+        return tuple(inv for inv in invariants if inv.name not in self.but)
+
+    def carry_out(
+        self,
+        findings_max: int = 1,
+        on_progress: Callable[[HuntProgress], None] = lambda progress: None,
+    ) -> HuntResult:
+        """Run the hunt until ``findings_max`` invariants are violated or the budget is spent."""
+
+        def sourced(trace: Trace) -> Trace:
+            return evolve(trace, manifests=self.manifests)
+
+        unchanged, on_run = self._fields_to_change()
+        result = hunt(
+            self.layer,
+            self.config,
+            self.asked,
+            budget=self.budget,
+            seed=self.seed,
+            defect=self.defect,
+            findings_max=findings_max,
+            on_progress=lambda now: on_progress(
+                evolve(now, found=now.found and sourced(now.found))
+            ),
+            ground=HuntOptions(
+                self.variants,
+                self.names,
+                self.swarm,
+                self._first,
+                self.corpus,
+                self.driver,
+                self.polishes,
+                self.shrinks,
+                on_run,
+            ),
+            samples=self.samples,
+        )
+        traces = tuple(map(sourced, result.traces))
+        return evolve(
+            result,
+            traces=traces,
+            manifests=self.manifests,
+            left_out=self.left_out,
+            unchanged=tuple(sorted(unchanged)),
+        )
+
+    def _fields_to_change(self) -> tuple[set[str], Callable[[Run[Any]], None]]:
+        """Return the spec fields that user controllers reconcile, and a callback that removes those
+        that a run changed.
+        """
+        if self.layer.name != MANIFESTS_WORLD or not custom_controllers():
+            return set(), lambda run: None
+        from wavetank.hunts.field_coverage import changed_fields, spec_fields
+
+        unchanged = set(spec_fields(self.config))
+        return unchanged, lambda run: unchanged.difference_update(
+            changed_fields(run) if unchanged else ()
+        )
+
+    def _first(self, checker: Checker[Any]) -> Iterator[Run[Any]]:
+        """Yield the initial runs, each of which injects one fault into a user's controller.
+
+        Faults are injected in the first configuration only, because the second has too many edits.
+        """
+        if self.own:
+            from wavetank.hunts.single_faults import generate_single_fault_runs
+
+            yield from interleave(
+                generate_single_fault_runs(self.layer, each, checker, strike=each is self.own[0])
+                for each in self.own
+            )
+
+
+def _user_controller_configs(layer: Layer[Any], config: Any) -> tuple[Any, ...]:
+    """Return small configurations for the user's controllers, if there are any."""
+    if layer.name != MANIFESTS_WORLD or not custom_controllers():
+        return ()
+    from wavetank.hunts.user_controller_configs import (
+        build_user_controller_configs,
+        explain_no_work,
+    )
+
+    for place, controller in custom_controllers().items():
+        why = explain_no_work(controller, config)
+        if why:
+            raise BadInput(f"{place}: {why}")
+    return build_user_controller_configs(config)
+
+
+def _choose_model(defect: Defect | None, invariant: str | None) -> str:
+    """Return the defect's model, else the smallest with the invariant, else the smallest model."""
+    if defect is not None:
+        return defect.layer
+    candidates = (
+        name for name in world_names() if invariant is not None and has_invariant(name, invariant)
+    )
+    return next(candidates, DEFAULT_WORLD)
+
+
+def _looks_like_a_path(world: str) -> bool:
+    return "/" in world or world.endswith((".yaml", ".yml", ".json"))
+
+
+def _load_manifests(path: str) -> ManifestWorld:
+    from wavetank.inventory.configuration import world_of
+
+    return world_of([path])

@@ -1,0 +1,112 @@
+"""TCP proxy that can partition real etcd members from peers and clients, one way or both.
+
+Every connection to a member goes through the proxy. Data on a cut link is held until the link
+heals, as TCP does when packets are lost. The sender is identified by the header that etcd members
+send (``X-Server-From``, server/etcdserver/api/rafthttp).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from functools import partial
+from threading import Thread
+
+CLIENTS = "clients"
+"""The source name for connections that do not come from a member."""
+
+SENDER_HEADER = re.compile(rb"X-Server-From: ([0-9a-f]+)", re.IGNORECASE)
+CHUNK_BYTES = 65_536
+POLL_INTERVAL = 0.02
+"""Seconds between checks of whether a cut link has healed."""
+
+
+class NetworkProxy:
+    """The proxy and the state of its links. A link is a (source, target) pair.
+
+    - ``cut``: the links that are cut.
+    - ``slow``: the added delay per link, in seconds.
+    - ``names``: member names by hexadecimal member ID, once the IDs are known.
+    """
+
+    def __init__(self) -> None:
+        self.cut: frozenset[tuple[str, str]] = frozenset()
+        self.slow: Mapping[tuple[str, str], float] = {}
+        self.names: Mapping[str, str] = {}
+
+    def heal(self) -> None:
+        """Remove all partitions and delays."""
+        self.cut, self.slow = frozenset(), {}
+
+    async def _carry(
+        self, source: str, target: str, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> None:
+        with suppress(ConnectionError):
+            while data := await reader.read(CHUNK_BYTES):
+                link = (self.names.get(source, source), self.names.get(target, target))
+                while link in self.cut:
+                    await asyncio.sleep(POLL_INTERVAL)
+                await asyncio.sleep(self.slow.get(link, 0))
+                writer.write(data)
+                await writer.drain()
+        writer.close()
+
+    async def _connect(
+        self,
+        target: str,
+        port: int,
+        client_reader: asyncio.StreamReader,
+        client_writer: asyncio.StreamWriter,
+    ) -> None:
+        """Proxy one connection to a member until it closes."""
+        try:
+            member_reader, member_writer = await asyncio.open_connection("127.0.0.1", port)
+        except OSError:  # the member is down
+            client_writer.close()
+            return
+        first = await client_reader.read(CHUNK_BYTES)
+        sender = SENDER_HEADER.search(first)
+        source = sender[1].decode() if sender else CLIENTS
+        member_writer.write(first)
+        with suppress(ConnectionError):
+            await asyncio.gather(
+                self._carry(source, target, client_reader, member_writer),
+                self._carry(target, source, member_reader, client_writer),
+            )
+
+    async def _serve(self, ports: Mapping[int, tuple[str, int]], ready: asyncio.Event) -> None:
+        servers = [
+            await asyncio.start_server(partial(self._connect, *to), "127.0.0.1", port)
+            for port, to in ports.items()
+        ]
+        ready.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            for server in servers:
+                server.close()
+
+    @contextmanager
+    def open(self, ports: Mapping[int, tuple[str, int]]) -> Iterator[None]:
+        """Run the proxy in a ``with`` block. ``ports`` maps a proxy port to (member, its port)."""
+        loop = asyncio.new_event_loop()
+        ready = asyncio.Event()
+        serving = loop.create_task(self._serve(ports, ready))
+        loop.run_until_complete(
+            asyncio.wait({serving, loop.create_task(ready.wait())}, return_when="FIRST_COMPLETED")
+        )
+        if serving.done():
+            serving.result()
+        thread = Thread(target=loop.run_forever, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            loop.call_soon_threadsafe(loop.stop)
+            thread.join()
+            for task in asyncio.all_tasks(loop):
+                task.cancel()
+            with suppress(asyncio.CancelledError):
+                loop.run_until_complete(serving)

@@ -1,0 +1,187 @@
+"""Fast parser that splits a large JSON or YAML text into objects without a full parse tree.
+
+It supports JSON and machine-written block-style YAML. For anything else it raises
+:class:`UnsupportedSyntax`, and the caller falls back to the regular reader. Identical YAML blocks
+are parsed once, so the results may share data and must not be modified.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from functools import cache
+from typing import Any, NamedTuple
+
+from wavetank.manifests.located_yaml import parse_documents
+from wavetank.support.errors import BadInput
+
+
+class UnsupportedSyntax(Exception):
+    """The input is not in a form that the fast path supports."""
+
+
+class ParsedItem(NamedTuple):
+    """One parsed object.
+
+    - ``data``: the object as JSON data.
+    - ``text``: its source, as a standalone document.
+    - ``starts``, ``document``: its character offset and its document number in the input.
+    """
+
+    data: Any
+    text: str
+    starts: int
+    document: int
+
+
+_BLANK = re.compile(r"\s*")
+_KEY = re.compile(r'\s*[{,]\s*"(\w+)"\s*:\s*')
+_COMMA = re.compile(r"\s*([\[,])\s*(?=\{)")
+_DOCUMENT = re.compile(r"\n--- *(?=\n)")
+_ITEMS = re.compile(r"^items: *\n( *)- ", re.MULTILINE)
+_FIELD = re.compile(
+    r" *([a-zA-Z][\w./-]*):(?: ([a-z0-9]+-[a-z0-9.-]*[a-z0-9])$|\n( +)[a-zA-Z]| |\n)"
+)
+_NUMBER = re.compile(r"[\d.]+e-\d+$")
+_TIMES = re.compile(r"(last\w+Time): .*")
+_TOKEN = re.compile(r"kube-api-access-\w{5}\b")
+
+SKIPPED_FIELDS = frozenset(
+    {
+        *("managedFields", "resourceVersion", "images", "addresses", "nodeInfo"),
+        *("containerStatuses", "initContainerStatuses", "startTime"),
+        *("hostIP", "hostIPs", "podIP", "podIPs"),
+    }
+)
+"""Metadata and status fields that are large or unique per object, and irrelevant to scheduling."""
+
+
+def parse_items(text: str) -> Iterator[ParsedItem]:
+    """Yield the objects in ``text``. May raise :class:`UnsupportedSyntax` after yielding some."""
+    try:
+        yield from (
+            _parse_json(text)
+            if text.startswith("{", _skip(text, 0))
+            else _BlockYamlParser().items(text)
+        )
+    except (ValueError, RecursionError, BadInput):
+        raise UnsupportedSyntax from None
+
+
+def _skip(text: str, at: int, mark: str = "") -> int:
+    """Return the offset after any whitespace and ``mark``."""
+    blank = _BLANK.match(text, at)
+    if blank is None or not text.startswith(mark, blank.end()):
+        raise UnsupportedSyntax
+    return blank.end() + len(mark)
+
+
+def _parse_json(text: str) -> Iterator[ParsedItem]:
+    decode, at, number = json.JSONDecoder(parse_constant=int).raw_decode, 0, 0
+    while (starts := _skip(text, at)) < len(text):
+        fields: dict[str, Any] = {}
+        number, is_list = number + 1, False
+        while key := _KEY.match(text, at):
+            at = key.end()
+            if key[1] != "items" or not _COMMA.match(text, at):
+                fields[key[1]], at = decode(text, at)
+                continue
+            while comma := _COMMA.match(text, at):
+                data, at = decode(text, comma.end())
+                yield ParsedItem(
+                    _with_list_kind(data, fields), text[comma.end() : at], comma.end(), number
+                )
+            at, is_list = _skip(text, at, "]"), True
+        at = _skip(text, at, "}")
+        if not is_list:
+            yield ParsedItem(fields, text[starts:at], starts, number)
+        elif not str(fields.get("kind")).endswith("List"):
+            raise UnsupportedSyntax
+
+
+def _with_list_kind(data: dict[str, Any], fields: dict[str, Any]) -> dict[str, Any]:
+    """Fill in a list item's kind and apiVersion, which the API server sets only on the list."""
+    if not data:
+        raise UnsupportedSyntax
+    if "kind" in data or fields.get("kind") == "List":
+        return data
+    if "kind" not in fields:
+        raise UnsupportedSyntax
+    kind = str(fields["kind"]).removesuffix("List")
+    return {"kind": kind, "apiVersion": fields.get("apiVersion"), **data}
+
+
+@cache
+def _field_boundary(indent: int) -> re.Pattern[str]:
+    return re.compile(rf"\n(?= {{0,{indent}}}[^ \n#-])")
+
+
+class _BlockYamlParser:
+    def __init__(self) -> None:
+        self.met: dict[str, dict[str, Any]] = {}
+
+    def items(self, text: str) -> Iterator[ParsedItem]:
+        starts, number = 4 if text.startswith("---\n") else 0, 0
+        for mark in (*_DOCUMENT.finditer(text), None):
+            ends, number = mark.start() if mark else len(text), number + 1
+            if listed := _ITEMS.search(text, starts, ends):
+                yield from self._listed(text, listed, number)
+            elif data := self._mapping(text[starts:ends], 0):
+                yield ParsedItem(data, text[starts:ends], starts, number)
+            starts = mark.end() + 1 if mark else ends
+
+    def _listed(self, text: str, listed: re.Match[str], number: int) -> Iterator[ParsedItem]:
+        after = _field_boundary(0).search(text, listed.end(), listed.endpos)
+        ends = after.start() if after else listed.endpos
+        fields = self._mapping(text[listed.pos : listed.start()] + text[ends : listed.endpos], 0)
+        if not str(fields.get("kind")).endswith("List"):
+            raise UnsupportedSyntax
+        at, dash = listed.end(), f"\n{listed[1]}- "
+        while at < ends:
+            until = found if (found := text.find(dash, at, ends)) >= 0 else ends
+            item_text = f"{listed[1]}  {text[at:until]}"
+            data = self._mapping(_TOKEN.sub("kube-api-access", item_text), len(dash) - 1)
+            yield ParsedItem(_with_list_kind(data, fields), item_text, at, number)
+            at = until + len(dash)
+
+    def _mapping(self, text: str, indent: int, inside: str = "") -> dict[str, Any]:
+        found: dict[str, Any] = {}
+        size = 0
+        for block in _field_boundary(indent).split(text):
+            field = self.met.get(block)
+            if field is None:
+                field = self._field(block, indent, inside)
+            found |= field
+            size += len(field)
+        if size != len(found):
+            raise UnsupportedSyntax
+        return found
+
+    def _field(self, block: str, indent: int, inside: str) -> dict[str, Any]:
+        if match := _FIELD.match(block):
+            key, name, deeper = match.groups()
+            if match.start(1) != indent:
+                raise UnsupportedSyntax
+            if key in SKIPPED_FIELDS and inside in ("metadata", "status"):
+                return {}
+            if name and not _NUMBER.match(name):
+                return {key: name}
+            if (
+                deeper
+                and len(deeper) > indent
+                and key in ("metadata", "spec", "status", "template")
+            ):
+                return {key: self._mapping(block[match.start(3) :], len(deeper), key)}
+            if key == "creationTimestamp" and block.endswith(('Z"', "Z'")):
+                return {key: block[match.end() + 1 : -1]}
+            if key == "conditions" and inside == "status":
+                block = _TIMES.sub(r"\1: null", block)
+        if block not in self.met:
+            values = [each for _, each in parse_documents(block + "\n", "")]
+            if values[1:] or any(
+                not isinstance(v.value, dict) or any(v.not_json()) for v in values
+            ):
+                raise UnsupportedSyntax
+            self.met[block] = values[0].plain() if values else {}
+        return self.met[block]

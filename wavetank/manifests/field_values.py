@@ -1,0 +1,168 @@
+"""Proposes alternative values for spec fields, based on their schema and current value.
+
+Values are JSON data and only candidates; CRD validation decides which are accepted. Strings keep
+their format (``1Gi`` becomes ``2Gi``), because schemas rarely state every constraint on them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.model.api.structural.schema import NOTHING_SAID, Node, of_field, of_items
+from wavetank.model.api.wire import ABSENT
+
+Path = tuple[str | int, ...]
+"""A sequence of field names and list indexes."""
+
+KNOWN_ENUMS = (
+    ("true", "false"),
+    ("IfNotPresent", "Always"),
+    ("OnFailure", "Never"),
+    ("ClusterIP", "NodePort", "LoadBalancer"),
+    ("TCP", "UDP", "SCTP"),
+    ("RollingUpdate", "Recreate"),
+    ("Allow", "Forbid", "Replace"),
+    ("Retain", "Delete"),
+    ("ReadWriteOnce", "ReadWriteMany", "ReadOnlyMany"),
+    ("NoSchedule", "PreferNoSchedule", "NoExecute"),
+    ("@daily", "@hourly", "@weekly", "@monthly"),
+)
+"""Kubernetes enums that CRDs often declare as plain strings."""
+
+UNSET_DEPTH = 2
+"""Number of levels of unset fields to visit below the fields that a manifest sets."""
+
+_FIXED_FIELD = re.compile("(namespaces?|^kind|apiVersion|apiGroup|^operator|timeZone)$", re.I)
+_UNGUESSABLE_FIELD = re.compile(
+    "(name|ref|secret|configMap|class|schedule|type|policy|protocol)s?$", re.I
+)
+_MAP_FIELD = re.compile("(labels|annotations)$", re.I)
+
+
+def walk_fields(
+    value: Any, node: Node, path: Path = (), depth: int = UNSET_DEPTH
+) -> Iterator[tuple[Path, Any, Node]]:
+    """Yield (path, value or ``ABSENT``, schema) for a value and each field it has or could have."""
+    yield path, value, node
+    if isinstance(value, list):
+        for position, item in enumerate(value):
+            yield from walk_fields(item, of_items(node), (*path, position))
+    elif depth:
+        present = value if isinstance(value, dict) else {}
+        for name in {**present, **node.get("properties", {})}:
+            child, remaining_depth = (
+                of_field(node, name) or NOTHING_SAID,
+                depth - (name not in present),
+            )
+            yield from walk_fields(present.get(name, ABSENT), child, (*path, name), remaining_depth)
+
+
+def with_value(data: Any, node: Node, path: Path, value: Any) -> Any:
+    """Return ``data`` with ``value`` at ``path``, creating parents. ``ABSENT`` removes the
+    field.
+    """
+    if not path:
+        return value
+    first, rest = path[0], path[1:]
+    if isinstance(first, int):
+        item = with_value(data[first], of_items(node), rest, value)
+        return [*data[:first], *([] if item is ABSENT else [item]), *data[first + 1 :]]
+    data = data if isinstance(data, dict) else _minimal_object(node)
+    item = with_value(data.get(first), of_field(node, first) or NOTHING_SAID, rest, value)
+    return {name: each for name, each in {**data, first: item}.items() if each is not ABSENT}
+
+
+def field_name(path: Path) -> str:
+    """Return the last field name in ``path``. A list item takes the name of its list."""
+    return next((each for each in reversed(path) if isinstance(each, str)), "")
+
+
+def is_removable(path: Path, parent: Node) -> bool:
+    """Return whether the field may be removed. A field with no schema is assumed to be required."""
+    last = path[-1]
+    if isinstance(last, int):
+        return bool(last or of_items(parent))
+    return of_field(parent, last) is not None or bool(_MAP_FIELD.search(field_name(path[:-1])))
+
+
+def alternative_values(value: Any, node: Node, name: str) -> Iterator[Any]:
+    """Yield alternative values for the field ``name``, closest first."""
+    if "enum" in node:
+        yield from (each for each in node["enum"] if each != value)
+    elif _FIXED_FIELD.search(name) and not isinstance(value, bool):
+        return
+    elif value is ABSENT or value is None:
+        yield from _initial_values(node, name)
+    elif isinstance(value, bool):
+        yield not value
+    elif isinstance(value, int | float):
+        step = node.get("multipleOf", 1)
+        yield value + step
+        if value > step or "minimum" in node:
+            yield value - step
+        if node.get("minimum") == 0 or name == "replicas":
+            yield 0
+    elif isinstance(value, str):
+        yield from _alternative_strings(value)
+    elif isinstance(value, list):
+        items = of_items(node)
+        more = [_distinct_item(value[-1], items, name)] if value else _initial_values(items, name)
+        yield from ([*value, item] for item in more if item not in value)
+    elif node.get("additionalProperties") and name not in ("limits", "requests"):
+        more = [*value.values()][:1] or _initial_values(of_field(node, "other") or {}, name)
+        yield from ({**value, "other": item} for item in more)
+
+
+def _alternative_strings(text: str) -> Iterator[str]:
+    for words in KNOWN_ENUMS:
+        if text in words:
+            yield next(word for word in words if word != text)
+            return
+    if number := re.search(r"\d+(?=\D*$)", text):
+        for other in (int(number[0]) + 1, abs(int(number[0]) - 1)):
+            yield f"{text[: number.start()]}{other:0{len(number[0])}}{text[number.end() :]}"
+    elif letter := re.search("[a-zA-Z](?=[^a-zA-Z]*$)", text):
+        x, y = "XY" if letter[0].isupper() else "xy"
+        yield text[: letter.end()] + x + text[letter.end() :]
+        yield text[: letter.start()] + y + text[letter.end() :]
+        yield x + text
+
+
+def _distinct_item(item: Any, node: Node, name: str) -> Any:
+    """Return a new list item that differs in every scalar field, since any may be the list key."""
+    if not isinstance(item, dict):
+        return next(alternative_values(item, node, name), item)
+    return {key: _distinct_item(each, of_field(node, key) or {}, key) for key, each in item.items()}
+
+
+def _initial_values(node: Node, name: str) -> Iterator[Any]:
+    """Yield values for an unset field. ``"1"`` is valid as a name, a number and a quantity."""
+    yield from node.get("enum", ())
+    if "example" in node:
+        yield node["example"]
+    match node.get("type"):
+        case "boolean":
+            yield from (True, False)
+        case "integer" | "number":
+            yield max(1, node.get("minimum", 0) + node.get("exclusiveMinimum", 0))
+        case "array":
+            yield from alternative_values([], node, name)
+        case "object":
+            yield from (
+                [_minimal_object(node)]
+                if node.get("required")
+                else alternative_values({}, node, name)
+            )
+        case _ if not (_UNGUESSABLE_FIELD.search(name) or _FIXED_FIELD.search(name)):
+            yield from ("1", "other", "other.example.com", "https://example.com", "1s")
+
+
+def _minimal_object(node: Node) -> dict[str, Any]:
+    """Return an object with its required fields, as far as values can be generated for them."""
+    return {
+        name: value
+        for name in node.get("required", ())
+        for value in [*_initial_values(of_field(node, name) or NOTHING_SAID, name)][:1]
+    }

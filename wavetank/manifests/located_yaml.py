@@ -1,0 +1,268 @@
+"""Parses YAML and JSON into values that carry their file, document and line.
+
+Nothing in the input is executed. Plain scalars are parsed as kubectl parses them, without two YAML
+1.1 pitfalls: ``22:22`` is not a base-60 number, and a date is a string. As with kubectl, JSON
+objects may be concatenated without a separator.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from math import isfinite
+from pathlib import Path
+from typing import Any
+
+import yaml
+from attrs import frozen
+
+from wavetank.support.errors import BadInput
+
+MAX_DEPTH = 100
+"""Maximum nesting depth. The deepest real manifests have about 25 levels."""
+
+MAX_ALIAS_EXPANSION = 100_000
+"""Maximum number of values that alias expansion may add. More is treated as an alias bomb."""
+
+_Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+
+
+def _printable(text: str, limit: int = 80) -> str:
+    """Make manifest text safe for a terminal: escape control characters and truncate it."""
+    plain = "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+    return plain if len(plain) <= limit else f"{plain[: limit - 20]}... ({len(plain)} characters)"
+
+
+@frozen
+class SourceLocation:
+    """The source location of a value: file, document number, line, field path and object."""
+
+    file: str
+    document: int
+    line: int
+    path: str = ""
+    object: str = ""
+
+    def error(self, message: str) -> BadInput:
+        """Return a ``BadInput`` with this location prefixed to ``message``."""
+        what = f" ({_printable(self.object)})" if self.object else ""
+        path = f"{_printable(self.path, 300)}: " if self.path else ""
+        where = f"{self.file}: document {self.document}{what}, line {self.line}: "
+        return BadInput(f"{where}{path}{_printable(message, 600)}")
+
+
+@frozen
+class NonJsonNumber:
+    """A YAML number that JSON cannot represent, such as ``.nan`` or one with 5,000 digits."""
+
+    text: str
+
+
+@frozen
+class Located:
+    """A value and its line. ``value`` is a scalar, or a dict or list of ``Located``."""
+
+    value: Any
+    line: int
+
+    def plain(self) -> Any:
+        """Return the value as JSON data, without line numbers."""
+        if isinstance(self.value, dict):
+            return {key: item.plain() for key, item in self.value.items()}
+        if isinstance(self.value, list):
+            return [item.plain() for item in self.value]
+        return self.value
+
+    def not_json(self, path: str = "") -> Iterator[tuple[str, NonJsonNumber]]:
+        """Yield the path and value of each number that JSON cannot represent."""
+        if isinstance(self.value, dict):
+            for key, item in self.value.items():
+                yield from item.not_json(f"{path}.{key}" if path else key)
+        elif isinstance(self.value, list):
+            for number, item in enumerate(self.value):
+                yield from item.not_json(f"{path}[{number}]")
+        elif isinstance(self.value, NonJsonNumber):
+            yield path, self.value
+
+    def line_of(self, path: str) -> int:
+        """Return the line of the field at ``path`` (``spec.ports[0].name``), or its nearest
+        parent.
+        """
+        current, rest = self, path
+        while rest:
+            if rest.startswith("[") and isinstance(current.value, list):
+                number, _, rest = rest[1:].partition("]")
+                rest = rest.removeprefix(".")
+                if not number.isdecimal() or int(number) >= len(current.value):
+                    break
+                current = current.value[int(number)]
+            elif isinstance(current.value, dict):
+                if rest.startswith("["):  # a map key, as in resources.limits[cpu]
+                    rest = rest[1:].replace("]", "", 1)
+                matching = [
+                    key
+                    for key in current.value
+                    if rest.startswith(key) and rest[len(key) :][:1] in ("", ".", "[")
+                ]
+                if not matching:
+                    break
+                key = max(matching, key=len)
+                rest = rest[len(key) :].removeprefix(".")
+                current = current.value[key]
+            else:
+                break
+        return current.line
+
+
+def parse_documents(text: str, file: str) -> Iterator[tuple[int, Located]]:
+    """Yield the non-empty documents of a YAML or JSON text, with their numbers counted from 1."""
+    number = 0
+    for part, line in _split_json_stream(text):
+        loader = _Loader(part)
+        try:
+            while loader.check_node():
+                number += 1
+                found = _DocumentBuilder(file, number, line).document(loader.get_node())
+                if found.value is not None:
+                    yield number, found
+        except yaml.MarkedYAMLError as error:
+            mark = error.problem_mark
+            at = line + (mark.line + 1 if mark is not None else 1)
+            raise BadInput(f"{file}: line {at}: not YAML: {error.problem}") from None
+        except yaml.YAMLError as error:
+            raise BadInput(f"{file}: not YAML: {' '.join(str(error).split())[:200]}") from None
+        except RecursionError:
+            raise BadInput(f"{file}: nested too deeply") from None
+        finally:
+            loader.dispose()
+
+
+def _split_json_stream(text: str) -> list[tuple[str, int]]:
+    """Split concatenated JSON objects into (text, line offset) pairs. Other text stays whole."""
+    if not text.lstrip().startswith("{"):
+        return [(text, 0)]
+    decoder = json.JSONDecoder()
+    found: list[tuple[str, int]] = []
+    at = 0
+    while True:
+        start = at + len(text[at:]) - len(text[at:].lstrip())
+        if start == len(text):
+            return [(part.replace("\t", " "), line) for part, line in found]
+        try:
+            _, at = decoder.raw_decode(text, start)
+        except (ValueError, RecursionError):
+            return [(text, 0)]
+        found.append((text[start:at], text.count("\n", 0, start)))
+
+
+class _DocumentBuilder:
+    """Converts a document's YAML nodes to :class:`Located` values, limiting alias expansion."""
+
+    def __init__(self, file: str, document: int, lines: int) -> None:
+        self.file, self.number, self.lines = file, document, lines
+        self.made: dict[int, tuple[Located, int]] = {}
+        self.written = 0
+
+    def document(self, node: Any) -> Located:
+        found, size = self._build(node, 0, ())
+        if size > self.written + MAX_ALIAS_EXPANSION:
+            raise self._place(node).error("aliases expand without end")
+        return found
+
+    def _place(self, node: Any) -> SourceLocation:
+        return SourceLocation(self.file, self.number, self._line(node))
+
+    def _line(self, node: Any) -> int:
+        return self.lines + int(node.start_mark.line) + 1
+
+    def _build(self, node: Any, depth: int, ancestors: tuple[int, ...]) -> tuple[Located, int]:
+        """Return the node's value and its size, counted in values with all aliases expanded."""
+        if id(node) in ancestors:
+            raise self._place(node).error("an alias refers to itself")
+        if id(node) in self.made:
+            return self.made[id(node)]
+        if depth > MAX_DEPTH:
+            raise self._place(node).error(f"nested more than {MAX_DEPTH} levels deep")
+        self.written += 1
+        line = self._line(node)
+        if isinstance(node, yaml.ScalarNode):
+            built = Located(_parse_scalar(node), line), 1
+        elif isinstance(node, yaml.SequenceNode):
+            items = [self._build(item, depth + 1, (*ancestors, id(node))) for item in node.value]
+            built = Located([item for item, _ in items], line), 1 + sum(size for _, size in items)
+        else:
+            built = self._mapping(node, depth, (*ancestors, id(node)))
+        self.made[id(node)] = built
+        return built
+
+    def _mapping(self, node: Any, depth: int, ancestors: tuple[int, ...]) -> tuple[Located, int]:
+        fields: dict[str, Located] = {}
+        merged: dict[str, Located] = {}
+        size = 1
+        for key, value in node.value:
+            if not isinstance(key, yaml.ScalarNode):
+                rendered = isinstance(key, yaml.MappingNode)
+                hint = "; a template has to be rendered first" if rendered else ""
+                raise self._place(key).error(f"expected a plain field name{hint}")
+            item, count = self._build(value, depth + 1, ancestors)
+            size += count
+            if key.tag == "tag:yaml.org,2002:merge":
+                for name, each in self._merged(item, value).items():
+                    merged.setdefault(name, each)
+                continue
+            if key.value in fields:
+                raise self._place(key).error(f"the field {key.value!r} is given twice")
+            fields[key.value] = item
+        return Located({**merged, **fields}, self._line(node)), size
+
+    def _merged(self, given: Located, node: Any) -> dict[str, Located]:
+        """Return the fields added by a merge key (``<<``). Among several mappings, the first
+        wins.
+        """
+        several = given.value if isinstance(given.value, list) else [given]
+        found: dict[str, Located] = {}
+        for each in several:
+            if not isinstance(each.value, dict):
+                raise self._place(node).error("expected an object to merge, or a list of them")
+            for name, item in each.value.items():
+                found.setdefault(name, item)
+        return found
+
+
+def _parse_scalar(node: Any) -> Any:
+    tag, text = node.tag.rsplit(":", 1)[-1], node.value
+    if tag == "null":
+        return None
+    if tag == "bool":
+        return text.lower() in ("true", "yes", "on", "y")
+    if tag == "int" and ":" not in text:
+        return _parse_integer(text)
+    if tag == "float" and ":" not in text:
+        try:
+            number = float(text.replace("_", ""))
+        except ValueError:
+            number = float("nan")
+        return number if isfinite(number) else NonJsonNumber(text)
+    return text
+
+
+def _parse_integer(text: str) -> int | str | NonJsonNumber:
+    digits = text.replace("_", "")
+    if len(digits) > 4000:
+        return NonJsonNumber(f"a number of {len(digits)} digits")
+    try:
+        if digits.lstrip("+-").startswith("0") and digits.lstrip("+-").isdecimal():
+            return int(digits, 8)
+        return int(digits, 0)
+    except ValueError:
+        return text
+
+
+def read_text(path: Path) -> str:
+    """Return a file's text. Raises ``BadInput`` if it is unreadable or not UTF-8."""
+    try:
+        return path.read_text(encoding="utf-8-sig")
+    except OSError as error:
+        raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
+    except UnicodeDecodeError:
+        raise BadInput(f"{path}: not text in UTF-8") from None

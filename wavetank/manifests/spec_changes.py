@@ -1,0 +1,83 @@
+"""Generates plausible user changes to custom resources, without knowing their semantics."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.wire import freeze
+from wavetank.model.apiserver.custom import custom_causes
+from wavetank.model.apiserver.terms import Terms
+
+SpecChange = tuple[tuple[str, ...], Any]
+"""A field path under ``spec`` and a new value for that field."""
+
+MAX_VERSIONS = 6
+"""Maximum number of modified versions per custom resource, apart from scaling to zero."""
+
+
+def scalar_changes(spec: Any, path: tuple[str, ...] = ()) -> Iterator[SpecChange]:
+    """Yield changes that flip a boolean field or move an integer field by one."""
+    if isinstance(spec, dict):
+        for name, value in spec.items():
+            yield from scalar_changes(value, (*path, name))
+    elif isinstance(spec, bool):
+        yield path, not spec
+    elif isinstance(spec, int):
+        yield path, spec + 1
+        if spec > 1:
+            yield path, spec - 1
+
+
+def _version_and_list_changes(spec: Any, path: tuple[str, ...] = ()) -> Iterator[SpecChange]:
+    """Yield changes that bump an image, tag or version field, or drop a list's last item."""
+    if isinstance(spec, dict):
+        for name, value in spec.items():
+            yield from _version_and_list_changes(value, (*path, name))
+    elif isinstance(spec, list) and len(spec) > 1:
+        yield path, spec[:-1]
+    elif isinstance(spec, str) and path and _VERSION_FIELD.search(path[-1]):
+        later, found = re.subn(r"\d+(?=\D*$)", lambda number: str(int(number[0]) + 1), spec)
+        yield path, later if found else f"{spec}-next"
+
+
+_VERSION_FIELD = re.compile("(image|tag|(?<!api)version)$", re.IGNORECASE)
+
+
+def generate_versions(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
+    """Yield modified versions of the custom resources that their CRDs accept."""
+    defined = {
+        names: row
+        for obj in objects
+        if isinstance(obj, CustomResourceDefinition)
+        for names, row in defined_kinds(obj)
+    }
+    for obj in objects:
+        if not isinstance(obj, CustomResource):
+            continue
+        terms = Terms(row=defined.get((obj.api_version, obj.custom_kind)))
+        spec = encode_object(obj).get("spec", {})
+        to_zero: list[SpecChange] = (
+            [(("replicas",), 0)] if isinstance(spec, dict) and spec.get("replicas") else []
+        )
+        versions = (
+            evolve(obj, spec=freeze(_replace_at(spec, *change)))
+            for change in [*_version_and_list_changes(spec), *scalar_changes(spec)][:MAX_VERSIONS]
+            + to_zero
+        )
+        yield from (each for each in versions if not custom_causes(each, obj, terms))
+
+
+def _replace_at(spec: Any, path: tuple[str, ...], value: Any) -> Any:
+    """Return a copy of ``spec`` with ``value`` at ``path``."""
+    if not path:
+        return value
+    first, *rest = path
+    return {**spec, first: _replace_at(spec[first], tuple(rest), value)}

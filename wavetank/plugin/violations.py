@@ -1,0 +1,80 @@
+"""Converts the run attached to a failed Hypothesis test into a saved and reported trace."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from wavetank.invariants.invariant import InvariantViolation
+from wavetank.invariants.plurals import format_count
+from wavetank.plugin.items import save_counterexample
+from wavetank.plugin.options import trace_folder_of
+from wavetank.report.terminal import format_counterexample
+from wavetank.runs.run import Run
+from wavetank.runs.shrink import shrink
+from wavetank.support.errors import BadInput
+from wavetank.traces.record import build_trace
+from wavetank.traces.trace import Trace
+from wavetank.worlds import layer_named
+
+
+def report_violations(item: pytest.Item, error: BaseException, report: Any) -> None:
+    """Save the counterexamples attached to a test failure, and add their steps to the report."""
+    counterexamples = [_save_and_format(item, violation) for violation in _find_violations(error)]
+    report.user_properties = list(item.user_properties)
+    if counterexamples and item.config.get_verbosity() >= 2:
+        report.sections.insert(0, ("counterexample", "\n\n".join(counterexamples)))
+    elif counterexamples:
+        report.longrepr = "\n\n".join(counterexamples) + "\n(-vv shows the Python traceback)"
+
+
+def _find_violations(error: BaseException) -> Iterator[InvariantViolation]:
+    """Yield the invariant violations that carry a run or trace, including in exception groups."""
+    if isinstance(error, BaseExceptionGroup):
+        for inner in error.exceptions:
+            yield from _find_violations(inner)
+    elif isinstance(error, InvariantViolation) and isinstance(error.trace, Trace | Run):
+        yield error
+
+
+def _save_and_format(item: pytest.Item, violation: InvariantViolation) -> str:
+    """Save a violation's trace if it can be replayed, and return the formatted counterexample."""
+    trace = violation.trace
+    if isinstance(trace, Run):
+        trace = shrink_to_trace(trace)
+    if trace is None:
+        return "\n".join(format_run(violation))
+    save_counterexample(item, trace, trace_folder_of(item.config))
+    steps = format_count(len(trace.actions), "step")
+    return "\n".join([f"{trace.invariant} breaks in {steps}:", *format_counterexample(trace)])
+
+
+def shrink_to_trace(run: Run[Any]) -> Trace | None:
+    """Shrink the run and return its trace.
+
+    Return None if it could not be replayed from a file: either its model is local to the test, or
+    the unmodified model passes (the test injected a defect that has since been removed).
+    """
+    try:
+        layer = layer_named(run.layer.name)
+    except BadInput:
+        return None
+    replayed = Run(layer, run.config, run.checker)
+    violated = {finding.invariant.name for finding in run.findings}
+    replayed.follow(run.actions)
+    if not replayed.findings and run.calm is not None:
+        replayed.settle()
+    if violated.isdisjoint(finding.invariant.name for finding in replayed.findings):
+        return None
+    return build_trace(shrink(replayed, canonical=True).run, None, "rule machine", None)
+
+
+def format_run(violation: InvariantViolation) -> list[str]:
+    """Format a run as numbered steps, followed by the violated invariant and the evidence."""
+    run: Run[Any] = violation.trace
+    lines = [f"{violation.name} breaks in {format_count(len(run.actions), 'step')}:"]
+    lines += [f"  {n:>3}. {action.sentence()}" for n, action in enumerate(run.actions, start=1)]
+    lines.append(f"  {violation.name}:")
+    return [*lines, *(f"    {sentence}" for sentence in violation.evidence)]

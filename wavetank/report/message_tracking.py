@@ -1,0 +1,78 @@
+"""Tracks each message from the step that sends it to the step that delivers or drops it.
+
+A scene that lists its in-flight messages gets slanted arrows across steps. Other scenes draw each
+message within a single step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+from attrs import define
+
+from wavetank.views.scene import Arrow, Fate
+
+Link = tuple[str, str]
+"""The IDs of the source lane and the target lane."""
+
+
+@define
+class TrackedMessage:
+    """One tracked message.
+
+    - ``sent``: the step at which it was sent.
+    - ``ended``: the step at which its ``fate`` was decided, or None while it is in flight.
+    """
+
+    arrow: Arrow
+    sent: int
+    ended: int | None = None
+    fate: Fate = Fate.FLYING
+
+
+class MessageTracker:
+    """All messages of a run so far."""
+
+    def __init__(self, in_flight: Callable[[Any], Iterable[Arrow]], world: Any) -> None:
+        self._in_flight = in_flight
+        self._links: dict[Link, list[TrackedMessage]] = {}
+        self._all: list[TrackedMessage] = []
+        self._depart(0, world)
+
+    def __iter__(self) -> Iterator[TrackedMessage]:
+        """Iterate over the messages in the order in which they were sent."""
+        return iter(self._all)
+
+    def forget_within(self, step: int) -> None:
+        """Discard messages both sent and ended in ``step``; they would overcrowd its row."""
+        self._all = [each for each in self._all if not each.sent == each.ended == step]
+
+    def follow(self, step: int, world: Any, moved: Arrow | None) -> None:
+        """Update from the state after ``step``. ``moved`` is the message that the step acted on."""
+        if moved is not None and moved.fate is not Fate.DOUBLED:
+            self._arrive(step, moved)
+        self._depart(step, world)
+
+    def _arrive(self, step: int, moved: Arrow) -> None:
+        queue = self._links.get((moved.source, moved.target), [])
+        for flight in queue:
+            if flight.arrow.message == moved.message:
+                queue.remove(flight)
+                flight.ended, flight.fate = step, moved.fate
+                return
+        self._all.append(TrackedMessage(moved, step, step, moved.fate))
+
+    def _depart(self, step: int, world: Any) -> None:
+        now: dict[Link, list[Arrow]] = {}
+        for arrow in self._in_flight(world):
+            now.setdefault((arrow.source, arrow.target), []).append(arrow)
+        for link in sorted({*now, *self._links}):
+            known, arrows = self._links.get(link, []), now.get(link, [])
+            if [flight.arrow for flight in known] != arrows[: len(known)]:
+                for flight in known:
+                    flight.ended, flight.fate = step, Fate.LOST
+                known = []
+            fresh = [TrackedMessage(arrow, step) for arrow in arrows[len(known) :]]
+            self._all.extend(fresh)
+            self._links[link] = [*known, *fresh]

@@ -1,0 +1,162 @@
+"""Formats counterexamples and hunt results as text, for the terminal and for pytest."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
+from pathlib import Path
+from typing import Any
+
+from wavetank.defects.bank import put_back
+from wavetank.extensions import loaded_extensions
+from wavetank.hunts.hunt import HuntResult
+from wavetank.invariants.plurals import format_count
+from wavetank.runs.calm import CalmResult
+from wavetank.traces.replay import ReplayStep, defect_of, replay_steps
+from wavetank.traces.trace import Trace
+from wavetank.traces.trace_file import needed_extensions
+from wavetank.views import scene_of
+from wavetank.worlds import custom_rules
+
+VERDICT_TEXT = {
+    "violated": "is broken",
+    "livelock": "is not reached, and the state repeats",
+    "not_reached": "is not reached within its bound",
+    "held": "held all the time",
+}
+
+
+MAX_LINE_LENGTH = 160
+"""Maximum length of a step's line, in characters. The HTML page has the full text."""
+
+
+def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]:
+    """Format a counterexample as numbered steps, followed by the violation and its evidence.
+
+    With ``with_loop``, a livelock also lists the steps of the fair rounds that repeat.
+    """
+    lines = []
+    width = len(str(len(trace.actions)))
+    scene = scene_of(trace.layer)
+    with put_back(defect_of(trace)):
+        for moment in replay_steps(trace):
+            if isinstance(moment, ReplayStep):
+                description = scene.told(moment.before, moment.action)
+                lines.append(truncate_line(f"  {moment.number:>{width}}. {description}"))
+                observations = filter(None, map(scene.said, moment.transition.observed))
+                lines.extend(
+                    truncate_line(f"  {'':>{width}}  > {each}")
+                    for each in collapse_repeats(observations)
+                )
+            else:
+                lines.append(f"  then the faults end: {describe_calm_phase(moment)}")
+                lines.extend(format_loop(moment) if with_loop or trace.loop else ())
+    lines.append(f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:")
+    lines.extend(f"    {sentence}" for sentence in trace.evidence)
+    return lines
+
+
+def collapse_repeats(lines: Iterable[str]) -> Iterator[str]:
+    """Collapse consecutive identical lines into one with a count."""
+    for line, run in groupby(lines):
+        times = len(list(run))
+        yield line if times == 1 else f"{line} ({times:,} times)"
+
+
+def describe_calm_phase(verdict: CalmResult[Any]) -> str:
+    """Describe the calm phase: ``32 fair rounds (213 steps), the last 2 repeat for ever``."""
+    rounds = format_count(verdict.rounds, "fair round")
+    text = f"{rounds} ({format_count(len(verdict.actions), 'step')})"
+    return f"{text}, {describe_cycle(verdict)}" if verdict.findings and verdict.cycle else text
+
+
+def format_loop(verdict: CalmResult[Any]) -> list[str]:
+    """Return lines for the steps that repeat forever, if there are any."""
+    loop = verdict.actions[(0, *verdict.round_ends)[-verdict.cycle - 1] :]
+    return [f"    again and again: {each}" for each in collapse_repeats(a.sentence() for a in loop)]
+
+
+def describe_cycle(verdict: CalmResult[Any]) -> str:
+    """Describe the cycle: ``the last one repeats for ever``, or ``seems to`` if it is not
+    proven.
+    """
+    is_single = verdict.cycle == 1
+    last = "the last one" if is_single else f"the last {verdict.cycle}"
+    if verdict.certain:
+        return f"{last} {'repeats' if is_single else 'repeat'} for ever"
+    return f"{last} {'seems' if is_single else 'seem'} to repeat for ever"
+
+
+def truncate_line(line: str) -> str:
+    """Truncate a line to ``MAX_LINE_LENGTH`` characters, about two terminal rows."""
+    return line if len(line) <= MAX_LINE_LENGTH else f"{line[: MAX_LINE_LENGTH - 1].rstrip()}…"
+
+
+def replay_command(trace: Trace, path: Path) -> str:
+    """Return the shell command that replays a saved trace from any directory.
+
+    It includes the extension files that the trace needs, by the paths from which they were loaded.
+    """
+    loaded = {extension.given: extension for extension in loaded_extensions()}
+    argv = ["wavetank", "replay", str(path.resolve())]
+    for name, _ in needed_extensions(trace.made_by):
+        file = loaded[name].path if name in loaded else None
+        argv += ["--with", name if file is None else str(file)]
+    return shlex.join(argv)
+
+
+def format_unreached_targets(result: HuntResult) -> list[str]:
+    """Report the coverage targets that no run reached. They are gaps in coverage, not failures."""
+    if not result.unreached:
+        return []
+    names = ", ".join(result.unreached)
+    return [f"never reached (situations that no run came to; no failure, but blind spots): {names}"]
+
+
+def format_unchanged_fields(result: HuntResult, most: int = 20) -> list[str]:
+    """Report the custom resource fields that no run edited, naming at most ``most`` of them."""
+    if not result.unchanged:
+        return []
+    more = len(result.unchanged) - most
+    names = ", ".join(result.unchanged[:most]) + (f" and {more} more" if more > 0 else "")
+    return [f"never changed (fields that no user edited in any run; blind spots): {names}"]
+
+
+def format_unused_actions(result: HuntResult) -> list[str]:
+    """Report the user-defined action types that no run took; they may never be enabled."""
+    added = custom_rules(result.layer).items()
+    undone = [f"{name} ({place})" for name, place in added if not result.kinds.get(name)]
+    if not undone:
+        return []
+    return [f"never done (your own actions that were not possible when drawn): {', '.join(undone)}"]
+
+
+def format_incomplete_shrinks(result: HuntResult) -> list[str]:
+    """Report the counterexamples that were not fully shrunk, and how to continue."""
+    why = "interrupted" if result.interrupted else "the time was up"
+    return [
+        f"{name}: not as short as it can be, {why} while shrinking; "
+        "`wavetank shrink FILE` goes on with a saved trace"
+        for name in result.long
+    ]
+
+
+def format_hunt_summary(result: HuntResult, saved: Sequence[Any]) -> str:
+    """Return a one-line summary of a hunt with its statistics."""
+    source = f" of {', '.join(result.manifests)}" if result.manifests else ""
+    label = f"{result.layer}{source}" + (f" with {result.defect}" if result.defect else ", clean")
+    found = (
+        format_count(len(result.traces), "counterexample")
+        if result.traces
+        else "no violation found"
+    )
+    if result.is_missed:
+        found = f"{result.defect} was not found"
+    suffix = ", interrupted" if result.interrupted else ""
+    return (
+        f"{label}: {found} in {format_count(result.episodes, 'run')}, "
+        f"{format_count(result.steps, 'step')}, "
+        f"{result.seconds:.1f} s ({result.steps_a_second:,.0f} steps/s), seed {result.seed}, "
+        f"{len(saved)} saved{suffix}"
+    )

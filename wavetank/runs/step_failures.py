@@ -1,0 +1,211 @@
+"""Reports a step that raises or hangs as a counterexample: enabled steps must be total.
+
+The current step's action is recorded in :data:`_watchdog`. :func:`hang_watchdog` starts a watchdog
+timer that polls it and interrupts a step that has not finished between two polls. The watchdog
+measures CPU time, not wall-clock time, because any step can take seconds on a loaded machine.
+"""
+
+from __future__ import annotations
+
+import time
+import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import NoReturn
+
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.program import NeverEnds, NoProgram, ProgramError, program
+from wavetank.model.world import Action
+from wavetank.support import deadlines
+from wavetank.support.errors import BadInput
+
+HANG_TIMEOUT = 5.0
+"""Watchdog period in seconds. A step that uses the CPU for a whole period counts as hung."""
+
+KNOWN_HANG_TIMEOUT = 1.0
+"""Watchdog period in seconds for a step that has hung before."""
+
+MAX_BLOCKED_PERIODS = 12
+"""Number of watchdog periods after which a sleeping or blocked step counts as hung."""
+
+
+class StepHangs(BaseException):
+    """Raised by the watchdog in a model step that does not terminate.
+
+    Like ``KeyboardInterrupt``, it can occur on any line and is not an ``Exception``. Neither the
+    model nor user code can then mistake it for an error from the function just called.
+    """
+
+
+class InvariantHangs(Exception):
+    """Error for an invariant function that does not terminate."""
+
+
+class InvariantRaised(Exception):
+    """Error for an invariant function that raised. It is not a finding about the step.
+
+    ``__cause__`` is the original exception, or :class:`InvariantHangs`.
+    """
+
+
+def raise_invariant_error(error: BaseException) -> NoReturn:
+    """Raise :class:`InvariantRaised` for an error that occurred while checking invariants."""
+    if isinstance(error, StepHangs):
+        message = f"an invariant does not come to its end ({error})"
+        error = InvariantHangs(message).with_traceback(error.__traceback__)
+    raise InvariantRaised(f"{type(error).__name__}: {error}") from error
+
+
+def _implicit_invariant(name: str, doc: str) -> Invariant:
+    """Return an invariant that is checked implicitly, by executing the step."""
+    return Invariant(
+        name=name,
+        component="",
+        kind=Kind.ALWAYS,
+        source="model/world.py: a step is total on enabled actions",
+        check=lambda _: (),
+        doc=doc,
+    )
+
+
+EVERY_STEP_ENDS = _implicit_invariant(
+    "every_step_ends", "A step that is enabled leads to a world, and does not throw."
+)
+NO_STEP_HANGS = _implicit_invariant("no_step_hangs", "A step that is enabled comes to its end.")
+IMPLICIT_INVARIANTS = (EVERY_STEP_ENDS, NO_STEP_HANGS)
+"""Invariants that are checked in every model, regardless of which others are selected."""
+
+
+class _WatchdogState:
+    """The watchdog's state.
+
+    - ``action``: the current step's action, or None between steps.
+    - ``number``, ``seen``: the step counter, and its value at the last poll.
+    - ``computed``: the process's CPU time in seconds when the step was first polled.
+    - ``looks``: the number of polls since then.
+    - ``period``: the seconds between polls, or 0 while no watchdog is active.
+    """
+
+    action: Action | None = None
+    number = 0
+    seen = -1
+    computed = 0.0
+    looks = 0
+    period = 0.0
+    watcher: object = None
+
+
+_watchdog = _WatchdogState()
+
+
+def begin_step(action: Action) -> None:
+    """Record the start of a step."""
+    _watchdog.action = action
+    _watchdog.number += 1
+
+
+def record_progress() -> None:
+    """Record progress by one small step, so that a long schedule does not count as hung."""
+    _watchdog.number += 1
+
+
+def end_step() -> None:
+    """Record the end of a step."""
+    _watchdog.action = None
+
+
+@contextmanager
+def running_step(action: Action) -> Iterator[None]:
+    """Mark the block as the step for ``action``."""
+    begin_step(action)
+    try:
+        yield
+    finally:
+        end_step()
+
+
+PROGRAM_RUNNER_FILE = program.__code__.co_filename
+"""The source file of the program runner."""
+
+_WATCHDOG_FILES = (__file__, deadlines.__file__)
+"""Files whose frames are on top of the stack when a step is interrupted."""
+
+STEP_ERRORS = (Exception, StepHangs)
+"""Exceptions that abort a step: it raised, or the watchdog interrupted it."""
+
+
+def finding_for_error(action: Action, error: BaseException) -> Finding:
+    """Return the finding for a step that raised or hung.
+
+    Raises ``BadInput`` if a user's program violated its contract, which is not a finding.
+    """
+    if isinstance(error, NoProgram):
+        raise BadInput(str(error)) from None
+    if isinstance(error, StepHangs):
+        message = (
+            f"{action.sentence()}: the step does not end ({error}){_format_hang_location(error)}"
+        )
+        return Finding(NO_STEP_HANGS, (message,))
+    if isinstance(error, NeverEnds):
+        return Finding(NO_STEP_HANGS, (f"{action.sentence()}: {error}",))
+    if isinstance(error, ProgramError):
+        message = f"{action.sentence()}: {error}"
+    else:
+        frames = traceback.extract_tb(error.__traceback__)
+        last = frames[-1] if frames else None
+        location = (
+            "" if last is None else f" ({Path(last.filename).name}:{last.lineno}, {last.name})"
+        )
+        message = f"{action.sentence()}: {type(error).__name__}: {error}{location}"
+    return Finding(EVERY_STEP_ENDS, (message,))
+
+
+def _format_hang_location(error: StepHangs) -> str:
+    """Format the location of the interrupt, preferring the running program's file."""
+    frames = [
+        f for f in traceback.extract_tb(error.__traceback__) if f.filename not in _WATCHDOG_FILES
+    ]
+    program_frames = [
+        frames[index + 1]
+        for index, f in enumerate(frames[:-1])
+        if f.filename == PROGRAM_RUNNER_FILE
+    ]
+    if program_frames:
+        frames = [f for f in frames if f.filename == program_frames[-1].filename]
+    return f" at {frames[-1].filename}:{frames[-1].lineno}, {frames[-1].name}" if frames else ""
+
+
+def _poll_step() -> None:
+    """Poll the current step; interrupt it after one period of CPU time or many of waiting."""
+    if _watchdog.action is None or _watchdog.number != _watchdog.seen:
+        _watchdog.seen, _watchdog.looks = _watchdog.number, 0
+        _watchdog.computed = time.process_time()
+        return
+    _watchdog.looks += 1
+    computed = time.process_time() - _watchdog.computed
+    if computed > 0.9 * _watchdog.period or _watchdog.looks >= MAX_BLOCKED_PERIODS:
+        raise StepHangs(f"for more than {_watchdog.period:g} s")
+
+
+@contextmanager
+def hang_watchdog(seconds: float = HANG_TIMEOUT) -> Iterator[None]:
+    """Within the block, interrupt a step that uses more than ``seconds`` of CPU time.
+
+    Detection can take about twice that long. A blocked step is interrupted after
+    :data:`MAX_BLOCKED_PERIODS` times as long. Blocks may be nested; the innermost sets the period.
+    Only the main thread can be watched.
+    """
+
+    def check() -> None:
+        if _watchdog.watcher is check:
+            _poll_step()
+
+    outer = _watchdog.watcher, _watchdog.period
+    _watchdog.watcher, _watchdog.period, _watchdog.seen = check, seconds, -1
+    try:
+        with deadlines.timer(seconds, check, repeat=True):
+            yield
+    finally:
+        (_watchdog.watcher, _watchdog.period), _watchdog.seen = outer, -1

@@ -1,0 +1,233 @@
+"""Fault schedule: decides which requests, watch events and controller runs fail or are delayed.
+
+The decision depends on the seed, the identity of the event and how often that event has occurred
+before. It never depends on the clock, so a client that repeats its behaviour meets the same faults.
+Injected faults are recorded, and a run can take such a list instead of a seed. A run is shrunk by
+shortening the list, even if its clients then behave differently.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
+from fnmatch import fnmatchcase
+from hashlib import blake2b
+
+from attrs import define, field, frozen
+
+READS = "GET"
+WRITES = "write"
+WATCH = "watch"
+CONTROLLERS = "controllers"
+USER = "user"
+
+
+@frozen
+class FaultType:
+    """A type of fault.
+
+    - ``what``: its name.
+    - ``words``: its description in reports, with a ``{seconds}`` placeholder.
+    - ``seconds``: its possible durations, simplest first.
+    - ``is_drawn``: whether it is chosen at random, or only when requested by name.
+    """
+
+    what: str
+    words: str
+    seconds: tuple[float, ...] = (0,)
+    is_drawn: bool = True
+
+
+LEADER_LOSS = FaultType("leader", "is not answered: etcd loses its leader meanwhile")
+"""Loss of the etcd leader. Applies only when etcd is replicated."""
+
+_REJECTIONS = (
+    FaultType("unavailable", "is refused: the API server is unavailable"),
+    FaultType("throttled", "is refused: too many requests"),
+)
+FAULT_TYPES: Mapping[str, tuple[FaultType, ...]] = {
+    READS: (
+        *_REJECTIONS,
+        FaultType("slow", "is answered {seconds:g} s late", (2, 20)),
+        FaultType(
+            "stale", "reaches an API server that has seen nothing for {seconds:g} s", (120, 600)
+        ),
+        FaultType("expired", "is refused: its resourceVersion is too old"),
+        FaultType("unstreamed", "is served as if it had no sendInitialEvents", is_drawn=False),
+        LEADER_LOSS,
+    ),
+    WRITES: (
+        FaultType(
+            "killed",
+            "takes effect; the operator is killed before it hears so, and is back after "
+            "{seconds:g} s",
+            (1, 10, 60),
+        ),
+        FaultType(
+            "elsewhere",
+            "takes effect; the operator is killed, and is back after 1 s at an API server that "
+            "has seen nothing for {seconds:g} s",
+            (120, 600),
+        ),
+        *_REJECTIONS,
+        FaultType("conflict", "is refused: the object has been modified"),
+        FaultType("lost", "takes effect, but the answer is a timeout"),
+        FaultType("slow", "takes effect, the answer is {seconds:g} s late", (2, 20)),
+        LEADER_LOSS,
+    ),
+    WATCH: (
+        FaultType("late", "come {seconds:g} s late", (2, 20, 60)),
+        FaultType("dropped", "come, and then the watch breaks"),
+        FaultType("doubled", "come twice"),
+    ),
+    CONTROLLERS: (
+        FaultType("late", "work {seconds:g} s late", (5, 30)),
+        FaultType("node", "go on while a node loses power"),
+        FaultType("collector", "go on, but for the garbage collector, which crashes"),
+        FaultType("server", "go on while the API server restarts: all watches break"),
+    ),
+    USER: (
+        FaultType("away", "does so while the operator is down, for {seconds:g} s", (10, 90)),
+        FaultType("soon", "does so after {seconds:g} s", (5, 1, 0.05)),
+    ),
+}
+"""The fault types for reads, writes, watch events, controller runs and user operations."""
+
+FAULT_ONE_IN: Mapping[str, int] = {READS: 16, WRITES: 8, WATCH: 8, CONTROLLERS: 16, USER: 3}
+"""Fault rate per category: on average, one event in this many gets a fault."""
+
+MAX_FAULTS_PER_RUN = 6
+"""Maximum number of faults in one run."""
+
+
+@frozen
+class InjectedFault:
+    """One injected fault.
+
+    - ``sort``: its category, a key of :data:`FAULT_TYPES`.
+    - ``where``: the event that it hits (``PATCH /apis/...``). ``*`` matches any text.
+    - ``number``: the occurrence of that event, counted from 1.
+    - ``what``: the name of the fault type.
+    - ``seconds``: its duration.
+    """
+
+    sort: str
+    where: str
+    number: int
+    what: str
+    seconds: float = 0
+
+    @property
+    def said(self) -> str:
+        """A description of the fault without its target."""
+        words = next(way.words for way in FAULT_TYPES[self.sort] if way.what == self.what)
+        return words.format(seconds=self.seconds)
+
+    def sentence(self) -> str:
+        """Describe the fault and its target in one clause."""
+        said = self.said
+        which = "" if self.number == 1 else f" (number {self.number})"
+        match self.sort:
+            case "watch":
+                return f"events of {self.where}{which} {said}"
+            case "controllers":
+                return f"the controllers, in their turn number {self.number}, {said}"
+            case "user":
+                return f"the user, at step {self.number}, {said}"
+            case _:
+                return f"{self.where}{which} {said}"
+
+
+SINGLE_FAULT_ORDER = (
+    (WRITES, "killed"),
+    (WRITES, "elsewhere"),
+    (USER, "away"),
+    (WATCH, "late"),
+    (WRITES, "lost"),
+    (USER, "soon"),
+    (WATCH, "dropped"),
+    (WRITES, "slow"),
+    (WRITES, "conflict"),
+    (CONTROLLERS, "late"),
+)
+"""Fault types that are tried one at a time before any random run, most revealing first."""
+
+
+def enumerate_single_faults(counts: Mapping[tuple[str, str], int]) -> Iterator[InjectedFault]:
+    """Yield every single fault that a run could have. ``counts`` holds its event counts."""
+    for sort, what in SINGLE_FAULT_ORDER:
+        way = next(way for way in FAULT_TYPES[sort] if way.what == what)
+        for (kind, where), times in counts.items():
+            for number in range(1, times + 1 if kind == sort else 0):
+                if what != "conflict" or where.startswith(("PUT", "PATCH")):
+                    yield InjectedFault(sort, where, number, what, way.seconds[-1])
+
+
+@define
+class FaultSchedule:
+    """The fault schedule of one run.
+
+    - ``seed``: the seed from which faults are drawn.
+    - ``given``: if not None, inject exactly these faults instead.
+    - ``struck``: the faults injected so far.
+    - ``is_over``: whether injection has stopped.
+    - ``without``: the names of fault types that are never drawn.
+    - ``one_in``: per category, one event in this many gets a fault, on average.
+    - ``most``: the maximum number of faults drawn in the run.
+    """
+
+    seed: int = 0
+    given: tuple[InjectedFault, ...] | None = None
+    struck: list[InjectedFault] = field(factory=list)
+    is_over: bool = False
+    counts: Counter[tuple[str, str]] = field(factory=Counter)
+    without: tuple[str, ...] = (LEADER_LOSS.what,)
+    one_in: Mapping[str, int] = FAULT_ONE_IN
+    most: float = MAX_FAULTS_PER_RUN
+    _met: Counter[InjectedFault] = field(factory=Counter)
+
+    def of(self, sort: str, where: str, without: Collection[str] = ()) -> InjectedFault | None:
+        """Count one occurrence of an event and return the fault to inject into it, or None.
+
+        ``without`` names the fault types that do not apply to this event.
+        """
+        self.counts[sort, where] += 1
+        number = self.counts[sort, where]
+        if self.is_over:
+            return None
+        fault = None
+        if self.given is None:
+            fault = self._drawn(sort, where, number, {*self.without, *without})
+        for each in self.given or ():
+            applies = each.sort == sort and each.what not in without
+            if applies and fnmatchcase(where, each.where):
+                self._met[each] += 1
+                fault = each if self._met[each] == each.number else fault
+        if fault is not None:
+            self.struck.append(fault)
+        return fault
+
+    def _drawn(self, sort: str, where: str, number: int, without: set[str]) -> InjectedFault | None:
+        if len(self.struck) >= self.most:
+            return None
+        text = f"{self.seed} {sort} {where} {number}"
+        drawn = int.from_bytes(blake2b(text.encode(), digest_size=8).digest(), "big")
+        drawn, remainder = divmod(drawn, self.one_in[sort])
+        if remainder:
+            return None
+        fault_types = [
+            fault_type
+            for fault_type in FAULT_TYPES[sort]
+            if fault_type.is_drawn and fault_type.what not in without
+        ]
+        if not fault_types:
+            return None
+        drawn, choice = divmod(drawn, len(fault_types))
+        fault_type = fault_types[choice]
+        return InjectedFault(
+            sort,
+            where,
+            number,
+            fault_type.what,
+            fault_type.seconds[drawn % len(fault_type.seconds)],
+        )

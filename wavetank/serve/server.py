@@ -1,0 +1,243 @@
+"""HTTP server: accepts connections on 127.0.0.1 for a session and advances its clock.
+
+Requests are handled one at a time, to completion. After each, the controllers run and every open
+watch receives its pending events, in the order in which the watches were opened.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from functools import partial
+from time import monotonic
+
+from attrs import evolve
+
+from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.serve.connections import Connection
+from wavetank.serve.fault_schedule import FaultSchedule
+from wavetank.serve.faults import FaultInjector
+from wavetank.serve.handler import (
+    IncomingRequest,
+    ServerResponse,
+    WatchStream,
+    encode_watch_events,
+    error_response,
+    handle_request,
+)
+from wavetank.serve.session import Session
+from wavetank.serve.time_mode import (
+    BOOKMARK_INTERVAL_S,
+    IDLE_LIMIT_S,
+    QUIET_S,
+    WAITING_IDLE_LIMIT_S,
+    TimeMode,
+)
+
+HOST = "127.0.0.1"
+MAX_CONNECTIONS = 512
+TIMEOUT_CHECK_INTERVAL_S = 1.0
+"""Seconds between checks for connections that have timed out."""
+
+
+class _OpenWatch:
+    """An open watch and its ``connection``.
+
+    - ``first``: whether no event has been sent yet.
+    - ``marked``: the simulated time at which the last event or bookmark was sent.
+    """
+
+    def __init__(self, connection: Connection, stream: WatchStream) -> None:
+        self.connection, self.stream = connection, stream
+        self.first = True
+        self.marked = 0
+
+
+class SessionServer:
+    """The HTTP server for a session. The session uses simulated seconds, the server real ones."""
+
+    def __init__(self, session: Session, pace: TimeMode, fate: FaultSchedule | None = None) -> None:
+        self.session, self.pace = session, pace
+        self.faults = FaultInjector(session, fate) if fate is not None else None
+        if self.faults is not None:
+            session.alter, session.struck = self.faults.alter, self.faults.fate.struck
+        self._open: dict[str, _OpenWatch] = {}
+        self._connections: set[Connection] = set()
+        self._tasks: list[asyncio.Task[None]] = []
+        self._asked = asyncio.Event()
+        self._last = 0.0
+        self._still = 0
+        self._is_awaited = False
+        self._server: asyncio.Server | None = None
+
+    async def start(self, port: int = 0) -> int:
+        """Start listening and return the port. Raises ``OSError`` if the port is in use."""
+        loop = asyncio.get_running_loop()
+        self._server = await loop.create_server(partial(Connection, self), HOST, port)
+        self._tasks = [loop.create_task(self._keep_time()), loop.create_task(self._look_round())]
+        number: int = self._server.sockets[0].getsockname()[1]
+        return number
+
+    async def stop(self) -> None:
+        """Close the listener and all connections, and cancel the background tasks."""
+        if self._server is not None:
+            self._server.close()
+        for task in self._tasks:
+            task.cancel()
+        for connection in tuple(self._connections):
+            connection.close()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+
+    # -- Time -------------------------------------------------------------------------------------
+
+    def move(self, step: Callable[[], None]) -> None:
+        """Run ``step`` on the cluster, then deliver the resulting watch events."""
+        before = self.session.plane.store.revision
+        if self.faults is not None:
+            self.faults.mend()
+        step()
+        if not self._only_heartbeats(before):
+            self._still = 0
+        self._deliver()
+
+    def _only_heartbeats(self, revision: int) -> bool:
+        events = self.session.plane.store.events_after(revision)
+        return all(event.current.value.kind == "Lease" for event in events)
+
+    async def _keep_time(self) -> None:
+        if self.pace.rate:
+            await self._at_rate()
+        while self.pace.is_quiet:
+            await self._asked.wait()
+            while (remaining := self._last + QUIET_S - monotonic()) > 0:
+                await asyncio.sleep(remaining)
+            waits = self.session.waits or (self.faults is not None and self.faults.waits)
+            idle_limit = WAITING_IDLE_LIMIT_S if waits else IDLE_LIMIT_S
+            if self._is_awaited:  # a client is polling for a change
+                self._still, self._is_awaited = min(self._still, idle_limit - 1), False
+            if self._still >= idle_limit:
+                self._asked.clear()
+                continue
+            before = self.session.now
+            self.move(self.session.until_due)
+            self._still += self.session.now - before
+            await asyncio.sleep(0)
+
+    async def _at_rate(self) -> None:
+        start, passed = monotonic(), 0
+        while True:
+            await asyncio.sleep(max(0.1, 1 / self.pace.rate))
+            due = int((monotonic() - start) * self.pace.rate) - passed
+            if due > 0:
+                passed += due
+                self.move(partial(self.session.pass_time, due))
+
+    # -- Watches ----------------------------------------------------------------------------------
+
+    def watches(self, connection: Connection, stream: WatchStream) -> None:
+        """Keep a watch open until the client disconnects, it times out or the model ends it."""
+        each = self._open[stream.watch] = _OpenWatch(connection, stream)
+        if stream.seconds:
+            asyncio.get_running_loop().call_later(stream.seconds, self._time_is_up, each)
+        self._deliver()
+
+    def reads_again(self) -> None:
+        """Resume event delivery after a slow watch client has caught up."""
+        self._deliver()
+
+    def _deliver(self) -> None:
+        """Send pending events to every open watch, skipping clients that are not reading."""
+        for name, watch in tuple(self._open.items()):
+            if watch.connection.is_held:
+                continue
+            fault_type = self._how_told(watch)
+            if fault_type is None:
+                continue
+            events = self.session.deliver(name, twice=fault_type == "doubled")
+            if not events and self.session.now >= watch.marked + BOOKMARK_INTERVAL_S:
+                events = self.session.bookmark(name)
+            if events:
+                self._tell(watch, events)
+            if fault_type == "dropped" or self.session.is_over(name):
+                self._end(watch)
+
+    def _how_told(self, each: _OpenWatch) -> str | None:
+        """Return the fault for a watch's pending events: "" for none, None if they are delayed."""
+        name = each.stream.watch
+        if self.faults is None or not self.session.has_events(name):
+            return ""
+        return self.faults.of_events(name)
+
+    def _tell(self, each: _OpenWatch, events: tuple[WatchEvent, ...]) -> None:
+        each.connection.tell(encode_watch_events(self.session, each.stream, events, each.first))
+        each.first, each.marked = False, self.session.now
+
+    def _time_is_up(self, each: _OpenWatch) -> None:
+        """End a watch that has timed out, with a final bookmark if the client accepts them."""
+        if self._open.get(each.stream.watch) is each:
+            last = self.session.bookmark(each.stream.watch)
+            if last:
+                self._tell(each, last)
+            self._end(each)
+
+    def _end(self, each: _OpenWatch) -> None:
+        """End a watch and release its name."""
+        name = each.stream.watch
+        if self._open.get(name) is each:
+            del self._open[name]
+            self.session.hang_up(name)
+        each.connection.finish()
+
+    def end_watches(self) -> None:
+        """End every watch without sending further events."""
+        for each in tuple(self._open.values()):
+            self._end(each)
+
+    # -- Connections ------------------------------------------------------------------------------
+
+    def joined(self, connection: Connection) -> ServerResponse | None:
+        """Register a new connection. Return a 429 response if there are too many."""
+        self._connections.add(connection)
+        if len(self._connections) <= MAX_CONNECTIONS:
+            return None
+        return error_response(429, "too many connections", "TooManyRequests")
+
+    def left(self, connection: Connection) -> None:
+        """Unregister a closed connection and end its watch."""
+        self._connections.discard(connection)
+        each = connection.stream and self._open.get(connection.stream.watch)
+        if each and each.connection is connection:
+            self._end(each)
+
+    async def _look_round(self) -> None:
+        """Periodically close connections that are idle or too slow."""
+        while True:
+            await asyncio.sleep(TIMEOUT_CHECK_INTERVAL_S)
+            now = monotonic()
+            for connection in tuple(self._connections):
+                connection.look(now)
+
+    def answer(self, request: IncomingRequest) -> ServerResponse | WatchStream:
+        """Handle a request. An exception in the model becomes a 500 response."""
+        try:
+            answer = handle_request(self.session, request)
+        except Exception as error:
+            message = f"the model has failed on this request: {type(error).__name__}: {error}"
+            return error_response(500, message[:500], "InternalError")
+        if self.faults is not None and self.faults.late and isinstance(answer, ServerResponse):
+            return evolve(answer, late=self.faults.late)
+        return answer
+
+    def follow_up(self, request: IncomingRequest) -> None:
+        """After a request, run the controllers, deliver watch events and wake the clock."""
+        self._last = monotonic()
+        if request.method in ("GET", "HEAD"):
+            self._is_awaited = True
+        elif self.pace.works:
+            self._still = 0
+            if self.faults is not None:
+                self.faults.turn()
+            self.move(self.session.settle)
+        else:
+            self._deliver()
+        self._asked.set()
