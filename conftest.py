@@ -1,4 +1,4 @@
-"""A bare clone, not installed, has the plugin too; installed, its entry point has loaded it."""
+"""Loads wavetank's pytest plugin in an uninstalled clone; otherwise its entry point does."""
 
 import sys
 

@@ -1,6 +1,6 @@
-"""Which packages are built: the folders of the clone become parts of ``wavetank``.
+"""Package list for the build: maps the top-level folders to subpackages of ``wavetank``.
 
-setuptools cannot say this in pyproject.toml without a list of every folder.
+pyproject.toml cannot express this without listing every folder.
 """
 
 from setuptools import find_packages, setup

@@ -1,10 +1,10 @@
-"""A day of a large cluster: 500 services on 200 nodes, 250 rollouts, all safety invariants on.
+"""One day of a large cluster: 500 services, 200 nodes, 250 rollouts, all safety invariants.
 
-The sizes are those that Spotify reports. Nothing fails and nothing is skipped: every ten seconds
-each kubelet renews its lease, and the invariants are asked after every small step. At the end
-every rollout must be complete. A whole day is some seven million small steps; ``--minutes`` takes
-the first of it, at the same rate of rollouts, and ``--growth`` also clusters of a quarter and a
-sixteenth of the size, for the exponents.
+The sizes are those that Spotify reports. No faults are injected and nothing is skipped: each
+kubelet renews its lease every ten seconds, and the invariants are checked after every small step.
+Every rollout must complete. A whole day is about seven million small steps. ``--minutes`` runs only
+the start of the day, at the same rollout rate. ``--growth`` also runs clusters of a quarter and a
+sixteenth of the size, to estimate scaling exponents.
 """
 
 from __future__ import annotations
@@ -49,15 +49,17 @@ REPLICAS = 3
 DAY = 86_400
 HEARTBEAT = 10
 COMPACTION = 300
-"""Seconds between two compactions of etcd, as kube-apiserver has it."""
+"""Seconds between etcd compactions, as in kube-apiserver."""
 
 ROUNDS_MOST = 200
-"""Rounds in which all Deployments must come to rest."""
+"""Maximum number of rounds for all Deployments to converge."""
 
 
 @frozen
 class Figures:
-    """Of a day: ``objects`` in the API, CPU ``seconds`` a small step, ``memory`` gained in MiB."""
+    """Results for one day: API ``objects``, CPU ``seconds`` per small step, ``memory`` growth in
+    MiB.
+    """
 
     objects: int
     seconds: float
@@ -65,7 +67,7 @@ class Figures:
 
 
 def service(number: int) -> tuple[KubeObject, KubeObject]:
-    """A Deployment and the Service in front of it."""
+    """Return a Deployment and its Service."""
     name = f"service-{number}"
     labels = FrozenMap({"app": name})
     template = pod_template(labels, web_deployment().spec.template.spec)
@@ -76,21 +78,21 @@ def service(number: int) -> tuple[KubeObject, KubeObject]:
 
 
 def node(number: int) -> Node:
-    """A node of 8 CPUs in one of three zones."""
+    """Return a node with 8 CPUs in one of three zones."""
     small = example_node(f"n{number}", f"zone-{number % 3}")
-    room = FrozenMap({"cpu": 8000, "memory": 32 * GIB, "pods": 110})
-    return evolve(small, status=evolve(small.status, allocatable=room))
+    allocatable = FrozenMap({"cpu": 8000, "memory": 32 * GIB, "pods": 110})
+    return evolve(small, status=evolve(small.status, allocatable=allocatable))
 
 
 def follow(run: Run[ControlPlane], actions: Iterable[Action]) -> None:
-    """Take those that are possible; a broken invariant ends the benchmark."""
+    """Take the enabled actions; exit if an invariant is violated."""
     for finding in run.follow(actions):
         sys.exit(f"{finding.invariant.name} is broken: {finding.evidence[0]}")
     run.actions.clear()
 
 
 def is_at_rest(plane: ControlPlane) -> bool:
-    """Whether every Deployment has its pods, of its current template, and there are no others."""
+    """Return whether every Deployment has all its pods up to date, and no other pods exist."""
     deployments = plane.objects("Deployment")
     return len(plane.objects("Pod")) == REPLICAS * len(deployments) and all(
         each.status.observed_generation == each.metadata.generation
@@ -100,14 +102,14 @@ def is_at_rest(plane: ControlPlane) -> bool:
 
 
 def heartbeat(run: Run[ControlPlane]) -> None:
-    """Ten seconds pass, and everybody does what there is to do."""
+    """Advance time by ten seconds and let every process catch up."""
     follow(run, (PassTime(HEARTBEAT), *map(CatchUp, run.world.names)))
     if run.world.clock % COMPACTION == 0:
         follow(run, (CatchUp(run.world.names[0]), Compact()))
 
 
 def come_to_rest(run: Run[ControlPlane]) -> None:
-    """Rounds in which containers start and stop too, until all rollouts are complete."""
+    """Run rounds in which containers also start and stop, until all rollouts are complete."""
     for _ in range(ROUNDS_MOST):
         heartbeat(run)
         for _ in range(2):
@@ -120,12 +122,12 @@ def come_to_rest(run: Run[ControlPlane]) -> None:
 
 
 def resident() -> float:
-    """The most memory that this process has had, in MiB."""
+    """Return this process's peak resident memory in MiB."""
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
 
 
 def day(share: int, seconds: int) -> Figures:
-    """So many seconds of a cluster that is ``share`` times smaller; progress is printed."""
+    """Simulate ``seconds`` of a cluster scaled down by ``share``, printing progress."""
     gc.set_threshold(GC_THRESHOLD)
     services, nodes, rollouts = SERVICES // share, NODES // share, ROLLOUTS * seconds // DAY or 1
     layer = layer_named("kube")
@@ -159,7 +161,7 @@ def day(share: int, seconds: int) -> Figures:
 
 
 def main() -> None:
-    """Run the sizes that were asked for, each in a process of its own."""
+    """Run each requested size in its own process."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--minutes", type=int, default=DAY // 60, help="of modelled time")
     parser.add_argument("--growth", action="store_true", help="smaller clusters too")

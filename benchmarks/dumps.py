@@ -1,9 +1,9 @@
-"""``wavetank feasible`` on the dump of a running cluster, as kubectl writes it: CPU seconds.
+"""CPU seconds that ``wavetank feasible`` takes on a kubectl dump of a running cluster.
 
-    python benchmarks/dumps.py [NODES] [json|yaml] [FILE to keep it in]
+    python benchmarks/dumps.py [NODES] [json|yaml] [FILE to save the dump in]
 
-Thirty pods a node, 70 percent full, of 300 Deployments and a DaemonSet; of the Deployments a sixth
-each is kept apart by node, or spread over zones.
+Each node is 70 percent full with 30 pods, from 300 Deployments and one DaemonSet. A sixth of the
+Deployments have anti-affinity by node, and another sixth are spread over zones.
 """
 
 from __future__ import annotations
@@ -29,7 +29,9 @@ TIME = "2026-01-01T00:MINUTE:00Z"
 
 
 def workload(number: int, replicas: int) -> tuple[dict[str, Any], dict[str, Any]]:
-    """A Deployment, or for 0 the DaemonSet; and a pod of it, with words in capitals to fill in."""
+    """Return a Deployment (the DaemonSet for 0) and one of its pods, with uppercase
+    placeholders.
+    """
     name, own = f"app-{number}", {"matchLabels": {"app": f"app-{number}"}}
     requests = {"cpu": f"{150 + 4 * number}m", "memory": f"{256 * (1 + number % 17)}Mi"}
     container = {
@@ -88,7 +90,7 @@ def workload(number: int, replicas: int) -> tuple[dict[str, Any], dict[str, Any]
 
 
 def items(nodes: int, write: Callable[[Any], str]) -> Iterator[str]:
-    dice, replicas = Random(1), [0] * 301
+    random, replicas = Random(1), [0] * 301
     pods = [write(workload(number, 0)[1]) for number in range(301)]
     status = {"allocatable": {"cpu": "32", "memory": "128Gi", "pods": "110"}}
     for n in range(nodes):
@@ -97,10 +99,10 @@ def items(nodes: int, write: Callable[[Any], str]) -> Iterator[str]:
             "labels": {HOSTNAME_LABEL: f"node-{n}", ZONE_LABEL: f"z{n % 4}"},
         }
         yield write({"apiVersion": "v1", "kind": "Node", "metadata": meta, "status": status})
-        for at, number in enumerate((0, *dice.sample(range(1, 301), 29))):
+        for at, number in enumerate((0, *random.sample(range(1, 301), 29))):
             replicas[number] += 1
             pod = pods[number].replace("TOKEN", f"{30 * n + at:05x}").replace("NODE", f"node-{n}")
-            yield pod.replace("MINUTE", f"{dice.randrange(60):02}")
+            yield pod.replace("MINUTE", f"{random.randrange(60):02}")
     yield from (write(workload(number, count)[0]) for number, count in enumerate(replicas))
 
 
@@ -137,8 +139,8 @@ def main(nodes: str = "5000", form: str = "json", keep: str = "") -> None:
     ):
         began = process_time()
         found = decide(wanted, question, deadline.start_deadline(20))
-        said = f"{found.verdict} {found.outcome.when}, {found.outcome.cases:,} cases"
-        print(f"{said}: {process_time() - began:.1f} s", flush=True)
+        summary = f"{found.verdict} {found.outcome.when}, {found.outcome.cases:,} cases"
+        print(f"{summary}: {process_time() - began:.1f} s", flush=True)
 
 
 if __name__ == "__main__":

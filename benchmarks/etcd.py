@@ -1,6 +1,7 @@
-"""What it costs to check etcd: its monitors, refinement, recorded histories, a real server.
+"""Cost of checking etcd: monitors, refinement, recorded histories and a real server.
 
-``python benchmarks/etcd.py [FOLDER]``; the folder has Jepsen's histories ``etcd_*.log``.
+Usage: ``python benchmarks/etcd.py [FOLDER]``, where the folder holds Jepsen's ``etcd_*.log``
+histories.
 """
 
 from __future__ import annotations
@@ -24,22 +25,22 @@ from wavetank.real_etcd.server import find_binary
 from wavetank.worlds import layer_named
 
 PORCUPINE = 0.64 / 102
-"""Seconds that Porcupine takes for one of Jepsen's 102 histories on a machine of this kind."""
+"""Porcupine's mean time in seconds on each of Jepsen's 102 histories, on a comparable machine."""
 
 
 def monitors(name: str) -> None:
-    """The same random walks with all invariants, and without those of refinement."""
+    """Time the same random walks with all invariants, and without the refinement invariants."""
     layer = layer_named(name)
     every = invariants_for(layer)
     fewer = [each for each in every if not each.check.__module__.endswith("etcd.refinement")]
-    rates = [steps_a_second(layer, asked, STEPS[name])[0] for asked in (every, fewer) * 2]
+    rates = [steps_a_second(layer, invariants, STEPS[name])[0] for invariants in (every, fewer) * 2]
     with_it, without = max(rates[::2]), max(rates[1::2])
     print(f"{name}: {with_it:,.0f} steps/s with all {len(every)} invariants")
     print(f"{name}: time with refinement to without {without / with_it:.2f} (at most 2)")
 
 
 def histories(folder: Path) -> None:
-    """The search alone, as Porcupine's figure is."""
+    """Time only the linearizability search, as Porcupine's figure does."""
     read = [read_history(path) for path in sorted(folder.glob("etcd_*.log"))]
     began = process_time()
     for history in read:
@@ -50,16 +51,17 @@ def histories(folder: Path) -> None:
 
 
 def real_server() -> None:
-    """By the clock on the wall, for much of it is the server's."""
+    """Time ``conform etcd`` by the wall clock, since much of the time is spent in the server."""
     with (
         start_etcd_with_client(find_binary(), QUOTA_FLAG) as (server, client),
         emulate_release(server.version),
     ):
         began = process_time()
         outcome = run_random_sequences(server, client, 2_000, 0)
-    asked, own = outcome.asked.total(), process_time() - began
+    requests, cpu_seconds = outcome.asked.total(), process_time() - began
     print(
-        f"conform etcd: {asked / outcome.seconds:,.0f} requests/s; {asked / own:,.0f} a CPU second"
+        f"conform etcd: {requests / outcome.seconds:,.0f} requests/s; "
+        f"{requests / cpu_seconds:,.0f} a CPU second"
     )
 
 

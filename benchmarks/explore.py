@@ -1,7 +1,8 @@
-"""Exhaustive search: ``python benchmarks/explore.py [FIGURE...]``.
+"""Benchmarks of exhaustive search: ``python benchmarks/explore.py [FIGURE...]``.
 
-All of three members with two messages a link and no clocks, all invariants of worlds, steps and
-histories asked. Times are of the CPU, tables and all; only ``workers`` needs two free cores.
+Every search has three members, two messages per link and no clocks, and checks all state,
+transition and history invariants. Times are CPU times and include building the tables. Only
+``workers`` needs two free cores.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.model.worlds.raft import RAFT
 
 TLC_LOADED, TLC_FREE = 1_650, 3_500
-"""Distinct states a second of TLC on etcd-io/raft's specification, measured elsewhere."""
+"""Distinct states per second of TLC on etcd-io/raft's specification, measured elsewhere."""
 
 LARGE = "terms=2 proposals=1 crashes=1"
 SMALL = "terms=1 proposals=1"
@@ -30,17 +31,18 @@ ASYNCHRONOUS = "terms=1 proposals=0 async_storage_writes=true"
 def measured(
     words: str, kinds: tuple[Kind, ...] = SAFETY_KINDS, only: tuple[str, ...] = (), **way: Any
 ) -> tuple[SearchResult, float]:
-    """Search, and say so; with its distinct worlds a second."""
-    asked = [inv for inv in invariants_for(RAFT) if inv.kind in kinds]
+    """Run and print a search; return its result and its rate in distinct states per second."""
+    invariants = [inv for inv in invariants_for(RAFT) if inv.kind in kinds]
     began = process_time()
-    explored = explore(build_search_problem(RAFT, words.split(), asked, only=only), **way)
+    explored = explore(build_search_problem(RAFT, words.split(), invariants, only=only), **way)
     found, seconds = explored.searched, process_time() - began
     assert explored.trace is None
     assert not explored.method.given_up, explored.method.given_up
     seconds = found.seconds if "means" in way else seconds
     print(
-        f"  {words}, {len(asked)} invariants: {found.distinct:,} distinct, {found.generated:,} "
-        f"generated, {found.depth} deep, {'complete' if found.is_complete else 'cut off'}, "
+        f"  {words}, {len(invariants)} invariants: {found.distinct:,} distinct, "
+        f"{found.generated:,} generated, "
+        f"{found.depth} deep, {'complete' if found.is_complete else 'cut off'}, "
         f"{seconds:.1f} s: {found.distinct / seconds:,.0f} and "
         f"{found.generated / seconds:,.0f} a second",
         flush=True,

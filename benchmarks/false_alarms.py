@@ -1,8 +1,8 @@
-"""Hunts in a clean world: ``python benchmarks/false_alarms.py WORLD FIRST_SEED LAST_SEED``.
+"""Hunts an unmodified model: ``python benchmarks/false_alarms.py WORLD FIRST_SEED LAST_SEED``.
 
-Each is ``wavetank hunt --world WORLD --seed SEED --budget 100000``, which counts the actions that
-it draws. Beside them stand the small steps that the invariants were asked about: those of which
-the actions are made, and those of the calm phases. The exit code is that of the last alarm.
+Each hunt is ``wavetank hunt --world WORLD --seed SEED --budget 100000``, whose budget counts the
+actions drawn. This script also prints the number of small steps checked, both within those actions
+and in the calm phases. The exit code is that of the last hunt that failed.
 """
 
 from __future__ import annotations
@@ -21,7 +21,9 @@ INTERRUPTED = 130
 
 
 def uncounted(*about: Any, doorsteps: Any = Run.doorsteps) -> Iterator[Any]:
-    """To find where in an action a situation began, its steps are made a second time."""
+    """Do not count the steps that are repeated to find where an action reached a coverage
+    target.
+    """
     count = SMALL.count
     yield from doorsteps(*about)
     SMALL.count = count

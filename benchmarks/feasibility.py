@@ -1,11 +1,12 @@
-"""Feasibility on generated and real clusters, beside OR-tools CP-SAT.
+"""Scheduling feasibility on generated and real clusters, compared with OR-tools CP-SAT.
 
     python benchmarks/feasibility.py [--limit SECONDS] [--cp-sat] [--cluster DIR] [WORD...]
 
-Times and our limit are CPU seconds, from the problem to a checked verdict. CP-SAT (the extra
-``benchmark``) has one worker and an integer for each group and node, in a process of its own; the
-time to build its model is not counted. ``--cluster``: nodes.csv and pods.csv of Alibaba's
-cluster-trace-gpu-v2023. Words choose the instances that have one of them in their name.
+Times and wavetank's limit are in CPU seconds, from the problem to a verified result. CP-SAT (the
+``benchmark`` extra) runs in its own process, with one worker and one integer variable per group and
+node; the time to build its model is not counted. ``--cluster`` is a directory with nodes.csv and
+pods.csv from Alibaba's cluster-trace-gpu-v2023. Words select the instances whose name contains one
+of them.
 """
 
 from __future__ import annotations
@@ -49,31 +50,33 @@ RESOURCES = ("cpu", "memory", "example.org/gpu")
 
 
 class Kind(NamedTuple):
-    """Pods of a ``size``; ``rule``: "apart" by node, "spread" over zones, "pool" 0, or ""."""
+    """A pod ``size`` and ``rule``: "apart" (by node), "spread" (over zones), "pool" (pool 0) or
+    "".
+    """
 
     size: tuple[int, ...]
     rule: str = ""
 
 
 Case = tuple[list[tuple[int, ...]], Counter[Kind]]
-"""What each node has, its pod count last; and the pods. Node n: zone n % 3, pool n // 3 % 4."""
+"""Node capacities (pod count last) and pods. Node n is in zone n % 3 and pool n // 3 % 4."""
 
 
 def differing(nodes: int, more: float = 0, seed: int = 1) -> Case:
-    """Each node is just large enough for pods of 18 kinds that were drawn for it: 99 % full."""
-    dice = Random(seed)
+    """Return nodes that just fit the pods drawn for each of them from 18 kinds: 99 % full."""
+    random = Random(seed)
     kinds = [Kind((c, m)) for c in (250, 500, 1100, 1900, 2600, 3500) for m in (1, 3, 7)]
-    rooms, pods = [], Counter[Kind]()
+    capacities, pods = [], Counter[Kind]()
     for n in range(nodes):
-        drawn = [dice.choice(kinds) for _ in range((5, 15, 10)[n % 3])]
+        drawn = [random.choice(kinds) for _ in range((5, 15, 10)[n % 3])]
         cpu, memory = map(sum, zip(*(kind.size for kind in drawn), strict=True))
-        rooms.append((cpu + -cpu % 500, memory + memory % 2, len(drawn) + 2))
+        capacities.append((cpu + -cpu % 500, memory + memory % 2, len(drawn) + 2))
         pods.update(drawn)
-    return rooms, Counter({kind: round(count * (1 + more)) for kind, count in pods.items()})
+    return capacities, Counter({kind: round(count * (1 + more)) for kind, count in pods.items()})
 
 
 def fragments(nodes: int) -> Case:
-    """One more pod of over half a node than there are nodes."""
+    """Return a case with one more large pod (over half a node) than there are nodes."""
     return [(4000, 16, 110)] * nodes, Counter(
         {Kind((2600, 1)): nodes + 1, Kind((250, 1)): 3 * nodes}
     )
@@ -82,37 +85,38 @@ def fragments(nodes: int) -> Case:
 def planted(
     nodes: int, kinds: int, each: int, ruled: bool = False, full: float = 0, seed: int = 1
 ) -> Case:
-    """Nodes of four sizes, filled at random with about ``each`` pods until none fits any more.
+    """Return nodes of four sizes, each filled at random with about ``each`` pods until none fits.
 
-    Then more are drawn up to being so ``full``, which may or may not have a placement.
+    More pods are then added up to the fraction ``full``, which may or may not be feasible.
     """
-    dice = Random(seed)
+    random = Random(seed)
     sizes = [(16000, 65536, 110), (32000, 131072, 110), (32000, 98304, 110), (48000, 196608, 110)]
     rules = ["", "", "", "apart", "spread", "pool"] if ruled else [""]
-    cpus = [int(dice.uniform(0.2, 1.9) * 3200 / each) * 10 for _ in range(kinds)]
-    every = [Kind((cpu, int(cpu * dice.uniform(2, 5.7))), dice.choice(rules)) for cpu in cpus]
+    cpus = [int(random.uniform(0.2, 1.9) * 3200 / each) * 10 for _ in range(kinds)]
+    every = [Kind((cpu, int(cpu * random.uniform(2, 5.7))), random.choice(rules)) for cpu in cpus]
     pods = Counter[Kind]()
     for three in range(nodes // 3):  # the same in each zone
         (cpu, memory, _), here = sizes[three % 4], Counter[Kind]()
-        for kind in dice.choices(every, k=3 * each + 30):
+        for kind in random.choices(every, k=3 * each + 30):
             barred = (kind.rule == "apart" and here[kind]) or (kind.rule == "pool" and three % 4)
             if not barred and kind.size[0] <= cpu and kind.size[1] <= memory:
                 cpu, memory = cpu - kind.size[0], memory - kind.size[1]
                 here[kind] += 3
         pods += here
-    rooms = [sizes[n // 3 % 4] for n in range(nodes)]
+    capacities = [sizes[n // 3 % 4] for n in range(nodes)]
     free = [
-        full * sum(n[r] for n in rooms) - sum(k.size[r] * pods[k] for k in pods) for r in (0, 1)
+        full * sum(n[r] for n in capacities) - sum(k.size[r] * pods[k] for k in pods)
+        for r in (0, 1)
     ]
-    for kind in dice.choices(list(pods), list(pods.values()), k=pods.total()):
+    for kind in random.choices(list(pods), list(pods.values()), k=pods.total()):
         if kind.size[0] <= free[0] and kind.size[1] <= free[1]:
             free = [free[0] - kind.size[0], free[1] - kind.size[1]]
             pods[kind] += 1
-    return rooms, pods
+    return capacities, pods
 
 
 def real(folder: Path, shares: bool) -> Case:
-    """All pods of the trace at once, with whole GPUs or with thousandths of a node's GPUs."""
+    """Return all pods of the trace at once, with GPUs in whole units or in thousandths."""
     nodes, pods = (
         csv.DictReader((folder / f"{n}.csv").read_text().splitlines()) for n in ("nodes", "pods")
     )
@@ -148,15 +152,15 @@ def cases(cluster: Path | None) -> Iterator[tuple[str, Callable[[], Case]]]:
 
 def problem(case: Case) -> PlacementProblem:
     nodes, groups = [], []
-    for n, (*room, pods) in enumerate(case[0]):
+    for n, (*capacity, pods) in enumerate(case[0]):
         labels = FrozenMap(
             {HOSTNAME_LABEL: f"n{n}", ZONE_LABEL: f"z{n % 3}", "pool": str(n // 3 % 4)}
         )
-        has = FrozenMap({"pods": pods, **dict(zip(RESOURCES, room, strict=False))})
-        nodes.append(Node(ObjectMeta(f"n{n}", "", labels=labels), status=NodeStatus(has)))
+        allocatable = FrozenMap({"pods": pods, **dict(zip(RESOURCES, capacity, strict=False))})
+        nodes.append(Node(ObjectMeta(f"n{n}", "", labels=labels), status=NodeStatus(allocatable)))
     for g, ((size, rule), count) in enumerate(case[1].items()):
         own = LabelSelector(FrozenMap({"app": f"g{g}"}))
-        asked = ResourceRequirements(FrozenMap(zip(RESOURCES, size, strict=False)))
+        requests = ResourceRequirements(FrozenMap(zip(RESOURCES, size, strict=False)))
         rules = {
             "apart": {
                 "affinity": Affinity(
@@ -170,7 +174,7 @@ def problem(case: Case) -> PlacementProblem:
             },
             "pool": {"node_selector": FrozenMap({"pool": "0"})},
         }
-        spec = PodSpec((Container(resources=asked),), **rules.get(rule, {}))
+        spec = PodSpec((Container(resources=requests),), **rules.get(rule, {}))
         groups.append(PodGroup(f"Deployment g{g}", count, "default", own.match_labels, spec))
     return build_problem(nodes, (), groups, whole=True)
 
@@ -178,19 +182,22 @@ def problem(case: Case) -> PlacementProblem:
 def cp_sat(case: Case, limit: float) -> tuple[str, float]:
     from ortools.sat.python import cp_model
 
-    (rooms, pods), model, x = case, cp_model.CpModel(), {}
+    (capacities, pods), model, x = case, cp_model.CpModel(), {}
     for kind, count in pods.items():
         most = 1 if kind.rule == "apart" else min(count, 110)
-        barred = (kind.rule == "pool" and n // 3 % 4 for n in range(len(rooms)))
+        barred = (kind.rule == "pool" and n // 3 % 4 for n in range(len(capacities)))
         x[kind] = [model.new_int_var(0, 0 if each else most, "") for each in barred]
         model.add(cp_model.LinearExpr.sum(x[kind]) == count)
         for zone in range(3) if kind.rule == "spread" else ():
-            there = cp_model.LinearExpr.sum(x[kind][zone::3])
-            model.add_linear_constraint(there, count // 3, -(-count // 3))
+            in_zone = cp_model.LinearExpr.sum(x[kind][zone::3])
+            model.add_linear_constraint(in_zone, count // 3, -(-count // 3))
     sizes = list(zip(*((*kind.size, 1) for kind in pods), strict=True))
-    for n, room in enumerate(rooms):
-        for asked, has in zip(sizes, room, strict=True):
-            model.add(cp_model.LinearExpr.weighted_sum([x[kind][n] for kind in pods], asked) <= has)
+    for n, capacity in enumerate(capacities):
+        for requests, available in zip(sizes, capacity, strict=True):
+            model.add(
+                cp_model.LinearExpr.weighted_sum([x[kind][n] for kind in pods], requests)
+                <= available
+            )
     solver, done, began = cp_model.CpSolver(), threading.Event(), process_time()
     solver.parameters.num_workers = 1
 
@@ -200,9 +207,11 @@ def cp_sat(case: Case, limit: float) -> tuple[str, float]:
                 solver.stop_search()
 
     threading.Thread(target=watch).start()
-    said = solver.status_name(solver.solve(model)).lower()
+    status = solver.status_name(solver.solve(model)).lower()
     done.set()
-    return {"optimal": "feasible", "unknown": "undecided"}.get(said, said), process_time() - began
+    return {"optimal": "feasible", "unknown": "undecided"}.get(
+        status, status
+    ), process_time() - began
 
 
 def main() -> None:
@@ -214,7 +223,7 @@ def main() -> None:
     options = parser.parse_args()
     deadline.monotonic = process_time
     decide_feasibility(problem(differing(6)))  # loads the solvers
-    # OR-tools brings a HiGHS of its own, which cannot be loaded beside ours.
+    # OR-tools bundles its own HiGHS, which cannot be loaded in the same process as ours.
     rival = multiprocessing.get_context("spawn").Pool(1) if options.cp_sat else None
     ratios, decided = [], Counter[tuple[bool, bool]]()
     print(
@@ -223,25 +232,28 @@ def main() -> None:
         + "|"
     )
     for name, make in cases(options.cluster):
-        rooms, pods = case = make()
-        title = f"{name} | {len(rooms):,} x {pods.total():,}"
+        capacities, pods = case = make()
+        title = f"{name} | {len(capacities):,} x {pods.total():,}"
         if options.words and not any(word in title for word in options.words):
             continue
         full = max(
-            sum(kind.size[r] * count for kind, count in pods.items()) / sum(n[r] for n in rooms)
-            for r in range(len(rooms[0]) - 1)
+            sum(kind.size[r] * count for kind, count in pods.items())
+            / sum(n[r] for n in capacities)
+            for r in range(len(capacities[0]) - 1)
         )
-        asked, began = problem(case), process_time()
-        answer = decide_feasibility(asked, int(options.limit * 1000), explain=False)
-        ours, verdict = process_time() - began, type(answer).__name__.lower()
+        instance, began = problem(case), process_time()
+        answer = decide_feasibility(instance, int(options.limit * 1000), explain=False)
+        seconds, verdict = process_time() - began, type(answer).__name__.lower()
         how = f"{answer.placed:,} placed" if isinstance(answer, Undecided) else answer.by
-        row = f"| {title} | {len(pods)} | {full:.3f} | {verdict} ({how}) | {ours:.3f} |"
+        row = f"| {title} | {len(pods)} | {full:.3f} | {verdict} ({how}) | {seconds:.3f} |"
         if rival is not None:
-            said, theirs = rival.apply(cp_sat, (case, options.limit))
-            assert said == verdict or "undecided" in (said, verdict), f"{row} but CP-SAT: {said}"
-            decided[verdict != "undecided", said != "undecided"] += 1
-            ratios += [theirs / ours] if said != "undecided" else []
-            row += f" {said} | {theirs:.3f} |"
+            rival_verdict, rival_seconds = rival.apply(cp_sat, (case, options.limit))
+            assert rival_verdict == verdict or "undecided" in (rival_verdict, verdict), (
+                f"{row} but CP-SAT: {rival_verdict}"
+            )
+            decided[verdict != "undecided", rival_verdict != "undecided"] += 1
+            ratios += [rival_seconds / seconds] if rival_verdict != "undecided" else []
+            row += f" {rival_verdict} | {rival_seconds:.3f} |"
         print(row, flush=True)
     if ratios:
         print(

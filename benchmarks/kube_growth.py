@@ -1,8 +1,9 @@
-"""A random step of ``kube`` as the cluster grows: 11, 28, 112 and 448 objects, all invariants on.
+"""Cost of a random ``kube`` step with 11, 28, 112 and 448 objects, with all invariants.
 
-Some Deployments of three replicas on as many nodes, six fair rounds, then random steps: after three
-a large cluster is still being rolled out, and its steps would be others than those of a small one.
-The exponent is that of the time over the number of objects, from the smallest to the largest.
+Each cluster has N Deployments of three replicas on N nodes (at least three). Six fair rounds
+precede the random steps: after three, a large cluster is still rolling out, so its steps would not
+be comparable with a small one's. The exponent relates time to the number of objects, between the
+smallest and largest cluster.
 """
 
 from __future__ import annotations
@@ -30,10 +31,10 @@ except ModuleNotFoundError:  # an older checkout beside this one
     ActionSampler = ActionTable.of
 
 DEPLOYMENTS = {11: 1, 28: 4, 112: 16, 448: 64}
-"""How many Deployments make about as many objects."""
+"""Number of Deployments, by the approximate number of objects that they produce."""
 
 ROUNDS = 6
-"""Fair rounds before the clock starts."""
+"""Number of fair rounds before timing starts."""
 
 STEPS = 300
 EPISODES = 6
@@ -42,7 +43,7 @@ SMALL = SmallSteps()
 
 
 def milliseconds_a_step(deployments: int, least_nodes: int = 3) -> tuple[float, float]:
-    """The CPU time of a random action, and of a small step of it, with that many Deployments."""
+    """Return the CPU milliseconds per random action, and per small step, at this cluster size."""
     layer = layer_named("kube")
     web = web_deployment()
     objects = tuple(
@@ -59,16 +60,16 @@ def milliseconds_a_step(deployments: int, least_nodes: int = 3) -> tuple[float, 
     random, choice, steps, spent = Random(0), ActionSampler(layer), 0, 0.0
     SMALL.count = 0
     for _ in range(EPISODES):
-        went_on = Run.resume(run)
+        resumed = Run.resume(run)
         began = process_time()
-        run_episode(went_on, choice, random, STEPS)
+        run_episode(resumed, choice, random, STEPS)
         spent += process_time() - began
-        steps += len(went_on.actions) - went_on.inherited
+        steps += len(resumed.actions) - resumed.inherited
     return spent / steps * 1000, spent / SMALL.count * 1000
 
 
 def measure() -> Mapping[str, float]:
-    """The time of a step by the number of objects."""
+    """Return the time per step for each number of objects."""
     return {
         f"kube, {objects} objects, {what}": time
         for objects, deployments in DEPLOYMENTS.items()
@@ -77,7 +78,7 @@ def measure() -> Mapping[str, float]:
 
 
 def exponents(times: Mapping[str, float]) -> Mapping[str, float]:
-    """How the time grows with the number of objects."""
+    """Return the exponents with which the time grows in the number of objects."""
     few, *_, many = DEPLOYMENTS
     return {
         f"kube, exponent of {what}": math.log(

@@ -1,4 +1,4 @@
-"""A random step of ``kube`` with 200 nodes and 501 pods, beside one with 3 and 6 (limit: twice)."""
+"""Cost of a random ``kube`` step: 200 nodes and 501 pods versus 3 and 6 (limit: 2x)."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from kube_growth import COUNTED, milliseconds_a_step
 from side_by_side import main
 
 SIZES = {"small": (2, 3), "large": (167, 200)}
-"""Deployments of three replicas, and nodes."""
+"""Number of three-replica Deployments and number of nodes, by cluster size."""
 
 
 def measure() -> Mapping[str, float]:
-    """The time of a step by size."""
+    """Return the time per step for each cluster size."""
     return {
         f"{name}, {what}": time
         for name, size in SIZES.items()
@@ -21,7 +21,7 @@ def measure() -> Mapping[str, float]:
 
 
 def ratios(times: Mapping[str, float]) -> Mapping[str, float]:
-    """How many times as long it takes in the large cluster."""
+    """Return the time in the large cluster divided by the time in the small one."""
     return {what: times[f"large, {what}"] / times[f"small, {what}"] for what in COUNTED}
 
 

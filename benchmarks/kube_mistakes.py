@@ -1,7 +1,7 @@
-"""Which invariant sees each mistake of ``kube_mistakes.txt``.
+"""Reports which invariant detects each mutant in ``kube_mistakes.txt``.
 
-``python benchmarks/kube_mistakes.py [SECONDS [NAME...]]``; seconds are of CPU time, 3 unless said,
-as ``wavetank bench mutants`` counts them.
+Usage: ``python benchmarks/kube_mistakes.py [SECONDS [NAME...]]``. SECONDS is CPU time as
+``wavetank bench mutants`` counts it (default 3).
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from wavetank.mutants.requests import MutationTestRequest
 
 
 def mistakes() -> Iterator[Mutation]:
-    """Each at the first place of its file where the right text stands."""
+    """Yield each mutant, applied at the first occurrence of the original text in its file."""
     for row in Path(__file__).with_suffix(".txt").read_text().splitlines()[2:]:
         name, module, right, wrong = row.split(" | ")
         text = read_model_source(file := f"model/{module}.py")
@@ -26,15 +26,15 @@ def mistakes() -> Iterator[Mutation]:
 
 
 def main(seconds: str = "3", *names: str) -> None:
-    """One line for each mistake."""
+    """Print one line per mutant."""
     chosen = tuple(each for each in mistakes() if each.id in names or not names)
-    for told in run_oracle_in_subprocess(
+    for result in run_oracle_in_subprocess(
         MutationTestRequest(
             "invariants", MODEL_DIR.parent, chosen, float(seconds), worlds=("kube",)
         )
     ):
-        if not isinstance(told, str):
-            name, verdict = told
+        if not isinstance(result, str):
+            name, verdict = result
             unseen = "survives" if verdict.ran else "survives, it never mattered"
             print(f"{name:22} {verdict.noticed.partition(':')[0] or unseen}", flush=True)
 

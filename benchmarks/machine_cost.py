@@ -1,10 +1,10 @@
-"""What a step of a layer's rule machine costs, over an empty machine with as many rules.
+"""Cost of a step of a model's Hypothesis state machine, relative to an empty machine.
 
-Both machines run Hypothesis's usual 100 examples of 50 steps, from the same seeds, in turn;
-the empty one has rules without effect and always-true preconditions, so the ratio is what the
-model and the invariants add to Hypothesis's own work. How much that is depends on the seed (how
-many rules a swarm leaves on), and what a seed stands for on the constants in the code around: so
-there are several. Limits: raft 1.3, kube 1.5, etcd and full 1.6.
+Both machines have the same number of rules, and alternately run Hypothesis's default 100 examples
+of 50 steps from the same seeds. The empty machine's rules do nothing and are always enabled, so the
+ratio is what the model and invariants add to Hypothesis's own work. Several seeds are used, because
+that work depends on the seed (how many rules the swarm enables), and a seed's effect depends on the
+constants in the loaded code. Limits: raft 1.3, kube 1.5, etcd and full 1.6.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ SETTINGS = settings(
 
 
 def empty_machine(rules: int) -> type[RuleBasedStateMachine]:
-    """A machine of so many rules that do nothing, each drawing one value from a short list."""
+    """Return a machine with ``rules`` no-op rules, each drawing one value from a short list."""
     body: dict[str, object] = {"done": 0}
     for number in range(rules):
 
@@ -49,7 +49,7 @@ def empty_machine(rules: int) -> type[RuleBasedStateMachine]:
 
 
 def counting_machine(name: str) -> tuple[type[Any], int]:
-    """A layer's machine that counts its steps as ``done``, and how many rules it has."""
+    """Return a model's machine that counts its steps in ``done``, and its number of rules."""
     layer = layer_named(name)
     machine: Any = machine_for(layer, layer.config(), invariants_for(layer))
     act = machine.act
@@ -60,23 +60,23 @@ def counting_machine(name: str) -> tuple[type[Any], int]:
 
     machine.done = 0
     machine.act = counted
-    machine.teardown = lambda self: None  # the calm phase is no step of the machine
+    machine.teardown = lambda self: None  # do not time the calm phase
     start = layer.start(layer.config())
     return machine, sum(rule.allowed(start) for rule in layer.rules)
 
 
 def seconds(machine: Any, number: int) -> float:
-    """Run the machine with one seed; the CPU time that it takes."""
+    """Run the machine with one seed and return the CPU seconds taken."""
     began = process_time()
     run_state_machine_as_test(seed(number)(machine), settings=SETTINGS)
     return process_time() - began
 
 
 def costs(name: str) -> tuple[float, float, float]:
-    """Microseconds: an action of a layer's machine, a checked small step, an empty step."""
+    """Return the microseconds per model action, per checked small step and per empty step."""
     ours, rules = counting_machine(name)
     empty: Any = empty_machine(rules)
-    for machine in (ours, empty):  # Hypothesis reads all new modules for constants, once
+    for machine in (ours, empty):  # warm up: Hypothesis scans new modules for constants
         run_state_machine_as_test(machine, settings=settings(SETTINGS, max_examples=2))
         machine.done = 0
     spent, read = [0.0, 0.0], SMALL.count
@@ -88,7 +88,7 @@ def costs(name: str) -> tuple[float, float, float]:
 
 
 def measure() -> Mapping[str, float]:
-    """Microseconds a step by layer, and how many times that of an empty machine it is."""
+    """Return each model's microseconds per step, and the ratio to an empty machine."""
     figures = {}
     for name in LAYERS:
         ours, small, empty = costs(name)

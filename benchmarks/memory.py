@@ -1,4 +1,4 @@
-"""Resident memory over a hunt of a million steps: it must stay flat."""
+"""Resident memory during a hunt of one million steps, which must stay flat."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ STEPS = 1_000_000
 
 
 def resident_mib() -> float:
-    """The most memory that the process has had so far, in MiB (Linux counts in KiB)."""
+    """Return the process's peak resident memory in MiB (Linux reports KiB)."""
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
 
 
 def main(name: str = "raft") -> None:
-    """Print the high-water mark at every tenth of the way, and the growth over the last half."""
+    """Print the peak memory after each tenth of the steps, and its growth over the second half."""
     layer = layer_named(name)
     checker = Checker.of(layer, invariants_for(layer))
     done, marks = 0, []

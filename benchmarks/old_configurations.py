@@ -1,8 +1,9 @@
-"""Can a member that stands in an old configuration be a second leader? See the page of that name.
+"""Checks whether a Raft member that campaigns in an old configuration can be a second leader.
 
-``python benchmarks/old_configurations.py [WORD...]`` runs the searches whose line has these words;
-traces go to ``build/``. Each begins where the membership has changed twice without member 3, which
-has just been sent all that it has missed, and where the network splits between old and new.
+See docs/old_configurations.md. ``python benchmarks/old_configurations.py [WORD...]`` runs the
+searches whose labels include those words, and saves traces in ``build/``. Each search starts after
+two membership changes that member 3 missed. It has just been sent the missing entries, and the
+network is partitioned between the old and new members.
 """
 
 from __future__ import annotations
@@ -44,7 +45,9 @@ ONLY = (
 
 
 def come_to_rest(run: Run, among: list[int]) -> None:
-    """These members do all that they have to, and hear each other."""
+    """Let these members finish their pending work and exchange messages until nothing is
+    enabled.
+    """
     chores = [do(member) for member in among for do in (Sync, HearDisk, ApplyEntry)]
     chores += [Deliver(*link) for link in product(among, among)]
     while sum(map(run.try_step, chores)):
@@ -52,12 +55,14 @@ def come_to_rest(run: Run, among: list[int]) -> None:
 
 
 def question(changes: str, writes: str, case: str) -> SearchProblem:
-    """The bounds, and what has happened before."""
+    """Return the search's bounds and the actions that precede it."""
     words = f"terms=2 entries_max=4 link_capacity=8 {CHANGES[changes][0]} {WRITES[writes]}"
-    asked = [invariant_named(RAFT, "election_safety")]
+    invariants = [invariant_named(RAFT, "election_safety")]
     bounds = f"{words} {CASES[case][0]}".split()
     only = (*ONLY, f"deliver source={NEW_SIDE[changes]} target={NEW_SIDE[changes]}")
-    found = build_search_problem(RAFT, bounds, asked, only=only, without=["report_unreachable"])
+    found = build_search_problem(
+        RAFT, bounds, invariants, only=only, without=["report_unreachable"]
+    )
     run = Run(RAFT, found.config, Checker.of(RAFT, ()))
     others = [member for member in run.world.ids if member != 3]
     for action in (TimeOut(1), *CHANGES[changes][1]):
@@ -71,21 +76,21 @@ def question(changes: str, writes: str, case: str) -> SearchProblem:
 
 
 def main(words: set[str]) -> None:
-    """One line a search."""
+    """Run the searches and print one line for each."""
     for line in product(CHANGES, WRITES, CASES):
         if words <= set(line):
             began, defect = process_time(), CASES[line[2]][1]
             found = explore(
                 question(*line), defect=defect and defect_named(defect), confluence=True
             )
-            said = "complete, one leader a term" if found.searched.is_complete else "undecided"
+            result = "complete, one leader a term" if found.searched.is_complete else "undecided"
             if found.trace is not None:
-                said = (
+                result = (
                     f"{found.trace.evidence[0]}: "
                     f"{save_traces([found.trace], Path('build')).paths[0]}"
                 )
             spent = f"{found.searched.distinct:,} places, {process_time() - began:.0f} s"
-            print(*line, f"({spent}): {said}", *found.method.given_up, flush=True)
+            print(*line, f"({spent}): {result}", *found.method.given_up, flush=True)
 
 
 if __name__ == "__main__":

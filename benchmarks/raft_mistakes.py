@@ -1,7 +1,7 @@
-"""How soon the invariants alone see each mistake of ``raft_mistakes.txt``, in a fitting variant.
+"""Measures how soon the invariants alone detect each mutant in ``raft_mistakes.txt``.
 
-``python benchmarks/raft_mistakes.py [SECONDS [NAME...]]``; seconds are of CPU time, 20 unless said.
-Each is hunted in a forked process, which imports the model with the mistake in it.
+Usage: ``python benchmarks/raft_mistakes.py [SECONDS [NAME...]]``. SECONDS is CPU time (default 20).
+Each mutant is hunted in a suitable variant, in a forked process that imports the mutated model.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ HERE = Path(__file__).parent
 
 
 def seen_by(world: str, variant: str, seconds: float) -> str:
-    """The invariant that breaks, and when."""
+    """Return the time to the first violation and the invariant's name, or "survives"."""
     from wavetank.defects.bank import defect_named
     from wavetank.drivers.random_walk import generate_episodes
     from wavetank.extensions import invariants_for
@@ -39,7 +39,7 @@ def seen_by(world: str, variant: str, seconds: float) -> str:
 
 
 def main(seconds: str = "20", *names: str) -> None:
-    """One line for each mistake."""
+    """Print one line per mutant."""
     for line in (HERE / "raft_mistakes.txt").read_text().splitlines()[2:]:
         name, variant, file, right, wrong = line.split(" | ")
         if names and name not in names:

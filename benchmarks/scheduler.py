@@ -1,10 +1,11 @@
-"""What one scheduling cycle costs in a large cluster, in milliseconds of CPU.
+"""CPU milliseconds per scheduling cycle in a large cluster.
 
     python benchmarks/scheduler.py
 
-A cycle is: bring the snapshot up to date with the last binding, then filter and score ALL nodes
-(the scheduler itself stops at a share of them). Every pod of the cluster has the rule of its row.
-"first": the first pod of a workload, for which nothing is counted yet; "next": the following ones.
+A cycle updates the snapshot with the last binding, then filters and scores ALL nodes (the scheduler
+itself stops after a percentage of them). Every pod in the cluster has the constraint named in its
+row. "first" is the first pod of a workload, for which no counts are cached yet; "next" is each
+later pod.
 """
 
 import gc
@@ -51,8 +52,8 @@ def rules(app: str) -> dict[str, dict[str, Any]]:
 def template(number: int, rule: str) -> Any:
     app, wanted = f"app-{number}", {"cpu": f"{50 + 7 * number}m", "memory": f"{99 + number}Mi"}
     spec = {"containers": [{"name": "a", "image": app, "resources": {"requests": wanted}}]}
-    said = {"metadata": {"name": app, "labels": {"app": app}}, "spec": spec | rules(app)[rule]}
-    return decode_object({"apiVersion": "v1", "kind": "Pod", **said})
+    manifest = {"metadata": {"name": app, "labels": {"app": app}}, "spec": spec | rules(app)[rule]}
+    return decode_object({"apiVersion": "v1", "kind": "Pod", **manifest})
 
 
 def on(pod: Pod, node: str) -> Cached:
@@ -63,12 +64,12 @@ def measure(nodes: int, pods: int, rule: str) -> tuple[float, float]:
     kinds = [template(number, rule) for number in range(WORKLOADS)]
     named = {f"n{n}": Cached(example_node(f"n{n}", f"z{n % 3}"), 1) for n in range(nodes)}
     running = {f"p{n}": on(kinds[n % WORKLOADS], f"n{n % nodes}") for n in range(pods)}
-    there, bound = Cache.of(FrozenMap(named)), Cache.of(FrozenMap(running))
+    node_cache, bound = Cache.of(FrozenMap(named)), Cache.of(FrozenMap(running))
     gc.collect()
     times = []
     for number in range(14):
         pod, began = kinds[number % 7], process_time()
-        node = decide(pod, snapshot_of(View(("Pod", "Node"), (bound, there)), Memory())).node
+        node = decide(pod, snapshot_of(View(("Pod", "Node"), (bound, node_cache)), Memory())).node
         times.append(1000 * (process_time() - began))
         assert node
         bound = bound.set(f"new{number}", on(pod, node))

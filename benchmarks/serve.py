@@ -1,8 +1,8 @@
-"""Requests a second of the served cluster: CPU time of the server's thread, none of the client's.
+"""Requests per second of the served cluster, by CPU time of the server thread only.
 
-One client on one connection sends what it has prepared, one request after the other; after a write
-controllers, scheduler and kubelets do what follows from it, and that counts too. Limits: 2,000
-plain gets and 500 writes a second.
+One client sends prepared requests sequentially over one connection. The time includes the work that
+controllers, the scheduler and kubelets do after a write. Targets: 2,000 plain GETs and 500 writes
+per second.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ COUNT = 400
 
 
 def request(method: str, path: str, data: object = None) -> bytes:
-    """The bytes of a request."""
+    """Return an HTTP request as bytes."""
     body = b"" if data is None else json.dumps(data).encode()
     head = f"{method} {path} HTTP/1.1\r\nHost: x\r\nAccept: application/json\r\n"
     kind = "Content-Type: application/json\r\n" if body else ""
@@ -50,12 +50,12 @@ WHAT: dict[str, Callable[[int], bytes]] = {
 
 
 def ask(connection: socket.socket, data: bytes) -> int:
-    """Send a request, read the whole answer, and say its code."""
+    """Send a request, read the whole response and return its status code."""
     connection.sendall(data)
-    said = b""
-    while b"\r\n\r\n" not in said:
-        said += connection.recv(65536)
-    head, _, content = said.partition(b"\r\n\r\n")
+    received = b""
+    while b"\r\n\r\n" not in received:
+        received += connection.recv(65536)
+    head, _, content = received.partition(b"\r\n\r\n")
     length = next(
         int(line.partition(b":")[2])
         for line in head.split(b"\r\n")
@@ -67,7 +67,7 @@ def ask(connection: socket.socket, data: bytes) -> int:
 
 
 def seconds_each(cluster: Cluster, what: Callable[[int], bytes], first: int, count: int) -> float:
-    """CPU seconds of the server for one request."""
+    """Return the server's CPU seconds per request."""
     server = next(each for each in threading.enumerate() if each.name == "wavetank serve")
     clock = pthread_getcpuclockid(server.ident or 0)
     host, _, port = cluster.url.removeprefix("http://").partition(":")
@@ -81,7 +81,7 @@ def seconds_each(cluster: Cluster, what: Callable[[int], bytes], first: int, cou
 
 
 def measure() -> dict[str, float]:
-    """Requests a second, by what is asked."""
+    """Return the requests per second for each type of request."""
     found: dict[str, float] = {}
     with serving(time="0.001") as cluster:
         seconds_each(cluster, WHAT["create"], 0, COUNT)

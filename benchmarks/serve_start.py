@@ -1,4 +1,4 @@
-"""Seconds by the wall clock from ``wavetank serve`` to its first answer. Limit: 0.5."""
+"""Wall-clock seconds from starting ``wavetank serve`` to its first response. Limit: 0.5."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ STARTS = 5
 
 
 def seconds_to_start() -> float:
-    """From the start of the process until it has listed the nodes."""
+    """Return the seconds from starting the process until it has listed the nodes."""
     began = perf_counter()
     command = [sys.executable, "-m", "wavetank", "serve", "--no-save"]
     with subprocess.Popen(
@@ -34,7 +34,7 @@ def seconds_to_start() -> float:
 
 
 def measure() -> Mapping[str, float]:
-    """The median of some starts."""
+    """Return the median of several starts."""
     return {"serve, until its first answer": median(seconds_to_start() for _ in range(STARTS))}
 
 

@@ -1,4 +1,7 @@
-"""From a planted bug to a one-minimal counterexample: binary driver, rule machine, random walk."""
+"""Time from an injected bug to a 1-minimal counterexample, for three drivers.
+
+The drivers are the binary driver, the Hypothesis state machine and the random walk.
+"""
 
 from __future__ import annotations
 
@@ -21,14 +24,14 @@ DEFECT = "R3"
 
 
 def timed(what: str, go: Callable[[], int]) -> None:
-    """Run it and print how long it took, and the steps that are left."""
+    """Call ``go``, and print its duration and the length of the shrunk counterexample."""
     before = time.perf_counter()
     length = go()
     print(f"{what}: {time.perf_counter() - before:.2f} s, {length} steps")
 
 
 def length_of(go: Callable[[], None]) -> int:
-    """The steps of the violation that ``go`` raises."""
+    """Return the number of steps in the violation that ``go`` raises."""
     try:
         go()
     except InvariantViolation as violation:
@@ -37,19 +40,19 @@ def length_of(go: Callable[[], None]) -> int:
 
 
 def main() -> None:
-    """Each driver finds and shrinks the same planted bug (five steps)."""
+    """Find and shrink the same injected bug (five steps) with each driver."""
     defect = defect_named(DEFECT)
     layer = layer_named(defect.layer)
-    config, asked = layer.config(), invariants_for(layer)
+    config, invariants = layer.config(), invariants_for(layer)
     with put_back(defect):
-        test = SETTINGS(binary_test(layer, config, asked))
+        test = SETTINGS(binary_test(layer, config, invariants))
         timed("binary, our pass at the end", lambda: length_of(lambda: run_binary(test)))
-        machine = machine_for(layer, config, asked)
+        machine = machine_for(layer, config, invariants)
         timed("rule machine", lambda: length_of(lambda: run_machine(machine, SETTINGS)))
     timed(
         "random walk, our shrinker",
         lambda: len(
-            hunt(layer, config, asked, budget=Budget(seconds=60), seed=0, defect=defect)
+            hunt(layer, config, invariants, budget=Budget(seconds=60), seed=0, defect=defect)
             .traces[0]
             .actions
         ),

@@ -1,8 +1,8 @@
-"""Measures the same thing in several checkouts, in turn, and prints one beside the other.
+"""Benchmark harness: runs one measurement in several checkouts and compares the results.
 
-A benchmark is a function that measures once and returns its figures by name; ``main`` runs it in
-a fresh process for each checkout, round after round (A B A B), so that what else the machine does
-meets all of them alike. Times are CPU times; of the rounds the least counts.
+A benchmark is a function that measures once and returns its figures by name. :func:`main` runs it
+in a fresh process for each checkout, in alternating rounds (A B A B), so that background load
+affects all checkouts alike. Times are CPU times, and the best round counts.
 """
 
 from __future__ import annotations
@@ -18,21 +18,21 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[1]
 ROUNDS = 3
 
-if "--once" not in sys.argv:  # else the checkout to measure is on the path already
+if "--once" not in sys.argv:  # otherwise the checkout under test is already on the path
     sys.path.insert(0, str(ROOT))
 
 
 class SmallSteps:
-    """From when it is made on, the ``count`` of the steps that the invariants are asked about."""
+    """A ``count`` of the small steps that invariants have checked since this object was created."""
 
     def __init__(self) -> None:
         from wavetank.invariants.checker import Checker
 
         self.count, read = 0, Checker.read
 
-        def counting(*asked: Any) -> Any:
+        def counting(*arguments: Any) -> Any:
             self.count += 1
-            return read(*asked)
+            return read(*arguments)
 
         Checker.read = counting  # type: ignore[method-assign]
 
@@ -44,12 +44,12 @@ def main(
     more_is_better: bool,
     derived: Callable[[Mapping[str, float]], Mapping[str, float]] = lambda _: {},
 ) -> None:
-    """Print the figures of this checkout, and of those named on the command line beside them.
+    """Print this checkout's figures next to those of the checkouts named on the command line.
 
-    ``measure`` runs in each of them; ``unit`` is that of all its figures. The ratio is ours to the
-    other's, so that below 1 (above 1, where ``more_is_better``) we have become better.
-    ``derived``: what follows from the best figures. (The best of a ratio would be that of the round
-    in which its denominator was disturbed most.)
+    ``measure`` runs in each checkout, and ``unit`` applies to all its figures. The ratio is this
+    checkout's figure divided by the other's, so below 1 is an improvement (above 1 with
+    ``more_is_better``). ``derived`` computes further figures from the best ones. (The best round of
+    a ratio would only be the one with the most noise in its denominator.)
     """
     if sys.argv[1:] == ["--once"]:
         print(json.dumps(measure()))
@@ -75,7 +75,7 @@ def main(
 
 
 def _once(checkout: Path) -> dict[str, float]:
-    """The figures of one run of this script with the code of a checkout."""
+    """Run this script once against a checkout's code and return its figures."""
     done = subprocess.run(
         [sys.executable, str(Path(sys.argv[0]).resolve()), "--once"],
         env={**os.environ, "PYTHONPATH": str(checkout), "PYTHONHASHSEED": "0"},

@@ -1,6 +1,6 @@
-"""Steps a second of the random driver, layer by layer: with all invariants, and with none.
+"""Steps per second of the random driver for each model, with all invariants and with none.
 
-An action may stand for many small steps, each with all invariants: both are counted.
+An action may expand to many small steps, each checked against all invariants. Both are counted.
 """
 
 from __future__ import annotations
@@ -28,7 +28,9 @@ SMALL = SmallSteps()
 def steps_a_second(
     layer: Layer[Any], invariants: Iterable[Invariant], steps: int
 ) -> tuple[float, float]:
-    """Actions and small steps a CPU second of a layer as it comes, over some seeds."""
+    """Return actions and small steps per CPU second in the default configuration, over some
+    seeds.
+    """
     checker = Checker.of(layer, invariants)
     done, began, read = 0, process_time(), SMALL.count
     for number in range(SEEDS):
@@ -45,7 +47,7 @@ def steps_a_second(
 
 
 def measure() -> Mapping[str, float]:
-    """Steps a second by layer."""
+    """Return the steps per second for each model."""
     figures = {}
     for name, steps in STEPS.items():
         layer = layer_named(name)

@@ -1,4 +1,4 @@
-"""What a write costs in a large store of etcd, and in the map that it is made of."""
+"""Cost of a write to a large etcd store, and to the ``FrozenMap`` that backs it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def _key(number: int) -> str:
 
 
 def _store_of(size: int) -> Store:
-    """A store with so many keys, each written once; made as one value, not write by write."""
+    """Return a store with ``size`` keys, each written once. It is built directly, not by writes."""
     store: Any = Store()
     for number in range(min(size, 2)):
         store = store.put(_key(number), "x")
@@ -41,7 +41,7 @@ def _microseconds(value: Any, change: Callable[[Any, int], object], size: int) -
 
 
 def measure() -> Mapping[str, float]:
-    """Microseconds a write, by what is written and the number of keys."""
+    """Return the microseconds per operation, by operation and number of keys."""
     figures = {}
     for size in SIZES:
         keys = FrozenMap({_key(number): number for number in range(size)})

@@ -1,6 +1,6 @@
-"""What ``whatif`` costs on a large dump, and whether its plans agree with its runs.
+"""Cost of ``whatif`` on a large dump, and agreement between its plans and its simulations.
 
-python -m benchmarks.whatif time 500 ["drain n1" upgrade ...]  # nodes, 30 pods each; CPU seconds
+python -m benchmarks.whatif time 500 ["drain n1" upgrade ...]  # nodes, 30 pods each; CPU s
 python -m benchmarks.whatif dump 500 > cluster.json            # that cluster
 python -m benchmarks.whatif agree 100                          # small random clusters
 """
@@ -22,8 +22,11 @@ WORKLOADS = 300
 
 
 def dump(nodes: int) -> str:
-    """Each workload has a budget; a tenth keep apart, a tenth spread over the three zones, a tenth
-    have a pod that is not ready. Each node also has a daemon and a member of a StatefulSet."""
+    """Return a JSON cluster dump in which every workload has a PodDisruptionBudget.
+
+    A tenth of the workloads have anti-affinity, a tenth are spread over the three zones, and a
+    tenth have an unready pod. Each node also runs a DaemonSet pod and a StatefulSet pod.
+    """
     names, each = [f"n{n}" for n in range(nodes)], nodes * 30 // WORKLOADS
     items = [disks(), *(node(name, 16, "abc"[n % 3]) for n, name in enumerate(names))]
     items += pods("agent", " ".join(names), 0.1, "DaemonSet")

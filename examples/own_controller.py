@@ -1,9 +1,9 @@
-"""A controller of your own, with mistakes. Put it into the tank with
+"""Example of a custom controller, with bugs. Test it with:
 
     wavetank hunt --world examples/operator --with examples/own_controller.py
 
-Each Website gets a ConfigMap with its settings. Nothing else has to be written: the stock checks
-are asked of every controller. docs/own_controller.md mends it, one mistake after the other.
+Each Website gets a ConfigMap with its settings. No invariants have to be written, because the
+built-in ones apply to every controller. docs/own_controller.md fixes the bugs one by one.
 """
 
 from wavetank.own import (

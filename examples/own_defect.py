@@ -1,4 +1,4 @@
-"""A bug of your own, put into the model: would the invariants see it, and how soon?
+"""Example of a custom defect: inject a bug to see whether the invariants catch it, and how soon.
 
 wavetank hunt --with examples/own_defect.py --defect X1
 wavetank bench defects X1 --with examples/own_defect.py --by all
@@ -8,7 +8,7 @@ from wavetank.own import Defect, Replacement, add_defect
 
 
 def half_is_enough(voters: int) -> int:
-    """Right for three voters and for five, so a group of three never shows it."""
+    """Return a quorum size that is correct for three or five voters, but too small for four."""
     return (voters + 1) // 2
 
 

@@ -1,4 +1,4 @@
-"""A fault of your own: wavetank hunt --world raft --with examples/own_fault.py"""
+"""Example of a custom fault: wavetank hunt --world raft --with examples/own_fault.py"""
 
 from wavetank.own import (
     Action,

@@ -1,4 +1,4 @@
-"""What has happened so far: wavetank hunt --world raft --with examples/own_ghost.py"""
+"""Example of a ghost (history) variable: wavetank hunt --world raft --with examples/own_ghost.py"""
 
 from collections.abc import Iterator
 
@@ -9,12 +9,12 @@ from wavetank.own import BecameLeader, RaftGroup, always, ghost
 def who_has_led(
     led: tuple[int, ...], before: RaftGroup, seen: BecameLeader, after: RaftGroup
 ) -> tuple[int, ...]:
-    """Who was elected so far, in order."""
+    """The members elected leader so far, in order."""
     return (*led, seen.member)
 
 
 @always("raft", source="our operations handbook, page 4", ghosts=(who_has_led,))
 def leadership_comes_back_to_nobody(group: RaftGroup, led: tuple[int, ...]) -> Iterator[str]:
-    """Nobody who has led, and another after them, leads again."""
+    """A former leader is never elected again after another member has been leader."""
     if len(led) > 2 and led[-1] != led[-2] and led[-1] in led[:-2]:
         yield f"member {led[-1]} leads again, after {led[-2]}"

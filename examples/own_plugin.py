@@ -1,4 +1,4 @@
-"""A plugin of the scheduler: pods of `web` keep off zone-c, and start two at a time or not at all.
+"""Example scheduler plugin: `web` pods avoid zone-c, and wait at Permit until there are two.
 
 wavetank hunt --world kube --with examples/own_plugin.py
 """

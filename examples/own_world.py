@@ -1,10 +1,10 @@
-"""A world of your own, for exhaustive search: candidates who are too polite to get a lease.
+"""Example of a custom model for exhaustive search: a leader election that can livelock.
 
     wavetank explore polite candidates=4 --with examples/own_world.py --symmetry
     wavetank explore polite --with examples/own_world.py --liveness
 
-Never do two lead. But they can give way to each other for ever, which no fixed order of turns
-shows. ``parts``, ``touches`` and ``symmetries`` only make the search quicker.
+There are never two leaders. However, the candidates can yield to each other forever, which no fixed
+schedule reveals. ``parts``, ``touches`` and ``symmetries`` only speed up the search.
 """
 
 from collections.abc import Iterator
@@ -35,7 +35,7 @@ class Config:
 
 @frozen
 class Lease:
-    """Each candidate is idle, asking, yielding or leading."""
+    """The state of each candidate: idle, asking, yielding or leading."""
 
     states: FrozenMap[Candidate, str]
 
@@ -64,7 +64,7 @@ def look_around(lease: Lease, action: LookAround) -> Transition[Lease]:
 
 
 def rule(action, state, step, touches=None) -> Rule[Lease]:
-    """What any candidate may do who is in this state."""
+    """Return a rule that is enabled for any candidate in ``state``."""
     return Rule(
         action,
         step,
@@ -100,7 +100,7 @@ add_world(
 
 @always("polite", source="what a lease is for")
 def at_most_one_leads(lease: Lease) -> Iterator[str]:
-    """No two candidates lead."""
+    """At most one candidate is the leader."""
     leaders = [who for who, state in lease.states.items() if state == "leading"]
     if len(leaders) > 1:
         yield f"candidates {leaders} lead"
@@ -108,6 +108,6 @@ def at_most_one_leads(lease: Lease) -> Iterator[str]:
 
 @eventually("polite", source="what a lease is for", within=3)
 def some_candidate_leads(lease: Lease) -> Iterator[str]:
-    """One of the candidates comes to lead."""
+    """Some candidate eventually becomes the leader."""
     if "leading" not in lease.states.values():
         yield "nobody leads"

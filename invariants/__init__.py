@@ -1,4 +1,4 @@
-"""What must hold: invariants over values of the model, one file a component."""
+"""Invariants over states of the model, grouped by component."""
 
 from wavetank.invariants.ghosts import Ghost, ghost
 from wavetank.invariants.invariant import (

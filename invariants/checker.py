@@ -1,8 +1,8 @@
-"""Asks a layer's invariants after every step, and keeps what the monitors have seen.
+"""Invariant checker: evaluates a model's invariants after every step.
 
-Pure: a :class:`Checker` is the set of questions, :class:`CheckerState` what is known so far (the
-ghosts' and monitors' values, the situations reached), a value that an explorer can keep beside the
-world. An invariant is asked again only when what it reads has changed.
+The checker is pure. A :class:`Checker` holds the invariants. :class:`CheckerState` holds the values
+of ghost variables and monitors, and the coverage so far; it is immutable, so a state-space search
+can store it with the state. An invariant is re-evaluated only when its inputs change.
 """
 
 from __future__ import annotations
@@ -38,9 +38,10 @@ W = TypeVar("W")
 
 @frozen
 class LivenessStatus:
-    """What is ``missing`` for an ``eventually`` invariant; when nothing is, the ``value`` reached.
+    """The status of an ``eventually`` invariant in one state.
 
-    A value other than None is part of what must stay.
+    ``missing`` lists the unmet conditions. If there are none, ``value`` is the invariant's return
+    value, which must also remain stable unless it is None.
     """
 
     invariant: Invariant
@@ -50,10 +51,11 @@ class LivenessStatus:
 
 @frozen
 class CheckerState:
-    """What the invariants know so far.
+    """The checker's state between steps.
 
-    ``monitors``: the state of each ``history`` monitor, by its name. ``unreached``: the
-    situations that were not reached yet. ``ghosts``: the value of each ghost, by its name.
+    - ``monitors``: the state of each ``history`` monitor, by name.
+    - ``unreached``: the coverage targets not yet reached.
+    - ``ghosts``: the value of each ghost variable, by name.
     """
 
     monitors: FrozenMap[str, Hashable]
@@ -62,10 +64,10 @@ class CheckerState:
 
 
 _NO_SUBSCRIBERS = Subscribers()
-"""Whom it concerns that nothing was observed."""
+"""The subscribers for a step without observations."""
 
 _ALL_CHANGED = -1
-"""All bits: what has changed in the first world."""
+"""Change mask with all bits set, used for the initial state."""
 
 _cached_frozenset: Callable[[tuple[Invariant, ...]], frozenset[Invariant]] = lru_cache(256)(
     frozenset
@@ -74,9 +76,9 @@ _cached_frozenset: Callable[[tuple[Invariant, ...]], frozenset[Invariant]] = lru
 
 @frozen
 class Checker(Generic[W]):
-    """The invariants that apply to a layer, ready to be asked.
+    """The invariants of a model, indexed for incremental evaluation.
 
-    ``layer``: the layer. ``invariants``: those about its components.
+    ``layer`` is the model, and ``invariants`` are the invariants on its components.
     """
 
     layer: Layer[W]
@@ -89,7 +91,7 @@ class Checker(Generic[W]):
 
     @classmethod
     def of(cls, layer: Layer[W], invariants: Iterable[Invariant]) -> Checker[W]:
-        """The checker of those ``invariants`` whose component the layer has."""
+        """Build a checker from the ``invariants`` whose component exists in the model."""
         names = {component.name for component in layer.components}
         return cls(layer, tuple(inv for inv in invariants if inv.component in names))
 
@@ -97,7 +99,7 @@ class Checker(Generic[W]):
         return tuple(inv for inv in self.invariants if inv.kind is kind)
 
     def start(self, world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
-        """The readings in the initial world, and what is broken there already."""
+        """Return the initial checker state and the violations in the initial state."""
         possible = (
             inv
             for inv in self._of_kind(Kind.SOMETIMES)
@@ -106,12 +108,12 @@ class Checker(Generic[W]):
         ghosts = FrozenMap({g.name: g.start(self._part(g, world)) for g in self._turns.ghosts})
         monitors = FrozenMap({inv.name: inv.start for inv in self._of_kind(Kind.HISTORY)})
         readings = CheckerState(monitors, tuple(possible), ghosts)
-        shown = self._turns.sides(None, world).now
-        said: EvidenceList = []
-        for asked in self._turns.asked(_ALL_CHANGED):
-            for inv in (*asked.whole, *asked.each):
-                evaluate_in_full(inv, shown[asked.place], ghosts, said)
-        return self.reach(readings, world), group_findings(said)
+        views = self._turns.sides(None, world).now
+        evidence: EvidenceList = []
+        for group in self._turns.asked(_ALL_CHANGED):
+            for inv in (*group.whole, *group.each):
+                evaluate_in_full(inv, views[group.place], ghosts, evidence)
+        return self.reach(readings, world), group_findings(evidence)
 
     def _part(self, reader: Invariant | Ghost[Any], world: W) -> Any:
         return self._turns.parts[reader.component](world)
@@ -119,39 +121,41 @@ class Checker(Generic[W]):
     def read(
         self, readings: CheckerState, before: W, action: Action, transition: Transition[W]
     ) -> tuple[CheckerState, tuple[Finding, ...]]:
-        """The readings after one step, and every invariant that the step broke."""
+        """Check one step. Return the new checker state and the violations that the step caused."""
         turns, observed = self._turns, transition.observed
         sides = turns.sides(before, transition.world)
         was, now, changed = sides.was, sides.now, sides.changed
-        concerned = turns.concerned_by(observed) if observed else _NO_SUBSCRIBERS
-        had = ghosts = readings.ghosts
-        along: list[NamedValues] = []
-        for at, folded in enumerate(concerned.ghosts):
-            along.append(ghosts)
+        subscribers = turns.concerned_by(observed) if observed else _NO_SUBSCRIBERS
+        old_ghosts = ghosts = readings.ghosts
+        ghost_history: list[NamedValues] = []
+        for at, folded in enumerate(subscribers.ghosts):
+            ghost_history.append(ghosts)
             if folded:
                 ghosts = _fold_ghosts(folded, ghosts, sides, observed[at])
         if folded := turns.folded(changed):
             ghosts = _fold_ghosts(folded, ghosts, sides, None)
-        if ghosts is not had:
-            changed |= turns.moved(had, ghosts)
-        said: EvidenceList = []
-        evaluate_groups(turns.asked(changed), sides, action, ghosts, said)
-        if concerned.seeing:
-            rows = [row(observed) for row in concerned.shown]
-            for inv, place, row in concerned.seeing:
+        if ghosts is not old_ghosts:
+            changed |= turns.moved(old_ghosts, ghosts)
+        evidence: EvidenceList = []
+        evaluate_groups(turns.asked(changed), sides, action, ghosts, evidence)
+        if subscribers.seeing:
+            rows = [row(observed) for row in subscribers.shown]
+            for inv, place, row in subscribers.seeing:
                 if inv.ghosts:
-                    told = ghost_arguments(inv, ghosts)
-                    says = inv.check(was[place], action, now[place], rows[row], *told)
+                    ghost_values = ghost_arguments(inv, ghosts)
+                    messages = inv.check(was[place], action, now[place], rows[row], *ghost_values)
                 else:
-                    says = inv.check(was[place], action, now[place], rows[row])
-                for sentence in says:
-                    said.append((inv, sentence))
+                    messages = inv.check(was[place], action, now[place], rows[row])
+                for sentence in messages:
+                    evidence.append((inv, sentence))
         monitors = readings.monitors
-        if concerned.histories:
-            monitors = advance_monitors(concerned.histories, monitors, observed, along, said)
-        if ghosts is not had or monitors is not readings.monitors:
+        if subscribers.histories:
+            monitors = advance_monitors(
+                subscribers.histories, monitors, observed, ghost_history, evidence
+            )
+        if ghosts is not old_ghosts or monitors is not readings.monitors:
             readings = CheckerState(monitors, readings.unreached, ghosts)
-        return readings, group_findings(said) if said else ()
+        return readings, group_findings(evidence) if evidence else ()
 
     def reach(
         self,
@@ -160,10 +164,10 @@ class Checker(Generic[W]):
         before: W | None = None,
         had: NamedValues | None = None,
     ) -> CheckerState:
-        """The readings with the ``sometimes`` situations of this world ticked off.
+        """Return the checker state with the coverage targets that hold in ``world`` marked reached.
 
-        ``before``: the world before the step, of which this was asked already, when the ghosts
-        were as in ``had``; None if it was not.
+        ``before`` is the previous state if it has already been checked for coverage, otherwise
+        None. ``had`` holds the values of the ghost variables at that check.
         """
         turns, unreached, ghosts = self._turns, readings.unreached, readings.ghosts
         if not unreached:
@@ -181,31 +185,33 @@ class Checker(Generic[W]):
         return evolve(readings, unreached=tuple(inv for inv in unreached if inv not in reached))
 
     def bounds(self, world: W) -> dict[str, int]:
-        """For how many rounds of a calm that begins here each ``eventually`` invariant waits."""
+        """Return each ``eventually`` invariant's bound, in rounds, for a calm phase starting
+        here.
+        """
         return {i.name: i.rounds(self._part(i, world)) for i in self._of_kind(Kind.EVENTUALLY)}
 
     def reached(self, world: W, readings: CheckerState | None = None) -> tuple[LivenessStatus, ...]:
-        """How far each of the ``eventually`` invariants is reached in this world.
+        """Return the status of each ``eventually`` invariant in this state.
 
-        ``readings``: where the ghosts are that some of them read.
+        ``readings`` supplies the values for invariants that read ghost variables.
         """
-        found = []
+        statuses = []
         for inv in self._of_kind(Kind.EVENTUALLY):
-            said: list[str] = []
-            told = () if readings is None else ghost_arguments(inv, readings.ghosts)
-            value = drain_generator(inv.check(self._part(inv, world), *told), said)
-            found.append(LivenessStatus(inv, tuple(said), value))
-        return tuple(found)
+            missing: list[str] = []
+            ghost_values = () if readings is None else ghost_arguments(inv, readings.ghosts)
+            value = drain_generator(inv.check(self._part(inv, world), *ghost_values), missing)
+            statuses.append(LivenessStatus(inv, tuple(missing), value))
+        return tuple(statuses)
 
 
 def _fold_ghosts(
     ghosts: IndexedGhosts, values: NamedValues, sides: StepDiff, seen: Observation | None
 ) -> NamedValues:
-    """Their values after one observation, or after a step."""
+    """Return the values of the ghost variables after one observation, or after a step."""
     was, now = sides.was, sides.now
     for ghost, place in ghosts:
-        had = values[ghost.name]
-        value = ghost.fold(had, was[place], seen, now[place])
-        if value is not had:
+        previous = values[ghost.name]
+        value = ghost.fold(previous, was[place], seen, now[place])
+        if value is not previous:
             values = values.set(ghost.name, value)
     return values

@@ -1,7 +1,7 @@
-"""Whose turn it is after a step: by what it has changed, and by what was observed in it.
+"""Dispatch: selects the invariants to evaluate from a step's changes and observations.
 
-Rules of this file: it asks nobody. Steps change and show the same few things over and over, so
-whom that concerns is worked out once, and an invariant costs nothing where it is not its turn.
+This module evaluates nothing itself. The same few patterns of changes and observations recur, so
+the selection is cached, and an invariant costs nothing in steps that do not affect it.
 """
 
 from __future__ import annotations
@@ -20,19 +20,21 @@ from wavetank.invariants.step_diff import ComponentViews, Projection, StepDiff
 from wavetank.model.world import Observation
 
 _CACHE_SIZE = 4096
-"""Kinds of step for which it is kept whom they concern."""
+"""Maximum number of step patterns for which the selection is cached."""
 
 IndexedGhosts = tuple[tuple[Ghost[Any], int], ...]
-"""Ghosts, each with the place of its part."""
+"""Ghost variables, each with the view index of its component."""
 
 
 @frozen
 class Subscribers:
-    """Whom it concerns that such observations were made, one after the other.
+    """The ghost variables and invariants that receive a sequence of observations.
 
-    ``ghosts``: for each observation those that see it. ``shown``: each takes a row out of
-    them. ``seeing``: the ``transition`` invariants that see some, each with the place of its part
-    and the number of its row. ``histories``: the monitors that see some, and which.
+    - ``ghosts``: for each observation, the ghost variables that receive it.
+    - ``shown``: functions that each select a subsequence of the observations.
+    - ``seeing``: the ``transition`` invariants that receive any, each with its view index and its
+      index in ``shown``.
+    - ``histories``: the monitors that receive any, each with the indexes of its observations.
     """
 
     ghosts: tuple[IndexedGhosts, ...] = ()
@@ -42,12 +44,15 @@ class Subscribers:
 
 
 def _tuple_getter(places: tuple[int, ...]) -> Projection:
-    """What takes the items in these places out of a tuple, as a tuple."""
+    """Return a function that selects the items at these indexes of a tuple, as a tuple."""
     return itemgetter(*places) if len(places) > 1 else itemgetter(slice(places[0], places[0] + 1))
 
 
 def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
-    """Every ghost that one of them reads, once. Raises ``TypeError`` for two of one name."""
+    """Return the distinct ghost variables that the invariants read.
+
+    Raises ``TypeError`` if two have the same name.
+    """
     found: dict[str, Ghost[Any]] = {}
     for inv in invariants:
         for ghost in inv.ghosts:
@@ -61,10 +66,11 @@ def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
 
 
 class Dispatcher:
-    """Some invariants and their ``ghosts``, by what they read of the ``parts`` of a world.
+    """An index of invariants and their ``ghosts`` by the views of the ``parts`` that they read.
 
-    Each view and each ghost has a bit. Given those of what has changed, ``asked`` tells the
-    invariants whose turn it is, ``sought`` the situations, ``folded`` the ghosts.
+    Each view and each ghost variable has a bit. Given the mask of changed bits, ``asked`` returns
+    the invariants to evaluate, ``sought`` the coverage targets, and ``folded`` the ghost variables
+    to update.
     """
 
     def __init__(self, parts: Mapping[str, Projection], invariants: tuple[Invariant, ...]) -> None:
@@ -75,12 +81,12 @@ class Dispatcher:
         self._needs: dict[Any, int] = {}
         views: dict[tuple[str, Projection | None], int] = {}
         readers: tuple[Invariant | Ghost[Any], ...] = (*invariants, *self.ghosts)
-        for who in readers:
-            reads = None if isinstance(who, Ghost) else who.reads or who.each
-            views.setdefault((who.component, None), len(views))
-            place = self._places[who] = views.setdefault((who.component, reads), len(views))
-            turn = views.setdefault((who.component, who.when or reads), len(views))
-            self._needs[who] = 1 << place | 1 << turn
+        for reader in readers:
+            reads = None if isinstance(reader, Ghost) else reader.reads or reader.each
+            views.setdefault((reader.component, None), len(views))
+            place = self._places[reader] = views.setdefault((reader.component, reads), len(views))
+            trigger = views.setdefault((reader.component, reader.when or reads), len(views))
+            self._needs[reader] = 1 << place | 1 << trigger
         self._nothing = [None] * len(views)
         self._branches = tuple(
             ComponentViews(
@@ -92,9 +98,11 @@ class Dispatcher:
             if whole is None
         )
         self._last = StepDiff(self._branches, None, self._nothing, None)
-        haunted = [i for i in invariants if i.kind in (Kind.ALWAYS, Kind.SOMETIMES)]
-        self._bits = {g.name: 1 << at for at, g in enumerate(_collect_ghosts(haunted), len(views))}
-        self._woken_by = {i: sum({self._bits[g.name] for g in i.ghosts}) for i in haunted}
+        state_checks = [i for i in invariants if i.kind in (Kind.ALWAYS, Kind.SOMETIMES)]
+        self._bits = {
+            g.name: 1 << at for at, g in enumerate(_collect_ghosts(state_checks), len(views))
+        }
+        self._woken_by = {i: sum({self._bits[g.name] for g in i.ghosts}) for i in state_checks}
         self._watchers: dict[tuple[Any, ...], list[int]] = {}
         self._concerned: dict[tuple[Any, ...], Subscribers] = {}
         self.asked = self._by_change(
@@ -106,7 +114,7 @@ class Dispatcher:
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
 
     def sides(self, before: Any, after: Any) -> StepDiff:
-        """Both sides of a step; what was taken out of them already is kept for the next."""
+        """Return the views before and after a step, reusing those of the previous call."""
         last = self._last
         if last.before is before:
             if last.after is after:
@@ -120,7 +128,7 @@ class Dispatcher:
         return last
 
     def moved(self, had: NamedValues | None, ghosts: NamedValues) -> int:
-        """The bits of the ghosts that have changed; ``had``: as they were, if that is known."""
+        """Return the mask of ghost variables that differ from ``had``, or of all if it is None."""
         bits = 0
         for name, bit in self._bits.items():
             if had is None or had[name] is not ghosts[name]:
@@ -151,7 +159,7 @@ class Dispatcher:
         return tuple((g, self._places[g]) for g in due)
 
     def concerned_by(self, observed: tuple[Observation, ...]) -> Subscribers:
-        """Whom these observations concern; worked out once for the same kinds and processes."""
+        """Return the subscribers to these observations, cached by type, process and kind."""
         row: tuple[Any, ...] = ()
         for seen in observed:
             row += type(seen), getattr(seen, "process", None), getattr(seen, "kind", None)
@@ -164,11 +172,11 @@ class Dispatcher:
         return found
 
     def _concerned_by(self, observed: tuple[Observation, ...], row: tuple[Any, ...]) -> Subscribers:
-        told: dict[int, tuple[int, ...]] = {}
+        received: dict[int, tuple[int, ...]] = {}
         for at, seen in enumerate(observed):
             for number in self._watchers_of(seen, row[3 * at : 3 * at + 3]):
-                told[number] = (*told.get(number, ()), at)
-        watchers = [(self._invariants[number], told[number]) for number in sorted(told)]
+                received[number] = (*received.get(number, ()), at)
+        watchers = [(self._invariants[number], received[number]) for number in sorted(received)]
         rows: dict[tuple[int, ...], int] = {}
         seeing = [
             (inv, self._places[inv], rows.setdefault(places, len(rows)))
@@ -186,7 +194,7 @@ class Dispatcher:
         )
 
     def _watchers_of(self, seen: Observation, sort: tuple[Any, ...]) -> list[int]:
-        """The numbers of the monitors and ``transition`` invariants that are told of it."""
+        """Return the indexes of the monitors and transition invariants that receive ``seen``."""
         found = self._watchers.get(sort)
         if found is None:
             found = self._watchers[sort] = [

@@ -1,8 +1,8 @@
-"""How single invariants are asked: those that read one part of a world, and the monitors.
+"""Evaluation of individual invariants and history monitors after a step.
 
-Rules of this file: it is told what has changed, and knows no layer. Whom to ask is in
-``turns.py``. Most invariants say nothing, most of the time: so whatever is said is put on one
-list, sentence by sentence, and made into findings when there is something on it.
+The caller says what has changed, so this module is independent of any model. ``turns.py`` selects
+the invariants to evaluate. Most evaluations yield nothing, so all evidence goes into one flat list,
+which is grouped into findings only if it is not empty.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from wavetank.model.world import Action, Observation
 
 @frozen
 class Finding:
-    """An invariant that is broken, and the sentences that say how."""
+    """A violated invariant and its evidence messages."""
 
     invariant: Invariant
     evidence: tuple[str, ...]
@@ -31,11 +31,11 @@ class Finding:
 NamedValues = FrozenMap[str, Hashable]
 
 EvidenceList: TypeAlias = list[tuple[Invariant, str]]
-"""What the invariants have said, each sentence with who says it; those of one stand together."""
+"""Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
 
 
 def group_findings(said: EvidenceList) -> tuple[Finding, ...]:
-    """What was said, invariant by invariant."""
+    """Group evidence messages into one finding per invariant."""
     return tuple(
         Finding(invariant, tuple([sentence for _, sentence in sentences]))
         for invariant, sentences in groupby(said, itemgetter(0))
@@ -44,10 +44,11 @@ def group_findings(said: EvidenceList) -> tuple[Finding, ...]:
 
 @frozen
 class InvariantGroup:
-    """The invariants that read the same part of a world, and whose turn it is.
+    """Invariants that read the same view of the state and are due for evaluation.
 
-    ``place``: that of the view that shows it. ``whole`` and ``transitions`` read all of it,
-    ``each`` and ``each_transition`` value by value; the first of either are about one world.
+    - ``place``: the index of the view.
+    - ``whole``, ``each``: state invariants that read the whole view, or one map value at a time.
+    - ``transitions``, ``each_transition``: transition invariants, split in the same way.
     """
 
     place: int
@@ -58,7 +59,7 @@ class InvariantGroup:
 
     @classmethod
     def of(cls, place: int, group: list[Invariant]) -> InvariantGroup:
-        """What is asked of one part."""
+        """Build the group for the view at index ``place``."""
         rows: tuple[list[Invariant], ...] = [], [], [], []
         for inv in group:
             rows[2 * (inv.kind is Kind.TRANSITION) + (inv.each is not None)].append(inv)
@@ -71,23 +72,23 @@ def find_reached_targets(
     sides: StepDiff,
     ghosts: NamedValues,
 ) -> list[Invariant]:
-    """Those of the ``sought`` situations that a step has come to."""
+    """Return the coverage targets in ``sought`` that a step has reached."""
     reached = []
-    for asked in turns:
-        now = sides.now[asked.place]
-        for inv in asked.whole:
+    for group in turns:
+        now = sides.now[group.place]
+        for inv in group.whole:
             if inv in sought and (
                 inv.check(now, *ghost_arguments(inv, ghosts)) if inv.ghosts else inv.check(now)
             ):
                 reached.append(inv)
-        for inv in asked.each:
+        for inv in group.each:
             if inv not in sought:
                 continue
             if inv.ghosts:
                 if _is_reached_by_any(inv, now, ghosts):
                     reached.append(inv)
                 continue
-            for key, _, value in sides.moved(asked.place):
+            for key, _, value in sides.moved(group.place):
                 if value is not None and inv.check(key, value):
                     reached.append(inv)
                     break
@@ -95,24 +96,24 @@ def find_reached_targets(
 
 
 def _is_reached_by_any(inv: Invariant, now: Mapping[Any, Any], ghosts: NamedValues) -> bool:
-    told = ghost_arguments(inv, ghosts)
-    return any(inv.check(key, value, *told) for key, value in now.items())
+    ghost_values = ghost_arguments(inv, ghosts)
+    return any(inv.check(key, value, *ghost_values) for key, value in now.items())
 
 
 def ghost_arguments(invariant: Invariant, ghosts: NamedValues) -> tuple[Hashable, ...]:
-    """The values of the ghosts that an invariant reads, as it names them."""
+    """Return the values of the ghost variables that an invariant reads, in declaration order."""
     read = invariant.ghosts
     return (ghosts[read[0].name],) if len(read) == 1 else tuple([ghosts[g.name] for g in read])
 
 
 def evaluate_in_full(inv: Invariant, now: Any, ghosts: NamedValues, said: EvidenceList) -> None:
-    """What an ``always`` invariant says of all that it reads."""
-    told = ghost_arguments(inv, ghosts)
+    """Evaluate an ``always`` invariant on its whole view, including unchanged map values."""
+    ghost_values = ghost_arguments(inv, ghosts)
     if inv.each is None:
-        said.extend([(inv, sentence) for sentence in inv.check(now, *told)])
+        said.extend([(inv, sentence) for sentence in inv.check(now, *ghost_values)])
     else:
         for key, value in now.items():
-            said.extend([(inv, sentence) for sentence in inv.check(key, value, *told)])
+            said.extend([(inv, sentence) for sentence in inv.check(key, value, *ghost_values)])
 
 
 def evaluate_groups(
@@ -122,38 +123,38 @@ def evaluate_groups(
     ghosts: NamedValues,
     said: EvidenceList,
 ) -> None:
-    """Ask all whose turn it is after a step."""
-    for asked in turns:
-        place = asked.place
+    """Evaluate the invariants that are due after a step, and append their evidence to ``said``."""
+    for group in turns:
+        place = group.place
         after = sides.now[place]
-        moved = sides.moved(place) if asked.each or asked.each_transition else ()
-        for inv in asked.whole:
-            says = (
+        moved = sides.moved(place) if group.each or group.each_transition else ()
+        for inv in group.whole:
+            messages = (
                 inv.check(after, *ghost_arguments(inv, ghosts)) if inv.ghosts else inv.check(after)
             )
-            for sentence in says:
+            for sentence in messages:
                 said.append((inv, sentence))
-        for inv in asked.each:
+        for inv in group.each:
             if inv.ghosts:
                 evaluate_in_full(inv, after, ghosts, said)
                 continue
             for key, _, new in moved:
                 for sentence in () if new is None else inv.check(key, new):
                     said.append((inv, sentence))
-        for inv in asked.transitions:
+        for inv in group.transitions:
             if inv.ghosts:
-                says = inv.check(sides.was[place], action, after, *ghost_arguments(inv, ghosts))
+                messages = inv.check(sides.was[place], action, after, *ghost_arguments(inv, ghosts))
             else:
-                says = inv.check(sides.was[place], action, after)
-            for sentence in says:
+                messages = inv.check(sides.was[place], action, after)
+            for sentence in messages:
                 said.append((inv, sentence))
-        for inv in asked.each_transition:
+        for inv in group.each_transition:
             for key, old, new in moved:
                 if inv.ghosts:
-                    says = inv.check(key, old, action, new, *ghost_arguments(inv, ghosts))
+                    messages = inv.check(key, old, action, new, *ghost_arguments(inv, ghosts))
                 else:
-                    says = inv.check(key, old, action, new)
-                for sentence in says:
+                    messages = inv.check(key, old, action, new)
+                for sentence in messages:
                     said.append((inv, sentence))
 
 
@@ -164,15 +165,15 @@ def advance_monitors(
     along: list[NamedValues],
     said: EvidenceList,
 ) -> NamedValues:
-    """The states of the monitors after what a step has shown them.
+    """Feed a step's observations to the history monitors and return their new states.
 
-    ``histories``: each monitor with the places of the observations that concern it.
+    ``histories`` pairs each monitor with the indexes of the observations that it receives.
     """
-    asked: list[Invariant] = []
-    moved: list[tuple[str, Hashable]] = []
-    for sentence in _run_monitors(histories, monitors, observed, along, asked, moved):
-        said.append((asked[-1], sentence))
-    for name, state in moved:
+    started: list[Invariant] = []
+    updates: list[tuple[str, Hashable]] = []
+    for sentence in _run_monitors(histories, monitors, observed, along, started, updates):
+        said.append((started[-1], sentence))
+    for name, state in updates:
         monitors = monitors.set(name, state)
     return monitors
 
@@ -181,27 +182,30 @@ def _run_monitors(
     histories: tuple[tuple[Invariant, tuple[int, ...]], ...],
     monitors: NamedValues,
     observed: tuple[Observation, ...],
-    along: list[NamedValues],
-    asked: list[Invariant],
-    moved: list[tuple[str, Hashable]],
+    ghost_history: list[NamedValues],
+    started: list[Invariant],
+    updates: list[tuple[str, Hashable]],
 ) -> Generator[str, None, None]:
-    """What the monitors say. Who speaks is the last of ``asked``; new states go to ``moved``."""
+    """Run the monitors and yield their evidence.
+
+    The running monitor is the last item of ``started``. Changed states are appended to ``updates``.
+    """
     for inv, places in histories:
-        asked.append(inv)
-        had = state = monitors.get(inv.name, inv.start)
+        started.append(inv)
+        previous = state = monitors.get(inv.name, inv.start)
         for place in places:
             if inv.ghosts:
                 state = yield from inv.check(
-                    state, observed[place], *ghost_arguments(inv, along[place])
+                    state, observed[place], *ghost_arguments(inv, ghost_history[place])
                 )
             else:
                 state = yield from inv.check(state, observed[place])
-        if state is not had:
-            moved.append((inv.name, state))
+        if state is not previous:
+            updates.append((inv.name, state))
 
 
 def drain_generator(monitor: Any, said: list[str]) -> Any:
-    """Run one monitor step: collect its sentences, return its next state."""
+    """Run one monitor step: append its evidence to ``said`` and return its next state."""
     while True:
         try:
             said.append(next(monitor))

@@ -1,20 +1,21 @@
-"""History variables: what has happened so far, declared once and read by any invariant.
+"""Ghost variables: history variables that are declared once and read by any invariant.
 
-A ghost is no part of the modelled system. It is a value that begins with the initial world and is
-folded along with every step; the system cannot see it, the invariants that name it can. What was
-ever committed, written or promised is kept here, so the model keeps nothing for their sake::
+A ghost variable is not part of the modelled system. It is initialised from the initial state and
+updated at every step. Only the invariants that list it can read it. Ghost variables record what has
+ever been committed, written or promised, so the model needs no state that exists only for
+checking::
 
     @ghost("tank", start=lambda tank: tank.level, sees=(Poured,))
     def highest_level(highest: int, before: Tank, seen: Poured, after: Tank) -> int:
-        '''The highest level that there ever was.'''
+        '''The highest level reached so far.'''
         return max(highest, after.level)
 
     @always("tank", source="the label on the tank", ghosts=(highest_level,))
     def a_tank_that_was_full_is_sealed(tank: Tank, highest: int) -> Iterator[str]:
         ...
 
-Each is folded once a step, however many read it, and not at all when nobody does. Its value is
-frozen and small: an explorer keeps it beside the world.
+A ghost variable is updated once per step however many invariants read it, and never if none does.
+Its value must be immutable and small, because a state-space search stores it with every state.
 """
 
 from __future__ import annotations
@@ -29,15 +30,17 @@ V = TypeVar("V", bound=Hashable)
 
 @frozen(eq=False)
 class Ghost(Generic[V]):
-    """One history variable as declared.
+    """The declaration of a ghost variable.
 
-    ``name``: that of its function, unique among those that are read together. ``component``: the
-    part of the world that it is about (see ``model.world.Component``). ``doc``: what its value
-    is, in words. ``start(part)``: its value in the initial world. ``fold(value, before, seen,
-    after)``: its value after one observation, made in the step from one part to the other.
-    ``sees``: the kinds of observation that concern it; where there are none it is folded once for
-    every step that changes its part, with None for the observation. ``when``: takes out of the
-    part what such a step must have changed.
+    - ``name``: the name of its function, unique among the ghost variables of one checker.
+    - ``component``: the component of the state that it tracks (see ``model.world.Component``).
+    - ``doc``: a description of its value.
+    - ``start``: ``start(part)`` returns its value in the initial state.
+    - ``fold``: ``fold(value, before, seen, after)`` returns its value after the observation
+      ``seen``, made in the step from ``before`` to ``after``.
+    - ``sees``: the observation types that it receives. If empty, it is updated once for every step
+      that changes its component, with None as the observation.
+    - ``when``: selects the part of the component that such a step must have changed.
     """
 
     name: str
@@ -49,7 +52,7 @@ class Ghost(Generic[V]):
     when: Callable[[Any], Any] | None = None
 
     def __call__(self, value: V, before: Any, seen: Any, after: Any) -> V:
-        """The value after one observation: the declared function itself."""
+        """Call the declared function and return the value after one observation."""
         return self.fold(value, before, seen, after)
 
 
@@ -60,9 +63,9 @@ def ghost(
     sees: tuple[type[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[Callable[[V, Any, Any, Any], V]], Ghost[V]]:
-    """Declare a history variable; invariants name it in their ``ghosts``.
+    """Declare a ghost variable, which invariants can list in their ``ghosts`` argument.
 
-    Raises ``TypeError`` when the function has no docstring: it says what the value is.
+    Raises ``TypeError`` if the function has no docstring to describe the value.
     """
 
     def declare(function: Callable[[V, Any, Any, Any], V]) -> Ghost[V]:

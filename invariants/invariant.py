@@ -1,32 +1,33 @@
 """The five kinds of invariant and the decorators that declare them.
 
-An invariant is one pure function with a name that can be said aloud. It yields sentences, the
-evidence (which members, which entries, which objects), and nothing when it holds::
+An invariant is a pure function with a descriptive name. It yields evidence messages that name the
+members, entries or objects involved in a violation, and yields nothing if it holds::
 
     @always("raft", source="Raft paper, figure 3 and section 5.2")
     def election_safety(group: RaftGroup) -> Iterator[str]:
         '''At most one leader in a term.'''
         ...
 
-Each has an exception class of its own, because Hypothesis tells bugs apart by exception type and
-place: two broken invariants are then found, shrunk and saved separately.
+Each invariant has its own exception class, because Hypothesis distinguishes failures by exception
+type and location. Violations of two invariants are therefore found, shrunk and saved separately.
 
-=============  ================================  ============================================
-kind           the function sees                 it yields
-=============  ================================  ============================================
-always         the component                     evidence that it is broken now
-transition     the component before, the         evidence that this step broke it
-               action, the component after
-history        the monitor's state so far, and   evidence; *returns* the monitor's next state
-               one observation
-eventually     the component after the faults    what is still missing; nothing once reached
-               have ended
-sometimes      the component                     (returns True where the situation is reached)
-=============  ================================  ============================================
+==========  ================================  ============================================
+kind        arguments                         yields
+==========  ================================  ============================================
+always      the component                     evidence that the state violates it
+transition  the component before, the         evidence that the step violates it
+            action, the component after
+history     the monitor's state and one       evidence; *returns* the monitor's next state
+            observation
+eventually  the component after the faults    the unmet conditions; nothing once it holds
+            have stopped
+sometimes   the component                     nothing; *returns* True if the coverage
+                                              target is reached
+==========  ================================  ============================================
 
-Each may read ``ghosts`` too, the history variables of :mod:`invariants.ghosts`: their values come
-after its other arguments, in the order in which it names them. They are those after the step; a
-``history`` monitor sees them as they were before its observation.
+Every kind can also read ghost variables (:mod:`invariants.ghosts`). Their values follow the other
+arguments, in the order given in ``ghosts``. They are the values after the step, except that a
+``history`` monitor receives the values from before its observation.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 
 class Kind(Enum):
-    """What an invariant sees, and when it is asked."""
+    """The kind of an invariant, which determines its arguments and when it is evaluated."""
 
     ALWAYS = "always"
     TRANSITION = "transition"
@@ -59,10 +60,11 @@ class Kind(Enum):
 
 
 class InvariantViolation(AssertionError):
-    """An invariant is broken. Every invariant has its own subclass, ``Invariant.violation``.
+    """A violation. Each invariant has its own subclass, ``Invariant.violation``.
 
-    ``name`` is the invariant's name, ``evidence`` the sentences that it yielded, ``trace`` the
-    trace that led there, once a driver has attached it.
+    - ``name``: the invariant's name.
+    - ``evidence``: the messages that it yielded.
+    - ``trace``: the trace that led to the violation, once a driver has attached it.
     """
 
     name: str = ""
@@ -75,26 +77,29 @@ class InvariantViolation(AssertionError):
 
 @frozen(eq=False)
 class Invariant:
-    """One invariant as declared: its function with everything a report says about it.
+    """The declaration of an invariant: its function and the metadata shown in reports.
 
-    ``component`` names the part of the world that it is given (see ``model.world.Component``);
-    ``source`` is where the promise is written (paper section, documentation page, issue).
-    ``reads`` takes out of the component what the function looks at: while that is the same object
-    as before, the invariant is not asked again. ``each`` takes out a map instead: the function is
-    asked about each (key, value) that is not the same object as before. ``when`` is for what looks
-    at several things: it takes out of the component that without which nothing can have changed for
-    it, a tuple for several, and while that is the same, it is not asked. ``ghosts``: the history
-    variables that it reads; it is asked again when they have changed. ``start`` is a history
-    monitor's first state, ``sees`` the kinds of observation that it is told (None: all);
-    a ``transition`` invariant with ``sees`` is asked of the steps that have such observations.
-    ``by``: how the names of the processes begin that concern it; of what any other ``process``
-    does it is not told. ``of``: the same for the ``kind`` of object that an observation is about.
-    ``within`` bounds an ``eventually`` invariant, in rounds of the
-    fair schedule, or tells the bound from the component as the calm finds it (see ``rounds``);
-    once reached it must stay so for ``lasting`` rounds. ``needs`` says of the
-    initial component whether a ``sometimes`` situation is possible in that configuration.
-    ``anomaly`` is the id of the anomaly that makes it false of real systems too ("" for none): it
-    is asked only where that anomaly is hunted.
+    - ``component``: the component of the state that it receives (see ``model.world.Component``).
+    - ``source``: where the rule is documented (paper section, documentation page, issue).
+    - ``reads``: selects the function's input from the component. The invariant is not re-evaluated
+      while the input is the same object.
+    - ``each``: selects a map instead. The function is called for each (key, value) whose value is
+      not the same object as before.
+    - ``when``: for an invariant that reads several things, selects the value (or tuple of values)
+      that must change for its result to change. It is not evaluated while that value is the same.
+    - ``ghosts``: the ghost variables that it reads. It is re-evaluated when they change.
+    - ``start``: the initial state of a history monitor.
+    - ``sees``: the observation types that it receives; None means all. A ``transition`` invariant
+      with ``sees`` is evaluated for steps that have such observations.
+    - ``by``: name prefixes that filter observations by their ``process``.
+    - ``of``: object kinds that filter observations by their ``kind``.
+    - ``within``: the bound of an ``eventually`` invariant in rounds of the fair schedule, or a
+      function that computes it from the component at the start of the calm phase (see ``rounds``).
+    - ``lasting``: the number of rounds for which an ``eventually`` invariant must keep holding.
+    - ``needs``: a predicate on the initial component: whether a ``sometimes`` coverage target is
+      reachable in that configuration.
+    - ``anomaly``: the id of the known anomaly by which real systems violate it too, or "". Such an
+      invariant is checked only in a hunt for that anomaly.
     """
 
     name: str
@@ -123,7 +128,7 @@ class Invariant:
         return type(words, (InvariantViolation,), {"name": self.name, "__doc__": self.doc})
 
     def is_told(self, seen: object) -> bool:
-        """Whether an observation concerns it, by its class, its ``process`` and its ``kind``."""
+        """Return whether an observation passes the ``sees``, ``by`` and ``of`` filters."""
         process, kind = getattr(seen, "process", None), getattr(seen, "kind", None)
         return (
             (self.sees is None or isinstance(seen, self.sees))
@@ -132,7 +137,7 @@ class Invariant:
         )
 
     def rounds(self, part: Any) -> int:
-        """How many fair rounds an ``eventually`` invariant gives this component, as it is now."""
+        """Return the bound of an ``eventually`` invariant for this component, in fair rounds."""
         rounds = self.within(part) if callable(self.within) else self.within
         if type(rounds) is not int:
             code = unwrap(self.check).__code__
@@ -144,21 +149,21 @@ class Invariant:
 
 
 _BUILTIN_PACKAGE_PREFIX = "wavetank.invariants."
-"""Where the modules are whose invariants come with wavetank."""
+"""Module name prefix of the built-in invariants."""
 
 _declared: dict[str, Invariant] = {}
 
 
 def declared_invariants() -> tuple[Invariant, ...]:
-    """All invariants of the modules imported so far, by component and name."""
+    """Return the invariants of all modules imported so far, sorted by component and name."""
     return tuple(sorted(_declared.values(), key=lambda inv: (inv.component, inv.name)))
 
 
-def _is_same_function(one: Callable[..., Any], two: Callable[..., Any]) -> bool:
-    """Whether it is one function of one module, which may have been imported again."""
-    if one.__module__ != two.__module__:
+def _is_same_function(left: Callable[..., Any], right: Callable[..., Any]) -> bool:
+    """Return whether both are the same function of one module, which may have been re-imported."""
+    if left.__module__ != right.__module__:
         return False
-    first, second = one.__code__, two.__code__
+    first, second = left.__code__, right.__code__
     return first.co_filename != second.co_filename or (
         first.co_firstlineno == second.co_firstlineno
     )
@@ -202,9 +207,9 @@ def always(
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[F], F]:
-    """Declare what must hold of the component in every world: ``check(part) -> sentences``.
+    """Declare a state invariant: ``check(part)`` yields evidence of a violation.
 
-    With ``each``: of every value of a map in it, ``check(key, value) -> sentences``.
+    With ``each``, ``check(key, value)`` is called for every value of the selected map.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     return lambda f: _declare(f, component, Kind.ALWAYS, source, anomaly=anomaly, **more)
@@ -223,13 +228,14 @@ def transition(
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[F], F]:
-    """Declare what must hold of every step: ``check(before, action, after) -> sentences``.
+    """Declare an invariant on steps: ``check(before, action, after)`` yields evidence.
 
-    With ``each``: of every value of a map that the step has changed, ``check(key, before, action,
-    after) -> sentences``; a value that is not there is None.
-    With ``sees``: of every step in which something of these kinds was observed,
-    ``check(before, action, after, observed) -> sentences``; a step's writes are seen so. ``by``
-    and ``of`` narrow that to some processes (by how their names begin) and kinds of object.
+    With ``each``, ``check(key, before, action, after)`` is called for every map value that the step
+    changed. An absent value is None.
+
+    With ``sees``, ``check(before, action, after, observed)`` is called for every step that has
+    observations of these types, such as the step's writes. ``by`` filters the observations by
+    process name prefix, and ``of`` by object kind.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     more |= {"sees": sees, "by": by, "of": of, "anomaly": anomaly}
@@ -247,20 +253,20 @@ def history(
     of: tuple[str, ...] = (),
     ghosts: tuple[Ghost[Any], ...] = (),
 ) -> Callable[[F], F]:
-    """Declare a monitor over all that is observed.
+    """Declare a monitor over the sequence of observations.
 
-    ``check(state, observation)`` is a generator: it yields sentences where the history is broken
-    and returns its next state, a frozen value (the same object when the observation does not
-    concern it). ``sees``: the kinds of observation that concern it at all; None: every kind.
-    ``by``: the processes that do, by how their names begin; what has no ``process`` is told anyway.
-    ``of``: the same for the ``kind`` of an observation, by its whole name.
+    ``check(state, observation)`` is a generator. It yields evidence of a violation and returns its
+    next state, an immutable value (the same object if the observation is irrelevant). ``sees``
+    lists the observation types that it receives; None means all. ``by`` filters observations by a
+    prefix of their ``process``, and ``of`` by their exact ``kind``. An observation without that
+    attribute passes the filter.
     """
     more: dict[str, Any] = {"start": start, "sees": sees, "by": by, "of": of, "ghosts": ghosts}
     return lambda f: _declare(f, component, Kind.HISTORY, source, anomaly=anomaly, **more)
 
 
 DEFAULT_LASTING_ROUNDS = 2
-"""Rounds for which what was reached must stay reached, where nothing else is said."""
+"""Default number of rounds for which an ``eventually`` invariant must keep holding."""
 
 
 def eventually(
@@ -272,13 +278,14 @@ def eventually(
     anomaly: str = "",
     ghosts: tuple[Ghost[Any], ...] = (),
 ) -> Callable[[F], F]:
-    """Declare what must come true within ``within`` fair rounds once the faults have ended.
+    """Declare a liveness property that must hold within ``within`` fair rounds after faults stop.
 
-    Where the bound depends on the world, ``within(part) -> rounds`` tells it from the component as
-    it is when the calm begins.
+    If the bound depends on the state, ``within(part)`` computes it from the component at the start
+    of the calm phase.
 
-    ``check(part)`` yields what is still missing, nothing when it is reached; it must stay reached
-    for ``lasting`` rounds, and so must the value that it returns, if any (who leads, say).
+    ``check(part)`` yields the unmet conditions, and nothing once the property holds. The property
+    must then hold for ``lasting`` rounds, during which its return value, if any (the leader's id,
+    for example), must not change.
     """
     more: dict[str, Any] = {"lasting": lasting, "anomaly": anomaly, "ghosts": ghosts}
     return lambda f: _declare(f, component, Kind.EVENTUALLY, source, within=within, **more)
@@ -294,10 +301,10 @@ def sometimes(
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[F], F]:
-    """Declare a situation that a run must reach, else it was blind: ``check(part) -> bool``.
+    """Declare a coverage target that a run should reach: ``check(part)`` returns True there.
 
-    With ``each``: that some value of a map must reach, ``check(key, value) -> bool``.
-    ``needs(part)``: whether it is possible at all, as the run is configured.
+    With ``each``, ``check(key, value)`` must be true for some value of the selected map.
+    ``needs(part)`` returns whether the target is reachable in the run's configuration.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     return lambda f: _declare(f, component, Kind.SOMETIMES, source, needs=needs, **more)

@@ -1,8 +1,8 @@
-"""What labels, taints and their tolerations mean, told anew for the invariants.
+"""Label selectors, node affinity, taints and tolerations, reimplemented for the invariants.
 
 Sources: Kubernetes documentation (Labels and Selectors; Taints and Tolerations; Assigning Pods to
-Nodes). Rules of this file: written from the documentation and not from the model; nothing of
-``model/api/selectors.py`` but its classes is used, so that a mistake there is seen.
+Nodes). This module is written from the documentation, not from the model. It uses only the classes
+of ``model/api/selectors.py``, so that the invariants can detect a bug there.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from wavetank.model.api.selectors import (
 )
 
 BLOCKING_TAINT_EFFECTS = ("NoSchedule", "NoExecute")
-"""The effects of taints that no scheduler places a pod against."""
+"""Taint effects that prevent scheduling of a pod without a matching toleration."""
 
 
 def _parse_int(text: str) -> int | None:
@@ -28,8 +28,10 @@ def _parse_int(text: str) -> int | None:
 def _compare_to_bound(value: str | None, bound: str, above: bool) -> bool:
     if value is None:
         return False
-    one, two = _parse_int(value), _parse_int(bound)
-    return one is not None and two is not None and (one > two if above else one < two)
+    number, limit = _parse_int(value), _parse_int(bound)
+    return (
+        number is not None and limit is not None and (number > limit if above else number < limit)
+    )
 
 
 _OPERATORS: Mapping[str, Callable[[str | None, tuple[str, ...]], bool]] = {
@@ -49,7 +51,7 @@ def _matches_requirements(requirements: Iterable[Requirement], labels: Mapping[s
 
 
 def selector_matches(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
-    """Whether the selector selects an object with these labels. None selects nothing."""
+    """Return whether the selector matches these labels. A selector of None matches nothing."""
     return (
         selector is not None
         and selector.match_labels.items() <= labels.items()
@@ -63,9 +65,9 @@ def matches_node_affinity(
     labels: Mapping[str, str],
     name: str,
 ) -> bool:
-    """Whether a pod may run on a node of this name and with these labels.
+    """Return whether a node's name and labels satisfy a pod's nodeSelector and node affinity.
 
-    ``required``: the terms of its required node affinity, None where it has none.
+    ``required`` holds the terms of the pod's required node affinity, or None if it has none.
     """
     if not node_selector.items() <= labels.items():
         return False
@@ -78,7 +80,7 @@ def matches_node_affinity(
 
 
 def tolerates_taint(toleration: Toleration, taint: Taint) -> bool:
-    """Whether a pod with this toleration stands the taint."""
+    """Return whether the toleration tolerates the taint."""
     is_any = toleration.operator == "Exists"
     return (
         toleration.effect in ("", taint.effect)
@@ -90,14 +92,14 @@ def tolerates_taint(toleration: Toleration, taint: Taint) -> bool:
 def find_untolerated_taint(
     taints: Iterable[Taint], tolerations: Iterable[Toleration]
 ) -> Taint | None:
-    """The first taint that keeps a pod with these tolerations off, None where none does."""
-    stood = tuple(tolerations)
+    """Return the first NoSchedule or NoExecute taint that is not tolerated, or None."""
+    all_tolerations = tuple(tolerations)
     return next(
         (
             taint
             for taint in taints
             if taint.effect in BLOCKING_TAINT_EFFECTS
-            and not any(tolerates_taint(each, taint) for each in stood)
+            and not any(tolerates_taint(each, taint) for each in all_tolerations)
         ),
         None,
     )

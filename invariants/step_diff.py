@@ -1,8 +1,8 @@
-"""Both sides of a step, part by part, as the invariants are shown them.
+"""The states before and after a step, projected into the views that invariants read.
 
-Rules of this file: nothing is taken out of a world twice, what has changed is worked out once,
-however many invariants look at it, and nothing is taken out of a component that a step has left
-alone. All of it is by identity: what a step leaves alone stays the same object.
+Each view is extracted from a state once, and each change is computed once, however many invariants
+read it. Views of an unchanged component are not extracted again. Changes are detected by identity:
+a value that a step does not change remains the same object.
 """
 
 from __future__ import annotations
@@ -16,16 +16,18 @@ from attrs import frozen
 from wavetank.model.frozen_map import FrozenMap
 
 Projection = Callable[[Any], Any]
-"""Takes out of a component what some invariants read. A tuple stands for its items: it is the same
-as before while they are."""
+"""A function that selects an invariant's input from a component. A tuple result counts as unchanged
+if all its items are the same objects as before.
+"""
 
 
 @frozen
 class ComponentViews:
-    """A component of a world, and what is read of it, each with its place in a row.
+    """A component of the state and its views, each with an index in the list of all views.
 
-    ``of``: takes it out of the world; ``place``: where it is; ``views``: (place, view) of what is
-    taken out of it in turn.
+    - ``of``: extracts the component from the state.
+    - ``place``: the index of the component.
+    - ``views``: (index, projection) for each view of the component.
     """
 
     of: Projection
@@ -34,7 +36,7 @@ class ComponentViews:
 
 
 MapChanges = tuple[tuple[Any, Any, Any], ...]
-"""Of a map, (key, before, after) of each value that is not the same object; None for not there."""
+"""The changed entries of a map as (key, before, after). An absent value is None."""
 
 
 def _diff_maps(was: Mapping[Any, Any] | None, now: Mapping[Any, Any]) -> MapChanges:
@@ -44,10 +46,10 @@ def _diff_maps(was: Mapping[Any, Any] | None, now: Mapping[Any, Any]) -> MapChan
 
 
 class StepDiff:
-    """The worlds ``before`` and ``after`` a step, by what a row of views shows of them.
+    """The views of the states ``before`` and ``after`` a step.
 
-    ``was`` and ``now``: what each view shows, in the order of their places; before the first world
-    None. ``changed``: has the bit of each place where these differ.
+    ``was`` and ``now`` hold the value of each view, by index; before the initial state every value
+    is None. ``changed`` is a bit mask of the indexes at which they differ.
     """
 
     __slots__ = ("_moved", "after", "before", "changed", "now", "was")
@@ -76,10 +78,12 @@ class StepDiff:
         self._moved: dict[int, MapChanges] = {}
 
     def moved(self, place: int) -> MapChanges:
-        """What has changed in the map that the view in this place shows."""
-        found = self._moved.get(place)
-        if found is None:
+        """Return the changed entries of the map in the view at index ``place``."""
+        changes = self._moved.get(place)
+        if changes is None:
             was, now = self.was[place], self.now[place]
-            know = isinstance(now, FrozenMap) and isinstance(was, FrozenMap)
-            found = self._moved[place] = now.changes_from(was) if know else _diff_maps(was, now)
-        return found
+            are_frozen_maps = isinstance(now, FrozenMap) and isinstance(was, FrozenMap)
+            changes = self._moved[place] = (
+                now.changes_from(was) if are_frozen_maps else _diff_maps(was, now)
+            )
+        return changes

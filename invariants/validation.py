@@ -1,6 +1,6 @@
-"""An invariant of the user's own is held to what it promises: sentences, and an end to them.
+"""Validation of user-defined invariants: they must yield a finite number of strings.
 
-Those that come with wavetank are asked as they are, for they are asked after every step.
+Built-in invariants are not wrapped, to avoid the overhead at every step.
 """
 
 from __future__ import annotations
@@ -11,20 +11,20 @@ from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction
 from typing import Any
 
 MAX_EVIDENCE_MESSAGES = 10_000
-"""Sentences of one invariant about one step at most: one that yields more never ends."""
+"""Maximum number of messages per evaluation. An invariant that yields more is assumed to loop."""
 
 
 class InvalidInvariantError(Exception):
-    """The function of an invariant does not do what one does.
+    """A function declared as an invariant does not follow the invariant protocol.
 
-    The text begins with file and line, and says what would be right.
+    The message starts with the file and line, and says what is expected.
     """
 
 
 def find_declaration_error(function: Callable[..., Any], *, yields: bool) -> str | None:
-    """What is wrong with the function as it is written; None where that cannot be seen yet.
+    """Return an error that is detectable without calling the function, or None.
 
-    ``yields``: whether invariants of its kind yield sentences, or say True.
+    ``yields`` is true if invariants of its kind yield evidence, and false if they return a bool.
     """
     if iscoroutinefunction(function) or isasyncgenfunction(function):
         return "is async; write def, without async"
@@ -34,9 +34,9 @@ def find_declaration_error(function: Callable[..., Any], *, yields: bool) -> str
 
 
 def wrap_with_validation(function: Callable[..., Any], *, has_result: bool) -> Callable[..., Any]:
-    """The same function, which raises :class:`InvalidInvariantError` where it yields no sentences.
+    """Wrap an invariant so that it raises :class:`InvalidInvariantError` unless it yields strings.
 
-    ``has_result``: whether what it returns at its end is used too, so that it must be a generator.
+    ``has_result`` is true if its return value is used too, in which case it must be a generator.
     """
 
     def broken(what: str, line: int | None = None) -> InvalidInvariantError:
@@ -45,21 +45,21 @@ def wrap_with_validation(function: Callable[..., Any], *, has_result: bool) -> C
         return InvalidInvariantError(f"{at}: invariant {function.__name__} {what}")
 
     def begun(*arguments: Any) -> Any:
-        said = function(*arguments)
-        fits = isinstance(said, Generator if has_result else Iterable)
-        if not fits or isinstance(said, str | bytes):
-            raise broken(f"returns {_describe_type(said)}; it yields sentences")
-        return said
+        result = function(*arguments)
+        fits = isinstance(result, Generator if has_result else Iterable)
+        if not fits or isinstance(result, str | bytes):
+            raise broken(f"returns {_describe_type(result)}; it yields sentences")
+        return result
 
-    def checked(said: Any) -> Generator[str, None, Any]:
+    def checked(result: Any) -> Generator[str, None, Any]:
         count = 0
-        words = iter(said)
+        messages = iter(result)
         while True:
             try:
-                sentence = next(words)
+                sentence = next(messages)
             except StopIteration as end:
                 return end.value
-            line = said.gi_frame.f_lineno if isinstance(said, Generator) else None  # type: ignore[attr-defined]
+            line = result.gi_frame.f_lineno if isinstance(result, Generator) else None  # type: ignore[attr-defined]
             if not isinstance(sentence, str):
                 raise broken(f"yields {sentence!r:.60}; it yields sentences, strings", line)
             count += 1

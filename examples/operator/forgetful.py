@@ -1,8 +1,8 @@
-"""An operator with a bug: each Website gets a Deployment and a Service.
+"""Example operator with a bug: creates a Deployment and a Service for each Website.
 
     wavetank hunt --operator examples/operator/forgetful.py examples/operator
 
-It tests well, and works for months. Then it is killed at the wrong moment.
+It passes its tests and works for months, until it is killed between the two create requests.
 """
 
 from typing import Any
@@ -13,14 +13,14 @@ from kubernetes import client, config
 
 @kopf.on.startup()
 def configure(settings: kopf.OperatorSettings, **_: Any) -> None:
-    """Find the cluster as any client does."""
+    """Load the kubeconfig, as any client does."""
     config.load_kube_config()
     settings.posting.enabled = False
 
 
 @kopf.on.create("example.com", "v1", "websites")
 def create(spec: kopf.Spec, name: str, namespace: str, **_: Any) -> None:
-    """Make what a Website needs."""
+    """Create the Website's Deployment and Service."""
     labels = {"website": name}
     container = {"name": "web", "image": spec.get("image", "web:1")}
     deployment = {
@@ -40,13 +40,13 @@ def create(spec: kopf.Spec, name: str, namespace: str, **_: Any) -> None:
         client.AppsV1Api().create_namespaced_deployment(namespace, deployment)
     except client.ApiException as error:
         if error.status == 409:
-            return  # we have been here before: it is all there
+            return  # already handled, so the Service exists too
         raise
     client.CoreV1Api().create_namespaced_service(namespace, service)
 
 
 @kopf.on.update("example.com", "v1", "websites", field="spec.replicas")
 def scale(new: int, name: str, namespace: str, **_: Any) -> None:
-    """As many pods as the Website says now."""
+    """Scale the Deployment to the Website's new replica count."""
     body = {"spec": {"replicas": new}}
     client.AppsV1Api().patch_namespaced_deployment(name, namespace, body)

@@ -1,10 +1,11 @@
-"""An operator with a bug: it restarts the three members of each Website, one at a time.
+r"""Example operator with a bug: restarts the three members of each Website, one at a time.
 
     wavetank hunt --operator examples/operator/hasty.py examples/operator \\
         --with examples/operator/quorum.py
 
-Whether the last one is back it reads from the API server's cache, as the operator of OpenSearch
-did (its issue 1471). Without ``resource_version`` in :func:`look_after` it is right.
+It checks whether the last restarted member is ready by reading from the API server's watch cache,
+as the OpenSearch operator did (its issue 1471). Removing ``resource_version`` from
+:func:`look_after` fixes the bug.
 """
 
 import asyncio
@@ -19,7 +20,7 @@ MEMBERS = 3
 
 
 async def main() -> None:
-    """Look, and look again."""
+    """Reconcile all Websites every 20 seconds."""
     config.load_kube_config()
     while True:
         with suppress(client.ApiException):
@@ -29,7 +30,7 @@ async def main() -> None:
 
 
 def look_after(website: dict[str, Any]) -> None:
-    """Make the members that are missing; while all are ready, restart one that is out of date."""
+    """Create missing members. If all members are ready, restart one that is out of date."""
     meta, core = website["metadata"], client.CoreV1Api()
     mine = {"namespace": meta["namespace"], "label_selector": f"member-of={meta['uid']}"}
     names = [f"{meta['name']}-{number}" for number in range(MEMBERS)]
@@ -47,12 +48,12 @@ def look_after(website: dict[str, Any]) -> None:
 
 
 def is_ready(pod: Any) -> bool:
-    """Whether the member has had the half minute that it takes to catch up."""
+    """Return whether the member has had the 30 seconds that it needs to catch up."""
     return bool(datetime.now(UTC) - pod.metadata.creation_timestamp > timedelta(seconds=30))
 
 
 def member(website: dict[str, Any], name: str) -> dict[str, Any]:
-    """A pod of the Website as it is now."""
+    """Return a pod manifest for the Website's current generation."""
     meta = website["metadata"]
     owner = {
         "apiVersion": "example.com/v1",

@@ -1,4 +1,4 @@
-"""What ``hasty.py`` promises: wavetank hunt --operator ... --with examples/operator/quorum.py"""
+"""Invariant for ``hasty.py``: wavetank hunt --operator ... --with examples/operator/quorum.py"""
 
 from collections.abc import Iterator
 

@@ -1,9 +1,9 @@
-"""An operator with a bug: it gives each Website a Deployment, and deletes what nobody needs.
+"""Example operator with a bug: creates a Deployment per Website and deletes orphaned ones.
 
     wavetank hunt --operator examples/operator/tidy.py examples/operator
 
-It looks every twenty seconds. To spare the cluster it reads the Websites from the API server's
-cache (``resource_version="0"``), as client-go's informers do. There are several API servers.
+It reconciles every 20 seconds. To reduce load, it lists Websites from the API server's watch cache
+(``resource_version="0"``), as client-go's informers do. The cluster has several API servers.
 """
 
 import asyncio
@@ -16,7 +16,7 @@ WEBSITES = ("example.com", "v1", "websites")
 
 
 async def main() -> None:
-    """Look, and look again."""
+    """Reconcile all Websites every 20 seconds."""
     config.load_kube_config()
     while True:
         websites = client.CustomObjectsApi().list_cluster_custom_object(
@@ -39,7 +39,7 @@ def tidy_up(needed: set[str]) -> None:
 
 
 def bring_up_to_date(website: dict[str, Any]) -> None:
-    """Make the Deployment, or scale it; then note in the status that this was done."""
+    """Create or scale the Deployment, then record the reconciled generation in the status."""
     meta, apps = website["metadata"], client.AppsV1Api()
     name, namespace = meta["name"], meta["namespace"]
     labels = {"made-by": "tidy", "website": meta["uid"]}
@@ -58,7 +58,7 @@ def bring_up_to_date(website: dict[str, Any]) -> None:
         apps.create_namespaced_deployment(namespace, deployment)
     except client.ApiException as error:
         if error.status != 409:
-            return  # it will be looked at again
+            return  # retried on the next reconcile
         apps.patch_namespaced_deployment(name, namespace, {"spec": deployment["spec"]})
     status = {"status": {"done": meta["generation"]}}
     client.CustomObjectsApi().patch_namespaced_custom_object_status(

@@ -1,9 +1,9 @@
-"""A real operator, written with kopf: each Website gets a Deployment, and says how many pods run.
+"""Example kopf operator: creates a Deployment for each Website, with its replica count.
 
     wavetank serve examples/operator -- kopf run --standalone -A examples/operator/websites.py
     wavetank hunt --operator examples/operator/websites.py examples/operator
 
-Nothing in it knows of wavetank.
+It has no dependency on wavetank.
 """
 
 from typing import Any
@@ -14,14 +14,14 @@ from kubernetes import client, config
 
 @kopf.on.startup()
 def configure(settings: kopf.OperatorSettings, **_: Any) -> None:
-    """Find the cluster as any client does."""
+    """Load the kubeconfig, as any client does."""
     config.load_kube_config()
     settings.posting.enabled = False
 
 
 @kopf.on.create("example.com", "v1", "websites")
 def create(spec: kopf.Spec, name: str, namespace: str, uid: str, **_: Any) -> dict[str, str]:
-    """Make the Deployment, owned by its Website."""
+    """Create the Deployment, owned by its Website."""
     labels = {"website": name}
     container = {"name": "web", "image": spec.get("image", "web:1")}
     deployment = {
@@ -39,16 +39,16 @@ def create(spec: kopf.Spec, name: str, namespace: str, uid: str, **_: Any) -> di
     except client.ApiException as error:
         if error.status != 409:
             raise
-        there = apps.read_namespaced_deployment(name, namespace)
-        if uid not in [owner.uid for owner in there.metadata.owner_references or ()]:
+        existing = apps.read_namespaced_deployment(name, namespace)
+        if uid not in [owner.uid for owner in existing.metadata.owner_references or ()]:
             raise kopf.TemporaryError("an earlier Website's is still there", delay=5) from None
-        # Made by us, who did not live to hear it; the Website may have changed since.
+        # Created by an earlier attempt that crashed. The Website may have changed since.
         apps.patch_namespaced_deployment(name, namespace, deployment)
     return {"deployment": name}
 
 
 @kopf.on.update("example.com", "v1", "websites", field="spec.replicas")
 def scale(new: int, name: str, namespace: str, **_: Any) -> None:
-    """As many pods as the Website says now."""
+    """Scale the Deployment to the Website's new replica count."""
     body = {"spec": {"replicas": new}}
     client.AppsV1Api().patch_namespaced_deployment(name, namespace, body)

@@ -1,1 +1,1 @@
-"""What must hold of etcd: its servers, its answers, its watches."""
+"""Invariants of etcd: servers, responses, watches and leases."""

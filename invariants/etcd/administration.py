@@ -1,4 +1,4 @@
-"""What must hold of members, alarms, permissions and hashes; and the situations of operators.
+"""Invariants and coverage targets for etcd membership, alarms, permissions and hashes.
 
 Sources: etcd documentation, "Runtime reconfiguration", "Learner", "Maintenance", "Authentication".
 """
@@ -28,15 +28,17 @@ from wavetank.model.world import Action
 def a_removed_member_never_rejoins(
     before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
-    """Store and Raft have the same voters and learners, and none under an id that was removed."""
+    """The store and Raft list the same voters and learners, and none has a removed member's ID."""
     for seen in observed if after.group.config.changes else ():
         listed, node = seen.store.membership, after.group.running(seen.server)
         for member in listed.removed:
             if member in listed.peers:
                 yield f"{seen.sentence()}: member {member} is back"
-        of_raft = {i: i in node.configuration.learners for i in node.configuration.members()}
-        is_of_then = node.unstable.snapshot is None
-        if is_of_then and of_raft != {i: peer.is_learner for i, peer in listed.peers.items()}:
+        raft_members = {i: i in node.configuration.learners for i in node.configuration.members()}
+        is_comparable = node.unstable.snapshot is None
+        if is_comparable and raft_members != {
+            i: peer.is_learner for i, peer in listed.peers.items()
+        }:
             yield f"{seen.sentence()}: it lists other members than {node.configuration.sentence()}"
 
 
@@ -44,7 +46,7 @@ def a_removed_member_never_rejoins(
 def a_learner_serves_only_local_reads(
     before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Returned, ...]
 ) -> Iterator[str]:
-    """A learner tells its status and serializable reads, and refuses all else."""
+    """A learner serves only status requests and serializable reads, and rejects all others."""
     for seen in observed:
         server, call = after.server(seen.server), seen.request
         peer = None if server is None else server.store.membership.peers.get(seen.server)
@@ -59,7 +61,7 @@ def a_learner_serves_only_local_reads(
 
 def _events_written(seen: Executed, before: EtcdWorld) -> tuple[Event, ...]:
     server = before.server(seen.server)
-    if server is None or server.received:  # what a snapshot brings is not of this call
+    if server is None or server.received:  # events from a snapshot are not this call's
         return ()
     return seen.store.events_after(server.store.revision)
 
@@ -68,7 +70,7 @@ def _events_written(seen: Executed, before: EtcdWorld) -> tuple[Event, ...]:
 def alarms_and_permissions_are_obeyed(
     before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
-    """Under an alarm no store grows, and with authentication only those write who have leave."""
+    """No key is put while an alarm is active, and with auth enabled only permitted users write."""
     for seen in observed:
         store, call = seen.store, seen.request
         if not store.alarms and not store.auth.enabled:
@@ -97,15 +99,15 @@ HashesByRange = FrozenMap[tuple[int, int], int]
 
 @history("etcd", source="etcd documentation: data corruption", start=FrozenMap(), sees=(Returned,))
 def hashes_agree(hashes: HashesByRange, seen: Returned) -> Generator[str, None, HashesByRange]:
-    """Up to one revision and from one compaction on, all members tell the same HashKV."""
-    request, told = seen.request.request, seen.result
-    if not isinstance(told, HashKVReply) or not isinstance(request, HashKV):
+    """All members return the same HashKV for the same revision and compact revision."""
+    request, reply = seen.request.request, seen.result
+    if not isinstance(reply, HashKVReply) or not isinstance(request, HashKV):
         return hashes
-    span = (request.revision or told.revision, told.compact_revision)
-    if hashes.get(span, told.hash) == told.hash:
-        return hashes.set(span, told.hash)
+    span = (request.revision or reply.revision, reply.compact_revision)
+    if hashes.get(span, reply.hash) == reply.hash:
+        return hashes.set(span, reply.hash)
     yield (
-        f"up to revision {span[0]} server {seen.server} has the hash {told.hash:08x}, "
+        f"up to revision {span[0]} server {seen.server} has the hash {reply.hash:08x}, "
         f"another {hashes[span]:08x}"
     )
     return hashes
@@ -117,7 +119,7 @@ def _can_send_snapshots(world: EtcdWorld) -> bool:
 
 @sometimes("etcd", source="etcd issue 18055", needs=_can_send_snapshots, when=servers_and_disks)
 def a_snapshot_waits_to_be_opened(world: EtcdWorld) -> bool:
-    """A member has a snapshot on disk that its server has not opened."""
+    """A member has a snapshot on disk that its server has not yet opened."""
     return any(
         server.received and world.group.running(server.id).leader for _, server in world.servers()
     )
@@ -130,7 +132,7 @@ def a_snapshot_waits_to_be_opened(world: EtcdWorld) -> bool:
     when=servers_and_disks,
 )
 def a_compaction_runs_behind_a_delete(world: EtcdWorld) -> bool:
-    """A compaction has yet to delete records, and the newest of all is a tombstone."""
+    """A compaction still has records to delete, and the newest record is a tombstone."""
     return any(
         server.file.garbage
         and server.store.revision == server.store.compact_revision
@@ -146,13 +148,13 @@ def a_compaction_runs_behind_a_delete(world: EtcdWorld) -> bool:
     when=servers_and_disks,
 )
 def the_members_of_etcd_have_changed(world: EtcdWorld) -> bool:
-    """A member was added or removed."""
+    """A member has been added to or removed from the cluster."""
     return newest_configuration(world.group) != world.group.config.founders()
 
 
 @sometimes("etcd", source="etcd issue 15271", needs=_can_send_snapshots, when=servers_and_disks)
 def a_watch_is_cut_off_with_its_member(world: EtcdWorld) -> bool:
-    """A member that has told a watch of changes lacks newer ones, and cannot hear who has them."""
+    """A member that has sent watch events is partitioned from a member with a newer revision."""
     return any(
         1 < watch.sent <= server.store.revision < other.store.revision
         and world.group.network.is_cut(other.id, server.id)

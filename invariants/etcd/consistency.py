@@ -1,4 +1,4 @@
-"""What must hold of etcd's answers: linearizability, and serializable reads.
+"""Consistency of etcd's responses: linearizability and serializable reads.
 
 Sources: etcd documentation, "KV API guarantees"; etcd ``tests/robustness/validate``; Jepsen's
 report on etcd 3.4.3.
@@ -47,22 +47,23 @@ _REVISION_PRESERVING = Compact | LeaseRequest
 
 
 def _can_linearize_later(state: Any, request: Any, result: Any) -> bool:
-    """Whether other requests may take effect before this one, which was answered with ``result``.
+    """Return whether other requests can be linearized before this one, which returned ``result``.
 
-    Revisions only grow: where they have reached the answer's, the request is next or it is late.
-    Compactions and leases come and go at one revision, and so does what is refused for them.
+    Revisions only grow, so once the state has reached the response's revision, the request must
+    come next. Compactions, lease requests and rejected requests do not advance the revision, so
+    several of them can occur at one revision.
     """
-    is_of_one = isinstance(request, _REVISION_PRESERVING) or isinstance(result, Refused)
-    return bool(state.revision < result.revision + is_of_one)
+    keeps_revision = isinstance(request, _REVISION_PRESERVING) or isinstance(result, Refused)
+    return bool(state.revision < result.revision + keeps_revision)
 
 
 def initial_key_space(world: EtcdWorld) -> KeySpace:
-    """What the server has that is furthest in the initial world, which may be warmed up."""
+    """Return the key space of the most advanced server in the initial state, after any warm-up."""
     return key_space_of(most_applied_server(world).store)
 
 
 def most_applied_server(world: EtcdWorld) -> Server:
-    """The server that has applied most; one must run."""
+    """Return the server with the highest applied index. At least one server must be running."""
     return max((server for _, server in world.servers()), key=attrgetter("applied"))
 
 
@@ -70,17 +71,19 @@ def most_applied_server(world: EtcdWorld) -> Server:
 def what_there_was_at_first(
     origin: KeySpace, before: EtcdWorld, seen: Invoked, after: EtcdWorld
 ) -> KeySpace:
-    """The atomic store as it was before anything was asked."""
+    """The state of the atomic store before the first request."""
     return origin
 
 
 @frozen
 class LinearizabilityState:
-    """What the clients have asked and seen, with all explanations of it.
+    """The state of the linearizability monitor.
 
-    ``executed``: outcomes of requests that a server has applied and nobody was told yet.
-    ``given_up``: requests that nobody waits for and no server has applied: they cannot be seen.
-    ``own_index``: of the last log entry with a request that a server has made of its own accord.
+    - ``known``: all linearizations of the client history so far.
+    - ``executed``: results of requests that a server has applied but not yet returned.
+    - ``given_up``: requests that the client has abandoned and no server has applied. Their effects
+      cannot be visible.
+    - ``own_index``: the index of the last log entry with a request that a server issued itself.
     """
 
     known: LinearizationSet
@@ -103,10 +106,10 @@ def linearizable_reads_and_writes(
     seen: Invoked | Executed | Returned | GaveUp,
     origin: KeySpace,
 ) -> Generator[str, None, LinearizabilityState | None]:
-    """Reads, writes and transactions take effect once each, between request and answer.
+    """Each read, write and transaction takes effect once, between its request and its response.
 
-    One without an answer may take effect at any later time, or never; when it does, a server has
-    applied it.
+    A request without a response may take effect at any later time, or never. If it takes effect, a
+    server has applied it.
     """
     if asked is None:
         if not isinstance(seen, Invoked):
@@ -120,17 +123,17 @@ def linearizable_reads_and_writes(
         and seen.request.client == ITSELF
         and seen.index > asked.own_index
     ):
-        unasked = asked.given_up.set(request_id, seen.request)
-        asked = evolve(asked, given_up=unasked, own_index=seen.index)
+        with_internal = asked.given_up.set(request_id, seen.request)
+        asked = evolve(asked, given_up=with_internal, own_index=seen.index)
     if isinstance(seen, Invoked):
         return evolve(asked, known=record_invocation(known, request_id, seen.request.request))
     if isinstance(seen, Executed):
         if request_id in asked.given_up:
-            left = asked.given_up.discard(request_id)
+            remaining = asked.given_up.discard(request_id)
             asked = evolve(
                 asked,
                 known=record_invocation(known, request_id, seen.request.request),
-                given_up=left,
+                given_up=remaining,
             )
             return (yield from _record_result(asked, seen, seen.result))
         if request_id in known.open and request_id not in asked.executed:
@@ -150,17 +153,17 @@ def linearizable_reads_and_writes(
 
 
 def was_rejected_early(reply: Reply) -> bool:
-    """Whether a server has refused the request without asking its store."""
+    """Return whether the server rejected the request before it reached the store."""
     return isinstance(reply, Refused) and not reply.revision
 
 
 def _record_result(
-    asked: LinearizabilityState, seen: Executed | GaveUp | Returned, result: Reply
+    state: LinearizabilityState, seen: Executed | GaveUp | Returned, result: Reply
 ) -> Generator[str, None, LinearizabilityState | None]:
-    """A request is known to have taken effect by now, with this result."""
-    known = asked.known
+    """Record that a request has taken effect with this result, and yield any violation."""
+    known = state.known
     if isinstance(result, LeaseTimeToLiveReply) and 0 <= result.ttl <= result.granted_ttl + 1:
-        result = evolve(result, ttl=result.granted_ttl)  # the specification knows no time
+        result = evolve(result, ttl=result.granted_ttl)  # the specification has no clock
     if was_rejected_early(result):
         after = record_no_effect(known, seen.request.id)
     else:
@@ -170,7 +173,7 @@ def _record_result(
         yield f"{seen.sentence()}; possible were only: {'; '.join(states)}"
         return None
     return LinearizabilityState(
-        after, asked.executed.discard(seen.request.id), asked.given_up, asked.own_index
+        after, state.executed.discard(seen.request.id), state.given_up, state.own_index
     )
 
 
@@ -187,7 +190,7 @@ KeysByRevision = FrozenMap[int, FrozenMap[str, KeyValue]]
 def past_states(
     past: KeysByRevision, before: EtcdWorld, seen: Executed, after: EtcdWorld
 ) -> KeysByRevision:
-    """All keys as they once were together, by revision."""
+    """The contents of the key space at each revision."""
     store = seen.store
     return past if store.revision in past else past.set(store.revision, store.keys)
 
@@ -201,7 +204,7 @@ def past_states(
 def serializable_reads_see_a_past_state(
     nothing: None, seen: Returned, past: KeysByRevision
 ) -> Generator[str, None, None]:
-    """A serializable read may be stale, but finds all keys as they once were together."""
+    """A serializable read may be stale, but returns a consistent snapshot of some past revision."""
     if seen.request.is_serializable and not was_rejected_early(seen.result):
         keys = past.get(seen.result.revision)
         if keys is None or seen.result != _expected_read_reply(seen, keys):
@@ -209,9 +212,9 @@ def serializable_reads_see_a_past_state(
 
 
 def _expected_read_reply(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
-    """What the request would have found among these keys."""
-    there = KeySpace(seen.result.revision, keys)
-    return apply_request(there, seen.request.request)[1]
+    """Return the reply that the request would get from a store with these keys."""
+    key_space = KeySpace(seen.result.revision, keys)
+    return apply_request(key_space, seen.request.request)[1]
 
 
 @history(
@@ -223,7 +226,7 @@ def _expected_read_reply(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Repl
 def serializable_reads_never_go_back(
     shown: FrozenMap[MemberId, int], seen: Restarted | Returned
 ) -> Generator[str, None, FrozenMap[MemberId, int]]:
-    """While a server runs, a serializable read shows no older state than one before it did."""
+    """Serializable reads from one server are monotonic until that server restarts."""
     if isinstance(seen, Restarted):
         return shown.discard(seen.member)
     if seen.request.is_serializable and not was_rejected_early(seen.result):
@@ -242,7 +245,10 @@ def serializable_reads_never_go_back(
     sees=(Returned,),
 )
 def serializable_reads_are_fresh(answered_upto: int, seen: Returned) -> Generator[str, None, int]:
-    """A serializable read shows all writes that were answered before. Not so in etcd."""
+    """A serializable read reflects all previously acknowledged writes.
+
+    etcd does not guarantee this.
+    """
     if seen.request.is_serializable and 0 < seen.result.revision < answered_upto:
         yield f"{seen.sentence()}, after a client was told of revision {answered_upto}"
     return max(answered_upto, seen.result.revision)

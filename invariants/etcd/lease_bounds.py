@@ -1,8 +1,10 @@
-"""From when to when a lease may end, by what its client was told: for modelled and live histories.
+"""Earliest and latest expiry of etcd leases, for simulated and recorded client histories.
 
-Rules of this file: times are seconds on one clock. *Not early* counts from when a grant or a
-keepalive that was answered was asked for. *Not late* counts only *calm* seconds, in which a leader
-could have ended the lease, from the last moment at which it may have been renewed.
+Times are seconds on a single clock. The earliest expiry counts from the time at which an
+acknowledged grant or keepalive was requested. The latest expiry counts from the last moment at
+which the lease may have been renewed, and counts only *calm* seconds, in which a leader was able to
+expire it.
+
 Source: etcd documentation, "Lease API" and "KV API guarantees".
 """
 
@@ -18,11 +20,14 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class LeaseBounds:
-    """What is known of one lease of ``ttl`` seconds.
+    """The expiry bounds of one lease.
 
-    ``promised``: it does not expire before then. ``expired``: it had by then; None: not yet.
-    ``due``: it does once so many calm seconds have passed in all. ``unextended``: the same if new
-    leaders did not count anew. ``checkpoint``: the seconds that they begin with.
+    - ``ttl``: its TTL in seconds.
+    - ``due``: the total number of calm seconds after which it must have expired.
+    - ``unextended``: the value of ``due`` if new leaders did not restart the TTL.
+    - ``checkpoint``: the remaining seconds from which a new leader starts counting.
+    - ``promised``: the time before which it must not expire.
+    - ``expired``: a time by which it had expired, or None if it has not.
     """
 
     ttl: int
@@ -35,9 +40,11 @@ class LeaseBounds:
 
 @frozen
 class LeaseTracker:
-    """The ``spans`` of the leases that no client has revoked, and the ``calm`` seconds so far.
+    """The expiry bounds of all leases.
 
-    ``slack``: calm seconds by which a lease may be late.
+    - ``slack``: the number of calm seconds by which a lease may expire late.
+    - ``calm``: the number of calm seconds so far.
+    - ``spans``: the bounds of each lease that no client has revoked, by lease ID.
     """
 
     slack: float
@@ -45,16 +52,16 @@ class LeaseTracker:
     spans: FrozenMap[int, LeaseBounds] = FrozenMap()
 
     def granted(self, lease: int, ttl: int) -> LeaseTracker:
-        """There is such a lease by now."""
+        """Record that the lease has been granted."""
         due = self.calm + ttl
         return evolve(self, spans=self.spans.set(lease, LeaseBounds(ttl, due, due, ttl)))
 
     def revoked(self, lease: int) -> LeaseTracker:
-        """A client has ended it, which it may at any time."""
+        """Record that a client has revoked the lease, which is allowed at any time."""
         return evolve(self, spans=self.spans.discard(lease))
 
     def perhaps_renewed(self, lease: int) -> LeaseTracker:
-        """A keepalive may take effect now."""
+        """Record that a keepalive may take effect now."""
         return self._with(
             lease,
             lambda s: evolve(
@@ -63,23 +70,23 @@ class LeaseTracker:
         )
 
     def promised(self, lease: int, until: float) -> LeaseTracker:
-        """A client was told that it lives until then."""
+        """Record a response that guarantees the lease until the time ``until``."""
         return self._with(lease, lambda span: evolve(span, promised=max(span.promised, until)))
 
     def checkpointed(self, lease: int, remaining: int) -> LeaseTracker:
-        """The log says how long it has left."""
+        """Record a lease checkpoint in the log, with the ``remaining`` TTL in seconds."""
         return self._with(lease, lambda span: evolve(span, checkpoint=remaining))
 
     def expired(self, lease: int, by: float) -> LeaseTracker:
-        """It is over at this time at the latest, and no client has asked for that."""
+        """Record that the lease has expired by the time ``by``, without a client revoking it."""
         return self._with(lease, lambda span: evolve(span, expired=by))
 
     def calm_for(self, seconds: float) -> LeaseTracker:
-        """So many calm seconds have passed."""
+        """Advance the count of calm seconds."""
         return evolve(self, calm=self.calm + seconds)
 
     def failed_over(self) -> LeaseTracker:
-        """There may be a new leader, which counts anew."""
+        """Record a possible leader change, which restarts each TTL from its checkpoint."""
         spans = {
             n: evolve(s, due=max(s.due, self.calm + s.checkpoint)) for n, s in self.spans.items()
         }
@@ -90,7 +97,7 @@ class LeaseTracker:
         return self if span is None else evolve(self, spans=self.spans.set(lease, change(span)))
 
     def early(self) -> Iterator[str]:
-        """The leases that have expired before their time, in words."""
+        """Yield a message for each lease that expired too early."""
         for lease, span in self.spans.items():
             if span.expired is not None and span.expired < span.promised:
                 yield (
@@ -99,7 +106,7 @@ class LeaseTracker:
                 )
 
     def late(self, lease: int, *, whoever_leads: bool = False) -> Iterator[str]:
-        """Why a lease that has not expired by now should have."""
+        """Yield a message if the lease should have expired by now but has not."""
         span = self.spans[lease]
         over = self.calm - (span.unextended if whoever_leads else span.due)
         if span.expired is None and over > self.slack:

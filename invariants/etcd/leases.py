@@ -1,4 +1,4 @@
-"""What must hold of leases in time, and of a lock that stands on them.
+"""Invariants for lease expiry and for a distributed lock built on leases.
 
 Sources: etcd documentation, "Lease API"; Jepsen's report on etcd 3.4.3, "Locks".
 """
@@ -35,14 +35,18 @@ from wavetank.model.raft.group.observed import BecameLeader
 from wavetank.model.world import Observation
 
 EXPIRY_SLACK_SECONDS = 1
-"""Seconds by which a lease may be late: the election timeout that a new leader adds."""
+"""Seconds by which a lease may expire late: the election timeout that a new leader adds."""
 
 
 @frozen
 class LeaseHistory:
-    """``times`` of the leases at second ``now``, after the log entry ``index``.
+    """The lease history of a run.
 
-    ``asked``: when grants and keepalives were, by call. ``used``: the ids that were ever granted.
+    - ``times``: the expiry bounds of the leases.
+    - ``now``: the current time in seconds.
+    - ``index``: the index of the last log entry taken into account.
+    - ``asked``: the time at which each grant and keepalive was requested, by call ID.
+    - ``used``: all lease IDs ever granted.
     """
 
     times: LeaseTracker = LeaseTracker(EXPIRY_SLACK_SECONDS)
@@ -60,7 +64,7 @@ class LeaseHistory:
 def lease_times(
     timed: LeaseHistory, before: EtcdWorld, seen: Observation, after: EtcdWorld
 ) -> LeaseHistory:
-    """From when to when each lease may end."""
+    """The earliest and latest permitted expiry of each lease."""
     if not after.config.servers.counts_leases:
         return timed
     times = timed.times
@@ -84,7 +88,11 @@ def lease_times(
 
 
 def _record_execution(timed: LeaseHistory, seen: Executed) -> LeaseHistory:
-    """Of an id that is granted again nothing is promised: the end of the first may be under way."""
+    """Update the lease history for an applied request.
+
+    A lease ID that is granted again is no longer tracked, because the expiry of the first lease may
+    still be in flight.
+    """
     times = timed.times
     match seen.request.request, seen.result:
         case _, LeaseGrantReply(_, lease, ttl) if lease not in timed.used:
@@ -101,7 +109,10 @@ def _record_execution(timed: LeaseHistory, seen: Executed) -> LeaseHistory:
 
 
 def _has_stable_leader(world: EtcdWorld) -> bool:
-    """Whether the newest term has a leader that stays one, and has applied all of its log."""
+    """Return whether the latest term has a leader that has applied its whole log.
+
+    A leader that is transferring leadership does not count.
+    """
     members = world.group.members
     term = max(member.disk.written.term for member in members.values())
     return any(
@@ -118,20 +129,20 @@ _get_config = attrgetter("config")
     "lease", source="etcd Lease API; etcd issue 15247", reads=_get_config, ghosts=(lease_times,)
 )
 def a_lease_does_not_end_early(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
-    """A lease lives its time from the last grant or keepalive that was answered."""
+    """A lease lives for at least its TTL after the last acknowledged grant or keepalive."""
     yield from timed.times.early()
 
 
 @always("lease", source="etcd Lease API; etcd issue 9888", reads=_get_config, ghosts=(lease_times,))
 def a_lease_does_not_end_late(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
-    """One leader ends a lease in its time; a new one gives it no more than its last checkpoint."""
+    """A lease expires on time, and a new leader extends it by at most its last checkpointed TTL."""
     for lease in timed.times.spans:
         yield from timed.times.late(lease)
 
 
 @always("lease", source="etcd issue 9888", reads=_get_config, ghosts=(lease_times,), anomaly="E16")
 def a_lease_ends_in_time_whoever_leads(config: EtcdConfig, timed: LeaseHistory) -> Iterator[str]:
-    """A change of the leader does not give a lease its whole time again. Not so in etcd."""
+    """A leader change does not restart the TTL of a lease. etcd does not guarantee this."""
     for lease in timed.times.spans:
         yield from timed.times.late(lease, whoever_leads=True)
 
@@ -142,7 +153,7 @@ def a_lease_ends_in_time_whoever_leads(config: EtcdConfig, timed: LeaseHistory) 
     within=lambda world: rounds_to_serve(world) + world.config.lease_ttl,
 )
 def leases_expire(world: EtcdWorld) -> Iterator[str]:
-    """The leases of clients' own that nobody keeps alive are gone from every member."""
+    """Client leases that are not kept alive are eventually removed from every member."""
     for server_id, store in stores_to_converge(world).items() if counts_leases(world) else ():
         for number, lease in store.leases.items():
             if lease.ttl <= world.config.lease_ttl:
@@ -150,7 +161,7 @@ def leases_expire(world: EtcdWorld) -> Iterator[str]:
 
 
 def _acquires_lock(call: Call, result: Reply) -> bool | None:
-    """Of a transaction on the lock that has succeeded: whether it takes it; else None."""
+    """Return whether a successful transaction on the lock acquires it; None for other requests."""
     request = call.request
     if not isinstance(result, TxnReply) or not isinstance(request, Txn) or not result.succeeded:
         return None
@@ -158,7 +169,7 @@ def _acquires_lock(call: Call, result: Reply) -> bool | None:
 
 
 def _holder_after(holder: str, seen: Invoked | Returned) -> str:
-    """The client that got the lock and has no reason to think it lost; "" for none."""
+    """Return the client that believes it holds the lock after this observation, or ""."""
     call = seen.request
     if isinstance(seen, Invoked):
         return "" if call.client == holder and isinstance(call.request, LeaseRequest) else holder
@@ -171,7 +182,10 @@ def _holder_after(holder: str, seen: Invoked | Returned) -> str:
     "lease", source="Jepsen etcd 3.4.3: locks", start="", sees=(Invoked, Returned), anomaly="E17"
 )
 def a_lock_has_one_holder(holder: str, seen: Invoked | Returned) -> Generator[str, None, str]:
-    """Nobody gets the lock while another has no reason to think it lost. Not so in etcd."""
+    """No client acquires the lock while another client believes it holds the lock.
+
+    etcd does not guarantee this.
+    """
     now = _holder_after(holder, seen)
     if holder and now not in ("", holder):
         yield f"{now} is told that it has the lock, and {holder} thinks the same"
@@ -180,13 +194,13 @@ def a_lock_has_one_holder(holder: str, seen: Invoked | Returned) -> Generator[st
 
 @ghost("lease", start=lambda world: "", sees=(Invoked, Returned))
 def lock_holder(holder: str, before: EtcdWorld, seen: Invoked | Returned, after: EtcdWorld) -> str:
-    """Who thinks that it has the lock."""
+    """The client that believes it holds the lock."""
     return _holder_after(holder, seen) if counts_leases(after) else holder
 
 
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
 def a_fenced_write_is_by_the_holder(nothing: None, seen: Executed) -> Generator[str, None, None]:
-    """The lock is taken only when it is free, and a write that names it only from who has it."""
+    """The lock is acquired only when it is free, and only its holder's fenced writes succeed."""
     if _acquires_lock(seen.request, seen.result) is not None:
         lock = seen.store.get(LOCK)
         if lock is None or lock.value != seen.request.client or lock.version != 1:
@@ -197,7 +211,7 @@ def a_fenced_write_is_by_the_holder(nothing: None, seen: Executed) -> Generator[
     "lease", source="etcd Lease API", needs=counts_leases, reads=_get_config, ghosts=(lease_times,)
 )
 def a_lease_is_promised(config: EtcdConfig, timed: LeaseHistory) -> bool:
-    """A client was told of a lease of its own."""
+    """A client has received a response that guarantees its lease."""
     return any(
         span.promised and span.ttl <= config.lease_ttl for span in timed.times.spans.values()
     )
@@ -205,7 +219,7 @@ def a_lease_is_promised(config: EtcdConfig, timed: LeaseHistory) -> bool:
 
 @sometimes("lease", source="etcd issue 9888", needs=counts_leases, ghosts=(lease_times,))
 def a_lease_outlives_its_leader(world: EtcdWorld, timed: LeaseHistory) -> bool:
-    """A new leader counts the seconds of a lease anew."""
+    """A new leader has restarted the TTL of a lease."""
     return _has_stable_leader(world) and any(
         span.promised
         and span.ttl <= world.config.lease_ttl
@@ -217,12 +231,12 @@ def a_lease_outlives_its_leader(world: EtcdWorld, timed: LeaseHistory) -> bool:
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases)
 def the_lock_is_held(world: EtcdWorld) -> bool:
-    """A server has the key of the lock."""
+    """The lock's key exists on a server."""
     return any(LOCK in server.store.keys for _, server in world.servers())
 
 
 def _overdue_leases(timed: LeaseHistory) -> list[LeaseBounds]:
-    """The leases that are still there, though all that their clients were promised is over."""
+    """Return the leases that still exist although their guaranteed lifetime is over."""
     spans = timed.times.spans.values()
     return [span for span in spans if 0 < span.promised <= timed.now and span.expired is None]
 
@@ -231,13 +245,15 @@ def _overdue_leases(timed: LeaseHistory) -> list[LeaseBounds]:
     "lease", source="etcd Lease API", needs=counts_leases, reads=_get_config, ghosts=(lease_times,)
 )
 def a_lease_has_run_out(config: EtcdConfig, timed: LeaseHistory) -> bool:
-    """Its time is over, and its end is not committed: a keepalive races with the expiry."""
+    """A lease's TTL has elapsed but its expiry is not committed, so a keepalive can race with
+    it.
+    """
     return bool(_overdue_leases(timed))
 
 
 @sometimes("lease", source="etcd issue 15247", needs=counts_leases, ghosts=(lease_times,))
 def a_new_leader_revives_a_lease(world: EtcdWorld, timed: LeaseHistory) -> bool:
-    """A lease that had run out under one leader has its time again under the next."""
+    """A lease whose TTL elapsed under one leader has been extended by the next leader."""
     return any(
         span.due > span.unextended for span in _overdue_leases(timed)
     ) and _has_stable_leader(world)
@@ -245,11 +261,13 @@ def a_new_leader_revives_a_lease(world: EtcdWorld, timed: LeaseHistory) -> bool:
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
 def a_client_is_sure_of_the_lock(world: EtcdWorld, holder: str) -> bool:
-    """It has the lock and has not asked since; a leader serves, and another may ask twice."""
+    """A client believes it holds the lock, there is a stable leader, and two more requests
+    remain.
+    """
     return bool(holder) and world.asked + 2 <= world.config.requests and _has_stable_leader(world)
 
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
 def the_lock_has_expired(world: EtcdWorld, holder: str) -> bool:
-    """A client is sure of the lock, and no server has its key any more."""
+    """A client believes it holds the lock, but the lock's key no longer exists on any server."""
     return a_client_is_sure_of_the_lock(world, holder) and not the_lock_is_held(world)

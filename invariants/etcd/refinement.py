@@ -1,7 +1,7 @@
-"""The replicated servers refine the atomic store: each step is one of its steps, or none.
+"""Refinement: each step of an etcd server is a step of the atomic store, or a no-op.
 
-Rules of this file: the atomic store is the specification, given the calls in the order of the log.
-Whether alarms and permissions let a call through to it is asked in ``administration.py``.
+The atomic store is the specification, applied to the requests in log order. ``administration.py``
+checks whether alarms and permissions should admit a request.
 """
 
 from __future__ import annotations
@@ -32,11 +32,12 @@ from wavetank.model.world import Action
 
 @frozen
 class AtomicStore:
-    """The atomic store as some server may still have to find it.
+    """The states of the atomic store that some server may still be compared with.
 
-    ``indexes``: of the log entries that it has taken, from the last that every disk has.
-    ``states``: what it was after each. ``results``: what the first server answered.
-    ``began``: the index in the initial world; what was before is not known.
+    - ``indexes``: the indexes of the applied log entries, from the last one that every disk has.
+    - ``states``: the state after each of these entries.
+    - ``results``: the reply of the first server to apply each entry.
+    - ``began``: the applied index in the initial state. Earlier states are unknown.
     """
 
     states: tuple[KeySpace, ...]
@@ -45,7 +46,7 @@ class AtomicStore:
     began: int = 0
 
     def place_of(self, index: int) -> int:
-        """Where in its rows it stands once the log is applied up to there."""
+        """Return the position in ``states`` that corresponds to this applied index."""
         return max(bisect_right(self.indexes, index) - 1, 0)
 
 
@@ -58,7 +59,7 @@ def _initial_atomic_store(world: EtcdWorld) -> AtomicStore:
 def atomic_store(
     atomic: AtomicStore, before: EtcdWorld, seen: Executed, after: EtcdWorld
 ) -> AtomicStore:
-    """The atomic store after each log index that some server may yet be at."""
+    """The state of the atomic store at each log index that some server may still be at."""
     if seen.index <= atomic.indexes[-1]:
         return atomic
     latest = atomic.states[-1]
@@ -75,7 +76,7 @@ def atomic_store(
 
 @transition(
     "etcd",
-    source="design: each server's step is a step of the atomic store, or none",
+    source="wavetank design: each server step is a step of the atomic store, or a no-op",
     reads=members_of,
     when=servers_and_disks,
     ghosts=(atomic_store,),
@@ -83,7 +84,7 @@ def atomic_store(
 def refines_the_atomic_store(
     before: Members, action: Action, after: Members, atomic: AtomicStore
 ) -> Iterator[str]:
-    """In memory and on disk every server has what the atomic store has at that index of the log."""
+    """Each server's store, in memory and on disk, equals the atomic store at its applied index."""
     for server_id, old, new in changed_members(before, after):
         was, now, held = server_of(old), server_of(new), []
         if now and (not was or now.store is not was.store or now.applied != was.applied):
@@ -91,30 +92,37 @@ def refines_the_atomic_store(
         if new.saved is not old.saved:
             disk = backend_of(new)
             held.append(("the disk of server", disk.store, disk.consistent_index))
-        for who, store, index in held:
-            words = _describe_difference(store, atomic.states[atomic.place_of(index)])
-            if words and index >= atomic.began:
-                yield f"at index {index} {who} {server_id} {words}"
+        for label, store, index in held:
+            difference = _describe_difference(store, atomic.states[atomic.place_of(index)])
+            if difference and index >= atomic.began:
+                yield f"at index {index} {label} {server_id} {difference}"
 
 
 @once
 def _describe_difference(store: Store, expected: KeySpace) -> str:
     if store.revision != expected.revision or store.keys != expected.keys:
-        ours, theirs = describe_store(store, expected), describe_store(expected, store)
-        if ours == theirs:
+        actual_text, expected_text = (
+            describe_store(store, expected),
+            describe_store(expected, store),
+        )
+        if actual_text == expected_text:
             key = next(key for key, kv in store.keys.items() if kv != expected.keys[key])
-            ours, theirs = (f"{each.keys[key]!s:.200}" for each in (store, expected))
-        return f"has {ours}; the atomic store {theirs}"
+            actual_text, expected_text = (f"{each.keys[key]!s:.200}" for each in (store, expected))
+        return f"has {actual_text}; the atomic store {expected_text}"
     if store.compact_revision != expected.compact_revision:
         return f"is compacted at {store.compact_revision}, not at {expected.compact_revision}"
     if not store.leases and not expected.leases:
         return ""
-    has = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
-    right = {
+    leases = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
+    expected_leases = {
         number: (ttl, tuple(key for key, kv in expected.keys.items() if kv.lease == number))
         for number, ttl in expected.leases.items()
     }
-    return "" if has == right else f"has the leases {has}; the atomic store {right}"
+    return (
+        ""
+        if leases == expected_leases
+        else f"has the leases {leases}; the atomic store {expected_leases}"
+    )
 
 
 @history(
@@ -126,7 +134,7 @@ def _describe_difference(store: Store, expected: KeySpace) -> str:
 def members_answer_alike(
     nothing: None, seen: Executed, atomic: AtomicStore
 ) -> Generator[str, None, None]:
-    """What one server has done or refused at an index of the log, all do or refuse."""
+    """At each log index, all servers execute the request or all reject it with the same error."""
     if atomic.began < seen.index <= atomic.indexes[-1]:
         first = atomic.results[atomic.place_of(seen.index)]
         if first is not seen.result and _error_text(first) != _error_text(seen.result):

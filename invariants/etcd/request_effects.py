@@ -1,8 +1,8 @@
-"""What one request does beside keys and leases' lives, and when it is let through at all.
+"""Invariants for single etcd requests: side effects, and rejection by alarms and permissions.
 
-Rules of this file: each is asked of one step, with the store that the request has met. Nothing here
-asks the model's alarms or permissions. Sources: etcd documentation, "Maintenance", "Role-based
-access control", "Lease API".
+Each invariant checks one step against the store that the request was applied to. None calls the
+model's alarm or permission code. Sources: etcd documentation, "Maintenance", "Role-based access
+control", "Lease API".
 """
 
 from __future__ import annotations
@@ -44,13 +44,17 @@ from wavetank.model.raft.node import ReadOnly
 from wavetank.model.world import Action
 
 _STORE_ERRORS = (NO_SPACE, CORRUPT_CLUSTER, PERMISSION_DENIED, INVALID_TOKEN)
-"""Refusals for what a store holds; a server has others before it looks there."""
+"""Errors that depend on the store's contents. A server can return others before reading the
+store.
+"""
 
 
 def _store_before_request(
     seen: Executed | Returned, before: EtcdWorld, after: EtcdWorld
 ) -> Store | None:
-    """The store that an entry or a read has met; None where the step has done more than that."""
+    """Return the store that an entry or read was applied to, or None if the step did more than
+    that.
+    """
     was = before.server(seen.server)
     if was is None or was.received:
         return None
@@ -64,33 +68,37 @@ def _store_before_request(
 def a_request_changes_just_what_it_names(
     before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
-    """Alarms, checkpoints, users and members change by the requests for that, one by one."""
+    """Alarms, lease checkpoints, users and members change only as the applied request specifies."""
     for seen in observed:
         old, new = _store_before_request(seen, before, after), seen.store
         if old is None:
             continue
-        done = None if isinstance(seen.result, Refused) else seen.request.request
+        applied = None if isinstance(seen.result, Refused) else seen.request.request
         alarms = {*old.alarms}
-        if isinstance(done, Alarm) and done.kind and done.action != "get":
-            (alarms.add if done.action == "activate" else alarms.discard)((done.member, done.kind))
+        if isinstance(applied, Alarm) and applied.kind and applied.action != "get":
+            (alarms.add if applied.action == "activate" else alarms.discard)(
+                (applied.member, applied.kind)
+            )
         if alarms != {*new.alarms}:
             yield f"{seen.sentence()}: its alarms are {[*new.alarms]}, not {sorted(alarms)}"
         for number, lease in new.leases.items():
-            due = old.leases[number].remaining_ttl if number in old.leases else 0
-            if isinstance(done, LeaseCheckpoint | LeaseKeepAlive) and done.id == number:
-                due = done.remaining_ttl if isinstance(done, LeaseCheckpoint) else 0
-            if (noted := lease.remaining_ttl) != due:
-                yield f"{seen.sentence()}: the checkpoint of lease {number} is {noted}, not {due}"
-        if new.auth is not old.auth or isinstance(done, AuthRequest):
+            wanted = old.leases[number].remaining_ttl if number in old.leases else 0
+            if isinstance(applied, LeaseCheckpoint | LeaseKeepAlive) and applied.id == number:
+                wanted = applied.remaining_ttl if isinstance(applied, LeaseCheckpoint) else 0
+            if (ttl := lease.remaining_ttl) != wanted:
+                yield f"{seen.sentence()}: the checkpoint of lease {number} is {ttl}, not {wanted}"
+        if new.auth is not old.auth or isinstance(applied, AuthRequest):
             yield from (
-                f"{seen.sentence()}: {w}" for w in find_auth_mismatches(old.auth, done, new.auth)
+                f"{seen.sentence()}: {w}" for w in find_auth_mismatches(old.auth, applied, new.auth)
             )
-        if new.membership != old.membership and not isinstance(done, MemberChange):
+        if new.membership != old.membership and not isinstance(applied, MemberChange):
             yield f"{seen.sentence()}: its members change, which nobody has asked for"
 
 
 def _flatten_request(request: Request) -> Iterator[Request | Compare]:
-    """A request, or all that a transaction compares and may do, in whichever branch."""
+    """Yield the request itself or, for a transaction, its comparisons and both branches'
+    requests.
+    """
     if isinstance(request, Txn):
         yield from request.compares
         for each in (*request.success, *request.failure):
@@ -100,7 +108,11 @@ def _flatten_request(request: Request) -> Iterator[Request | Compare]:
 
 
 def _is_granted(granted: list[Permission], key: str, range_end: str = "") -> bool:
-    """A gap in the range would begin at its first key, or where a permission ends."""
+    """Return whether the permissions cover the whole key range.
+
+    A gap would start at the range's first key or at the end of a permission, so only those keys are
+    checked.
+    """
     ends = [each.range_end or f"{each.key}\0" for each in granted]
     edges = [key, *(end for end in ends if is_in_range(end, key, range_end))]
     return all(any(is_in_range(edge, p.key, p.range_end) for p in granted) for edge in edges)
@@ -121,7 +133,7 @@ def _is_permitted(store: Store, roles: tuple[str, ...], part: Request | Compare)
 
 
 def _expected_error(store: Store, call: Call) -> str | None:
-    """The error that is due, "" for none; None where that is left open."""
+    """Return the expected error: "" if there must be none, None if it is unspecified."""
     auth, parts = store.auth, list(_flatten_request(call.request))
     if any(kind != NOSPACE for _, kind in store.alarms):
         writes = Put | DeleteRange | Compact | LeaseGrant | LeaseRevoke
@@ -133,25 +145,30 @@ def _expected_error(store: Store, call: Call) -> str | None:
     if call.user not in auth.sessions:
         return INVALID_TOKEN if call.user and isinstance(call.request, Operation) else None
     roles = auth.users.get(call.user, ())
-    may = ROOT in roles or all(_is_permitted(store, roles, each) for each in parts)
-    return "" if may else PERMISSION_DENIED
+    is_permitted = ROOT in roles or all(_is_permitted(store, roles, each) for each in parts)
+    return "" if is_permitted else PERMISSION_DENIED
 
 
 @transition("etcd", source="etcd apply_auth.go; space quota", sees=(Executed, Returned))
 def just_what_is_forbidden_is_refused(
     before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed | Returned, ...]
 ) -> Iterator[str]:
-    """A request is refused just if any part of it, taken or not, lacks space or leave."""
+    """A request is rejected if and only if an alarm or a missing permission forbids any part of it.
+
+    This includes the branch of a transaction that is not taken.
+    """
     for seen in observed:
         store, call = _store_before_request(seen, before, after), seen.request
         if store is None or not (store.alarms or store.auth.enabled):
             continue
-        due = _expected_error(store, call) if isinstance(call.request, SPECIFIED_REQUESTS) else None
-        told = getattr(seen.result, "error", "") if was_rejected_early(seen.result) else ""
-        if due not in (None, told) and told in ("", *_STORE_ERRORS):
+        expected = (
+            _expected_error(store, call) if isinstance(call.request, SPECIFIED_REQUESTS) else None
+        )
+        actual = getattr(seen.result, "error", "") if was_rejected_early(seen.result) else ""
+        if expected not in (None, actual) and actual in ("", *_STORE_ERRORS):
             yield (
                 f"server {seen.server} says to {call.request.sentence()} of {call.client}: "
-                f"{reply_sentence(seen.result)}; due is {due or 'that it is let through'}"
+                f"{reply_sentence(seen.result)}; due is {expected or 'that it is let through'}"
             )
 
 
@@ -159,7 +176,9 @@ def just_what_is_forbidden_is_refused(
 def no_server_answers_for_a_quorum_alone(
     before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Returned, ...]
 ) -> Iterator[str]:
-    """Of keys and leases one of several voters tells nothing at once but what may be stale."""
+    """With several voters, no server answers a linearizable key or lease request without a
+    quorum.
+    """
     for seen in observed:
         call = seen.request
         if call.id in before.client(call.client).calls or not isinstance(

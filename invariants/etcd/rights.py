@@ -1,7 +1,7 @@
-"""What requests do to users and roles (etcd documentation, "Role-based access control").
+"""Expected effects of requests on etcd's users and roles.
 
-Rules of this file: all that is known of them is a set of facts, which a request adds to or takes
-from.
+The auth state is represented as a set of facts, which each request adds to or removes from. Source:
+etcd documentation, "Role-based access control".
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def _auth_facts(auth: Auth) -> set[AuthFact]:
 
 
 def _removed_fact_prefixes(auth: Auth, request: Request | None) -> list[AuthFact]:
-    """How the facts begin that are no more."""
+    """Return the prefixes of the facts that the request removes."""
     match request:
         case asked.AuthDisable():
             return [("enabled",), *(("user", user, "has a token") for user in auth.users)]
@@ -64,14 +64,17 @@ def _added_facts(request: Request | None) -> set[AuthFact]:
 
 
 def find_auth_mismatches(old: Auth, done: Request | None, new: Auth) -> Iterator[str]:
-    """What is amiss after a request was ``done`` (None: refused), in words.
+    """Yield each difference between the new auth state and the expected one.
 
-    Of a role with several permissions that begin at one key, a grant need not replace any.
+    ``done`` is the applied request, or None if it was rejected. If a role has several permissions
+    that start at the same key, a grant need not replace any of them.
     """
-    had, has, ended = _auth_facts(old), _auth_facts(new), _removed_fact_prefixes(old, done)
-    due = {fact for fact in had if all(fact[: len(e)] != e for e in ended)} | _added_facts(done)
+    old_facts, now, removed = _auth_facts(old), _auth_facts(new), _removed_fact_prefixes(old, done)
+    expected = {
+        fact for fact in old_facts if all(fact[: len(e)] != e for e in removed)
+    } | _added_facts(done)
     if isinstance(done, asked.RoleGrantPermission):
         keys = [each.key for each in old.roles.get(done.name, ())]
-        due |= had & has if keys.count(done.permission.key) > 1 else set()
-    for fact in sorted(has ^ due):
-        yield f"{' '.join(fact)!r} is {'so' if fact in has else 'not so'}, against what was asked"
+        expected |= old_facts & now if keys.count(done.permission.key) > 1 else set()
+    for fact in sorted(now ^ expected):
+        yield f"{' '.join(fact)!r} is {'so' if fact in now else 'not so'}, against what was asked"

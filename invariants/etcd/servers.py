@@ -1,4 +1,4 @@
-"""What must hold of etcd's servers at any time and in the end.
+"""Safety and liveness invariants of etcd servers.
 
 Sources: etcd documentation, "KV API guarantees"; etcd ``tests/robustness``.
 """
@@ -20,17 +20,17 @@ from wavetank.model.world import Action
 
 
 def members_of(world: EtcdWorld) -> Members:
-    """The members of the group, each with its server."""
+    """Return the members of the Raft group, each with its server."""
     return world.group.members
 
 
 def rounds_to_serve(world: EtcdWorld) -> int:
-    """Fair rounds within which the group below has settled."""
+    """Return the number of fair rounds within which the underlying Raft group converges."""
     return rounds_to_settle(world.group)
 
 
 def servers_and_disks(world: EtcdWorld) -> object:
-    """What the servers hold in memory, and their backends."""
+    """Return each server's in-memory state and backend, for change detection."""
     members = world.group.members.values()
     return tuple([part for m in members for part in (m.memory and m.memory.state, m.saved)])
 
@@ -42,7 +42,7 @@ def servers_and_disks(world: EtcdWorld) -> object:
     when=servers_and_disks,
 )
 def members_agree(members: Members) -> Iterator[str]:
-    """Two servers that have applied the log up to the same index have the same store."""
+    """Servers with the same applied index have identical stores."""
     by_index: dict[int, tuple[int, Store]] = {}
     for server_id, member in members.items():
         if member.memory is None:
@@ -64,26 +64,30 @@ def _describe_store_difference(one: Store, other: Store) -> str:
 
 @always("etcd", source="etcd issue 18055", reads=members_of, when=servers_and_disks)
 def no_server_panics(members: Members) -> Iterator[str]:
-    """No server comes to where a real one would end its process."""
+    """No server reaches a state in which etcd would panic."""
     for server_id, member in members.items():
         if member.memory is not None and member.memory.state.panic:
             yield f"server {server_id} panics: {member.memory.state.panic}"
 
 
 def describe_store(store: Any, beside: Any = None) -> str:
-    """``revision 3: a=v1@2``; of an object its uid, and only where ``beside`` has it otherwise."""
+    """Format a store as ``revision 3: a=v1@2``.
+
+    A Kubernetes object is shown by its UID, and only if it differs from that in the store
+    ``beside``.
+    """
     words = []
     for key, kv in store.keys.items():
         if isinstance(kv.value, str):
             words.append(f"{key}={kv.value}@{kv.mod_revision}")
         elif beside is None or beside.keys.get(key) != kv:
             words.append(f"{key}={kv.value.metadata.uid}@{kv.mod_revision}")
-    told = " ".join(words) or ("nothing else" if store.keys else "empty")
-    return f"revision {store.revision}: {told}"
+    contents = " ".join(words) or ("nothing else" if store.keys else "empty")
+    return f"revision {store.revision}: {contents}"
 
 
 def describe_changed_keys(before: FrozenMap[str, Any], after: FrozenMap[str, Any]) -> str:
-    """The keys that differ, with the revisions of their last writes."""
+    """Format the keys that differ, with their mod_revision on each side."""
     words = []
     for key in sorted({*before, *after}):
         was, now = before.get(key), after.get(key)
@@ -97,7 +101,7 @@ def describe_changed_keys(before: FrozenMap[str, Any], after: FrozenMap[str, Any
     "etcd", source="etcd KV API guarantees: revisions", reads=members_of, when=servers_and_disks
 )
 def applied_never_decreases(before: Members, action: Action, after: Members) -> Iterator[str]:
-    """A running server's applied index and revision never go back."""
+    """A running server's applied index and revision never decrease."""
     for server_id, old, new in changed_members(before, after):
         was, now = server_of(old), server_of(new)
         if now is None or was is None or now is was:
@@ -113,13 +117,13 @@ def applied_never_decreases(before: Members, action: Action, after: Members) -> 
     "etcd", source="etcd documentation: serializable reads may be stale", when=servers_and_disks
 )
 def a_server_lags_behind(world: EtcdWorld) -> bool:
-    """Two running servers are at different revisions."""
+    """Two running servers have different revisions."""
     return len({server.store.revision for _, server in world.servers()}) > 1
 
 
 @sometimes("etcd", source="etcd server/storage: consistent index", when=members_of)
 def a_server_lags_behind_its_log(world: EtcdWorld) -> bool:
-    """A server knows of committed entries that it has not applied, beside what its backend has."""
+    """A server's applied index is behind its commit index and ahead of its consistent index."""
     return any(
         member.memory.node.commit
         > member.memory.state.applied
@@ -136,7 +140,7 @@ def a_server_lags_behind_its_log(world: EtcdWorld) -> bool:
     when=attrgetter("clients", "group.members"),
 )
 def a_request_has_an_unknown_outcome(world: EtcdWorld) -> bool:
-    """A client has given up on a write that a log still holds."""
+    """A client has abandoned a write that is still in a member's log."""
     return any(
         client.gave_up is not None
         and any(
@@ -150,9 +154,9 @@ def a_request_has_an_unknown_outcome(world: EtcdWorld) -> bool:
 
 @eventually("etcd", source="etcd KV API guarantees: availability", within=rounds_to_serve)
 def every_request_is_answered_or_given_up(world: EtcdWorld) -> Iterator[str]:
-    """No client waits for ever for a server that has its request.
+    """Every request eventually gets a response or is abandoned by its client.
 
-    Nothing is promised while a link is broken for good.
+    Not checked while a link is permanently broken.
     """
     if world.group.broken:
         return
@@ -162,7 +166,11 @@ def every_request_is_answered_or_given_up(world: EtcdWorld) -> Iterator[str]:
 
 
 def stores_to_converge(world: EtcdWorld) -> dict[int, Store]:
-    """The members' stores by server; none while a link is broken for good, and never a spare's."""
+    """Return the stores that must converge, by server ID.
+
+    Servers outside the configuration are excluded. The result is empty while a link is permanently
+    broken.
+    """
     if world.group.broken:
         return {}
     members = newest_configuration(world.group).members()
@@ -175,7 +183,7 @@ def stores_to_converge(world: EtcdWorld) -> dict[int, Store]:
     "etcd", source="etcd KV API guarantees: durability, availability", within=rounds_to_serve
 )
 def stores_converge(world: EtcdWorld) -> Iterator[str]:
-    """All members have the same store; nothing is promised while a link is broken for good."""
+    """All members eventually have identical stores, unless a link is permanently broken."""
     stores = stores_to_converge(world)
     first = next(iter(stores), None)
     for server_id, store in stores.items():

@@ -1,9 +1,9 @@
-"""What etcd's store must answer, written once more and as plainly as possible.
+"""Sequential specification of etcd's key-value and lease API.
 
-The oracle of the linearizability and refinement checks, and of what watches tell. It shares no code
-with the store of the model (``model/etcd/mvcc.py``), only the types of requests and results: a
-wrong store cannot excuse itself. It keeps every past state whole, and writes into plain dicts.
-Source: etcd documentation, "KV API guarantees" and the API reference.
+This is the oracle for the linearizability, refinement and watch checks. It shares only the request
+and reply types with the model's store (``model/etcd/mvcc.py``), so a bug in the store cannot hide
+itself. For simplicity it keeps a full copy of every past state and writes to plain dicts. Source:
+etcd documentation, "KV API guarantees" and the API reference.
 """
 
 from __future__ import annotations
@@ -65,18 +65,21 @@ _RELATIONS: Mapping[str, Callable[[Any, Any], bool]] = {
 
 AnyLeaseRequest = LeaseGrant | LeaseRevoke | LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
 SPECIFIED_REQUESTS = Operation | Compact | AnyLeaseRequest
-"""The requests about keys and leases; no other changes anything that is kept here."""
+"""The key and lease requests. No other request changes the state of the specification."""
 
 Keys = FrozenMap[str, KeyValue]
 KeyChange = tuple[str, KeyValue, KeyValue | None]
-"""``put`` or ``delete``, the key (for a delete as it was), and the key before it."""
+"""The event type (``put`` or ``delete``), the key-value (the old one for a delete), and the
+previous key-value.
+"""
 
 
 @frozen(eq=False)
 class KeySpace:
-    """All keys at one revision, what they were since the last compaction, and the leases.
+    """The keys at one revision, their history since the last compaction, and the leases.
 
-    ``past``: the keys at each revision that can still be asked for. ``leases``: seconds by id.
+    ``past`` holds the keys at each revision that can still be read. ``leases`` maps each lease ID
+    to its TTL in seconds.
     """
 
     revision: int = 1
@@ -94,18 +97,18 @@ class KeySpace:
         )
 
     def __hash__(self) -> int:
-        return self.revision  # two states at one revision are rare, and keys are dear to hash
+        return self.revision  # states rarely share a revision, and hashing keys is slow
 
 
 @once
 def key_space_of(store: Store) -> KeySpace:
-    """What a store has: what the world begins with."""
+    """Convert a store of the model to a key space, for use as the initial state."""
     leases = FrozenMap({number: lease.ttl for number, lease in store.leases.items()})
     return KeySpace(store.revision, store.keys, store.compact_revision, FrozenMap(), leases)
 
 
 def apply_request(state: KeySpace, request: Request) -> tuple[KeySpace, Reply]:
-    """The state after the request, and the answer to it."""
+    """Apply a request and return the new state and the reply."""
     after, reply, _ = apply_with_changes(state, request)
     return after, reply
 
@@ -114,7 +117,7 @@ def apply_request(state: KeySpace, request: Request) -> tuple[KeySpace, Reply]:
 def apply_with_changes(
     state: KeySpace, request: Request
 ) -> tuple[KeySpace, Reply, tuple[KeyChange, ...]]:
-    """The state after the request, the answer to it, and what has changed, in order."""
+    """Apply a request and return the new state, the reply, and the changes in order."""
     if isinstance(request, Compact):
         return *_apply_compaction(state, request.revision), ()
     if not isinstance(request, SPECIFIED_REQUESTS):
@@ -124,9 +127,9 @@ def apply_with_changes(
         leases, reply = _apply_lease_request(state, keys, changes, request)
         return _next_key_space(state, keys, changes, leases), reply, tuple(changes)
     for operation in _selected_operations(state, request):
-        why = _operation_error(state, operation, in_txn=isinstance(request, Txn))
-        if why:
-            return state, Refused(state.revision, why), ()
+        error = _operation_error(state, operation, in_txn=isinstance(request, Txn))
+        if error:
+            return state, Refused(state.revision, error), ()
     reply = _apply_operation(state, keys, changes, request)
     if isinstance(reply, TxnReply):
         reply = TxnReply(state.revision + bool(changes), reply.succeeded, reply.replies)
@@ -149,7 +152,7 @@ def _next_key_space(
 
 
 def _selected_operations(state: KeySpace, request: Operation) -> Iterator[Operation]:
-    """The operations that will be done, those of nested transactions too."""
+    """Yield the operations that will be executed, including those of nested transactions."""
     if not isinstance(request, Txn):
         yield request
         return
@@ -159,7 +162,7 @@ def _selected_operations(state: KeySpace, request: Operation) -> Iterator[Operat
 
 
 def _operation_error(state: KeySpace, operation: Operation, in_txn: bool) -> str:
-    """Why nothing of it may be done; "" when it may."""
+    """Return the error with which this operation fails the whole request, or "" if it is valid."""
     if isinstance(operation, Put):
         if operation.key not in state.keys and (operation.ignore_value or operation.ignore_lease):
             return KEY_NOT_FOUND
@@ -176,7 +179,7 @@ def _operation_error(state: KeySpace, operation: Operation, in_txn: bool) -> str
 def _apply_operation(
     state: KeySpace, keys: dict[str, KeyValue], changes: list[KeyChange], request: Operation
 ) -> Reply:
-    """What one operation does to ``keys``, and the answer; ``changes`` gets what it writes."""
+    """Apply one operation to ``keys``, append its writes to ``changes``, and return the reply."""
     before, after = state.revision, state.revision + 1
     match request:
         case Txn():
@@ -199,19 +202,19 @@ def _apply_operation(
             changes.append(("put", new, old))
             return PutReply(after, old if request.prev_kv else None)
         case Range():
-            now: Mapping[str, KeyValue] = keys
+            visible: Mapping[str, KeyValue] = keys
             if request.revision > 0 and request.revision < before:
-                now = state.past[request.revision]
+                visible = state.past[request.revision]
             elif request.revision > 0:
-                now = state.keys
+                visible = state.keys
             return _build_range_reply(
-                request, _keys_in_range(now, request), after if changes else before
+                request, _keys_in_range(visible, request), after if changes else before
             )
         case DeleteRange():
-            gone = _keys_in_range(keys, request)
-            _delete_keys(gone, keys, changes)
-            told = tuple(gone) if request.prev_kv else ()
-            return DeleteRangeReply(after if changes else before, len(gone), told)
+            deleted = _keys_in_range(keys, request)
+            _delete_keys(deleted, keys, changes)
+            previous = tuple(deleted) if request.prev_kv else ()
+            return DeleteRangeReply(after if changes else before, len(deleted), previous)
 
 
 def _delete_keys(gone: list[KeyValue], keys: dict[str, KeyValue], changes: list[KeyChange]) -> None:
@@ -230,15 +233,17 @@ def _keys_in_range(
 
 
 def is_in_range(name: str, first: str, end: str) -> bool:
-    """Whether a range has this key: it is half open, or without an ``end`` only the ``first``."""
+    """Return whether ``name`` is in the range [first, end), or equals ``first`` if ``end`` is
+    empty.
+    """
     return name >= first and (end == "\0" or name < end) if end else name == first
 
 
 def _build_range_reply(request: Range, inside: list[KeyValue], revision: int) -> RangeReply:
-    """What is told of the keys of a range."""
+    """Build the reply to a Range request from the keys in its range."""
     if request.count_only:
         return RangeReply(revision, (), len(inside))
-    told = [
+    kvs = [
         kv
         for kv in inside
         if kv.mod_revision >= request.min_mod_revision
@@ -247,13 +252,13 @@ def _build_range_reply(request: Range, inside: list[KeyValue], revision: int) ->
         and (request.max_create_revision == 0 or kv.create_revision <= request.max_create_revision)
     ]
     descending = request.order == "descending"
-    told.sort(key=lambda kv: getattr(kv, request.sorted_by), reverse=descending)
-    more = request.limit > 0 and len(told) > request.limit
+    kvs.sort(key=lambda kv: getattr(kv, request.sorted_by), reverse=descending)
+    more = request.limit > 0 and len(kvs) > request.limit
     if more:
-        del told[request.limit :]
+        del kvs[request.limit :]
     if request.keys_only:
-        told = [_without_value(kv) for kv in told]
-    return RangeReply(revision, tuple(told), len(inside) - len(told), more)
+        kvs = [_without_value(kv) for kv in kvs]
+    return RangeReply(revision, tuple(kvs), len(inside) - len(kvs), more)
 
 
 def _without_value(kv: KeyValue) -> KeyValue:
@@ -261,7 +266,10 @@ def _without_value(kv: KeyValue) -> KeyValue:
 
 
 def _evaluate_compare(keys: Keys, compare: Compare) -> bool:
-    """Of every key in the range; a key that is not there has no value, and zeros else."""
+    """Return whether the comparison holds for every key in its range.
+
+    A missing key has no value, and all its other fields are zero.
+    """
     inside = _keys_in_range(keys, compare)
     if not inside and compare.target == "value":
         return False
@@ -272,28 +280,31 @@ def _evaluate_compare(keys: Keys, compare: Compare) -> bool:
 def _apply_lease_request(
     state: KeySpace, keys: dict[str, KeyValue], changes: list[KeyChange], request: AnyLeaseRequest
 ) -> tuple[FrozenMap[int, int], Reply]:
-    """The leases after the request, and the answer; a lease takes its keys with it."""
-    now, leases = state.revision, state.leases
+    """Apply a lease request and return the new leases and the reply.
+
+    Revoking a lease deletes its keys.
+    """
+    revision, leases = state.revision, state.leases
     if isinstance(request, LeaseLeases):
-        return leases, LeaseLeasesReply(now, tuple(leases))
+        return leases, LeaseLeasesReply(revision, tuple(leases))
     lease, ttl = request.id, leases.get(request.id)
-    held = [kv for kv in keys.values() if kv.lease == lease]
+    attached = [kv for kv in keys.values() if kv.lease == lease]
     match request:
         case LeaseGrant() if ttl is not None:
-            return leases, Refused(now, LEASE_EXISTS)
+            return leases, Refused(revision, LEASE_EXISTS)
         case LeaseGrant():
-            return leases.set(lease, request.ttl), LeaseGrantReply(now, lease, request.ttl)
+            return leases.set(lease, request.ttl), LeaseGrantReply(revision, lease, request.ttl)
         case LeaseRevoke() if ttl is None:
-            return leases, Refused(now, LEASE_NOT_FOUND)
+            return leases, Refused(revision, LEASE_NOT_FOUND)
         case LeaseRevoke():
-            _delete_keys(held, keys, changes)
-            return leases.discard(lease), LeaseRevokeReply(now + bool(changes))
+            _delete_keys(attached, keys, changes)
+            return leases.discard(lease), LeaseRevokeReply(revision + bool(changes))
         case LeaseKeepAlive():
-            return leases, LeaseKeepAliveReply(now, lease, ttl or 0)
+            return leases, LeaseKeepAliveReply(revision, lease, ttl or 0)
     if ttl is None:
-        return leases, LeaseTimeToLiveReply(now, lease, -1)
-    told = tuple(kv.key for kv in held) if request.keys else ()
-    return leases, LeaseTimeToLiveReply(now, lease, ttl, ttl, told)
+        return leases, LeaseTimeToLiveReply(revision, lease, -1)
+    attached_keys = tuple(kv.key for kv in attached) if request.keys else ()
+    return leases, LeaseTimeToLiveReply(revision, lease, ttl, ttl, attached_keys)
 
 
 def _apply_compaction(state: KeySpace, revision: int) -> tuple[KeySpace, Reply]:

@@ -1,8 +1,9 @@
-"""What must hold of watches (etcd documentation, "Watch API guarantees").
+"""Invariants of etcd watches: ordered, unique, atomic, reliable and bookmarkable.
 
-Ordered, unique, atomic, reliable, bookmarkable; one invariant each, over one ghost: the record of
-what was written and what every client has seen. "Resumable" is in all of them: a client opens its
-next watch where it has seen everything, and the promises go on from there.
+Source: etcd documentation, "Watch API guarantees". Each guarantee is one invariant. All read one
+ghost variable, which records what was written and what each client has received. The "resumable"
+guarantee is part of each: a client opens its next watch at the revision up to which it has received
+everything, and the checks continue from there.
 """
 
 from __future__ import annotations
@@ -36,10 +37,12 @@ WATCH_GUARANTEES = "etcd Watch API guarantees"
 
 @frozen
 class WatchProgress:
-    """A client's watch: its prefix, and up to which revision it has shown everything.
+    """The progress of one client's watch.
 
-    ``last_batch``: the revision of the events that it has shown last.
-    ``filters``: the kinds of event that it does not want.
+    - ``prefix``: the watched key prefix.
+    - ``upto``: the revision up to which it has delivered everything.
+    - ``last_batch``: the revision of the most recently delivered events.
+    - ``filters``: the event types that it filters out.
     """
 
     prefix: str
@@ -48,7 +51,7 @@ class WatchProgress:
     filters: tuple[str, ...] = ()
 
     def wanted(self, events: tuple[Event, ...]) -> tuple[Event, ...]:
-        """Those of the events that it has asked for."""
+        """Return the events that match the watch's prefix and filters."""
         return tuple(
             [e for e in events if e.key.startswith(self.prefix) and e.kind not in self.filters]
         )
@@ -56,9 +59,12 @@ class WatchProgress:
 
 @frozen
 class WatchHistory:
-    """What was ever written, by revision, and what each watch of each client has shown.
+    """The history of all writes and the progress of all watches.
 
-    ``state``: the specification after the log entry ``index``; what it writes is what counts.
+    - ``state``: the specification's state after the log entry ``index``. The expected events come
+      from the specification, not from the model's store.
+    - ``written``: the events of each revision.
+    - ``watches``: the progress of each watch, by client and watch ID.
     """
 
     state: KeySpace
@@ -67,7 +73,9 @@ class WatchHistory:
     watches: FrozenMap[tuple[str, str], WatchProgress] = FrozenMap()
 
     def missed(self, watch: WatchProgress, upto: int) -> tuple[int, ...]:
-        """The revisions up to ``upto`` that concern the watch and that it has not shown."""
+        """Return the revisions up to ``upto`` with matching events not yet delivered to the
+        watch.
+        """
         return tuple(
             revision
             for revision, events in self.written.items_between(watch.upto + 1, upto + 1)
@@ -75,7 +83,7 @@ class WatchHistory:
         )
 
     def after(self, seen: Observation) -> WatchHistory:
-        """The record with one more observation."""
+        """Return the history updated with one observation."""
         if isinstance(seen, Executed):
             is_new = seen.index > self.index and not was_rejected_early(seen.result)
             return self.with_request(seen.index, seen.request.request) if is_new else self
@@ -101,7 +109,7 @@ class WatchHistory:
         return evolve(self, watches=self.watches.set((seen.client, seen.watch), watch))
 
     def with_request(self, index: int, request: Request) -> WatchHistory:
-        """The record once the request at this index of the log has taken effect."""
+        """Return the history after applying the request at this log index."""
         state, _, changes = apply_with_changes(self.state, request)
         revision = state.revision
         events = tuple([Event(kind, revision, kv, before) for kind, kv, before in changes])
@@ -117,7 +125,7 @@ class WatchHistory:
 def watches(
     so_far: WatchHistory, before: EtcdWorld, seen: Observation, after: EtcdWorld
 ) -> WatchHistory:
-    """What was ever written, and what each client's watch has shown."""
+    """All events written so far, and the progress of each client's watch."""
     return so_far.after(seen)
 
 
@@ -131,7 +139,7 @@ MonitorStep = Generator[str, None, None]
     ghosts=(watches,),
 )
 def watch_ordered(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
-    """A watch shows changes in the order of their revisions, none from before where it began."""
+    """A watch delivers events in revision order, and none from before its start revision."""
     watch = had.watches[seen.client, seen.watch]
     revision = seen.events[0].revision
     if revision <= watch.upto and revision != watch.last_batch:
@@ -140,7 +148,7 @@ def watch_ordered(nothing: None, seen: Watched, had: WatchHistory) -> MonitorSte
 
 @history("watch", source=f"{WATCH_GUARANTEES}: unique", sees=(Watched,), ghosts=(watches,))
 def watch_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
-    """A watch shows no change twice."""
+    """A watch never delivers an event twice."""
     keys = [event.key for event in seen.events]
     if seen.events[0].revision == had.watches[seen.client, seen.watch].last_batch:
         yield f"{seen.sentence()}, for the second time"
@@ -150,7 +158,7 @@ def watch_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep
 
 @history("watch", source=f"{WATCH_GUARANTEES}: atomic", sees=(Watched,), ghosts=(watches,))
 def watch_atomic(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
-    """A watch shows all changes of one revision together, as they were made, and no others."""
+    """A watch delivers exactly the matching events of a revision, unchanged and in one response."""
     written = had.written.get(seen.events[0].revision, ())
     expected = had.watches[seen.client, seen.watch].wanted(written)
     if seen.events != expected:
@@ -166,7 +174,7 @@ def watch_atomic(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep
     ghosts=(watches,),
 )
 def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: WatchHistory) -> MonitorStep:
-    """A watch leaves no change out, and is cancelled only where changes were compacted away."""
+    """A watch skips no event, and is cancelled only if events that it needs have been compacted."""
     watch = had.watches.get((seen.client, seen.watch))
     if watch is None:
         return
@@ -187,7 +195,7 @@ def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: WatchHist
     ghosts=(watches,),
 )
 def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: WatchHistory) -> MonitorStep:
-    """A progress notification comes after all changes up to its revision, and never goes back."""
+    """A progress notification follows all events up to its revision and never moves backwards."""
     watch = had.watches[seen.client, seen.watch]
     missed = had.missed(watch, seen.revision)
     if missed:
@@ -198,11 +206,13 @@ def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: WatchHistory) -> 
 
 @always(
     "watch",
-    source="etcd server/storage/mvcc: chanBufLen; a watch that is cancelled is gone",
+    source="etcd server/storage/mvcc: chanBufLen; a cancelled watch sends no more responses",
     when=servers_and_disks,
 )
 def streams_are_bounded_and_end(world: EtcdWorld) -> Iterator[str]:
-    """A stream holds what it has room for and a notification, and nothing after its end."""
+    """A watch stream holds at most its capacity plus one response, and none after a
+    cancellation.
+    """
     for server_id, server in world.servers():
         for (client, name), watch in server.watches.items():
             whose = f"watch {name} of {client} on server {server_id}"
@@ -214,7 +224,7 @@ def streams_are_bounded_and_end(world: EtcdWorld) -> Iterator[str]:
 
 @sometimes("watch", source="etcd API: a watch delivers events", when=servers_and_disks)
 def a_watch_has_events_on_its_way(world: EtcdWorld) -> bool:
-    """A watch has something on its stream that its client has not received."""
+    """A watch stream holds a response that the client has not yet received."""
     return any(watch.stream for _, server in world.servers() for watch in server.watches.values())
 
 
@@ -224,7 +234,7 @@ def a_watch_has_events_on_its_way(world: EtcdWorld) -> bool:
     when=servers_and_disks,
 )
 def a_watch_needs_what_was_compacted(world: EtcdWorld) -> bool:
-    """A watch is about to be cancelled, because it lags behind a compaction."""
+    """A watch is about to be cancelled because it lags behind a compaction."""
     return any(
         has_lost_history(watch.sent, server.store.compact_revision)
         for _, server in world.servers()
@@ -234,13 +244,13 @@ def a_watch_needs_what_was_compacted(world: EtcdWorld) -> bool:
 
 
 def _rounds_to_catch_up(world: EtcdWorld) -> int:
-    """A round delivers what a stream holds, and each call may have written a revision."""
+    """Return the bound in rounds: each drains one full stream, and each call may add a revision."""
     return rounds_to_serve(world) + world.asked // world.config.stream_capacity
 
 
 @eventually("watch", source="etcd API: a watch delivers every event", within=_rounds_to_catch_up)
 def watches_catch_up(world: EtcdWorld) -> Iterator[str]:
-    """Every client with a watch on a running server has seen all changes of that server."""
+    """Every watch on a running server eventually delivers all of that server's events."""
     for name, client in world.clients.items():
         for watch_id in client.watches:
             found = world.watch_of(name, watch_id)

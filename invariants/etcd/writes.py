@@ -1,4 +1,4 @@
-"""What must hold of writes to etcd: they take effect once, last, and count revisions.
+"""Invariants of etcd writes: at-most-once execution, durability and revision numbering.
 
 Sources: etcd documentation, "KV API guarantees"; Jepsen's report on etcd 3.4.3.
 """
@@ -26,11 +26,14 @@ IndexesByRequest = FrozenMap[str, tuple[int, ...]]
 
 
 def _check_applied_once(
-    done: IndexesByRequest, seen: Executed, concerned: Callable[[Call], bool]
+    done: IndexesByRequest, seen: Executed, is_relevant: Callable[[Call], bool]
 ) -> Generator[str, None, IndexesByRequest]:
-    """By first request, the log indexes at which it or a repetition of it has written."""
+    """Yield a violation if a request and its retries succeed at more than one log index.
+
+    ``done`` holds those indexes by the ID of the original request.
+    """
     request = seen.request
-    if not _is_success(seen.result) or not concerned(request):
+    if not _is_success(seen.result) or not is_relevant(request):
         return done
     first = request.retry_of or request.id
     indexes: tuple[int, ...] = done.get(first, ())
@@ -46,7 +49,7 @@ def _is_success(reply: Reply) -> bool:
 
 
 def _is_guarded(call: Call) -> bool:
-    """Whether it writes only over one version of a key, which never comes again."""
+    """Return whether the call is conditional on a key's mod_revision, which never recurs."""
     request = call.request
     return isinstance(request, Txn) and any(
         c.target == "mod_revision" and c.relation == "=" and c.value > 0 for c in request.compares
@@ -69,7 +72,10 @@ def _has_put(call: Call) -> bool:
 def a_repeated_write_takes_effect_once(
     done: IndexesByRequest, seen: Executed
 ) -> Generator[str, None, IndexesByRequest]:
-    """What a client sends again after a timeout takes effect once. Not so in etcd."""
+    """A write that a client retries after a timeout takes effect at most once.
+
+    etcd does not guarantee this.
+    """
     return (yield from _check_applied_once(done, seen, _has_put))
 
 
@@ -82,7 +88,9 @@ def a_repeated_write_takes_effect_once(
 def a_guarded_write_takes_effect_once(
     done: IndexesByRequest, seen: Executed
 ) -> Generator[str, None, IndexesByRequest]:
-    """A write that compares a key's mod_revision takes effect once, however often it is sent."""
+    """A write that compares a key's mod_revision takes effect at most once, even if it is
+    retried.
+    """
     return (yield from _check_applied_once(done, seen, lambda r: _has_put(r) and _is_guarded(r)))
 
 
@@ -90,7 +98,7 @@ def a_guarded_write_takes_effect_once(
 def applied_at(
     indexes: FrozenMap[str, int], before: EtcdWorld, seen: Executed, after: EtcdWorld
 ) -> FrozenMap[str, int]:
-    """The log index at which each request was applied, by its id."""
+    """The log index at which each request was applied, by request ID."""
     return indexes if seen.request.id in indexes else indexes.set(seen.request.id, seen.index)
 
 
@@ -98,7 +106,7 @@ def applied_at(
 def configurations(
     known: tuple[Configuration, ...], before: EtcdWorld, seen: Committed, after: EtcdWorld
 ) -> tuple[Configuration, ...]:
-    """Those in which entries were committed, where the members change."""
+    """The Raft configurations under which entries were committed, if membership can change."""
     node = after.group.node(seen.member) if after.group.config.changes else None
     return known if node is None or node.configuration in known else (*known, node.configuration)
 
@@ -117,9 +125,10 @@ def acknowledged_write_is_durable(
     indexes: FrozenMap[str, int],
     formerly: tuple[Configuration, ...],
 ) -> Iterator[str]:
-    """A write is answered only once a majority of the voters has it on disk, synced.
+    """A write is acknowledged only after a majority of the voters have synced it to disk.
 
-    Where the members change: of a configuration in which entries were committed.
+    If membership changes, a majority of any configuration under which entries were committed
+    suffices.
     """
     members = after.group.members
     for seen in observed:
@@ -148,13 +157,13 @@ def acknowledged_write_is_durable(
 def revisions_count_write_transactions(
     stores: FrozenMap[MemberId, Store], seen: Restarted | Restored | Executed
 ) -> Generator[str, None, FrozenMap[MemberId, Store]]:
-    """A transaction that writes takes one revision, all others take none.
+    """Each transaction that writes increments the revision by one, and no other request does.
 
-    A key remembers the revisions of its creation and of its last write, and counts its writes; a
-    key that was deleted starts afresh.
+    A key's create_revision, mod_revision and version record its creation, its last write and its
+    number of writes. Deleting the key resets them.
     """
     if isinstance(seen, Restarted | Restored):
-        return stores.discard(seen.member)  # it goes on from another store
+        return stores.discard(seen.member)  # it continues from a different store
     before = stores.get(seen.server)
     after = seen.store
     if before is not None and after is not before:

@@ -1,7 +1,7 @@
-"""One time limit for a whole answer, and shares of it.
+"""The deadline of a feasibility check, and shares of it for individual deciders.
 
-Rules of this file: the only clock of the invariants. It decides whether there is an answer, never
-which.
+This is the only clock in the invariants. It determines whether there is a verdict, never which
+verdict.
 """
 
 from __future__ import annotations
@@ -11,31 +11,33 @@ from math import inf
 from time import monotonic
 
 TimeLeft = Callable[[], float]
-"""The seconds that are left."""
+"""A deadline: a function that returns the remaining seconds."""
 
 
 class OutOfTime(Exception):
-    """No time is left; whoever gave the limit makes *undecided* of it."""
+    """The deadline has passed. The caller that set it reports the result as undecided."""
 
 
 def start_deadline(seconds: float) -> TimeLeft:
-    """A limit of so many seconds from now."""
+    """Return a deadline ``seconds`` from now."""
     ends = monotonic() + seconds
     return lambda: ends - monotonic()
 
 
 def no_deadline() -> float:
-    """The limit that is none."""
+    """Return infinity. This function serves as a deadline that never passes."""
     return inf
 
 
 def share_of_deadline(left: TimeLeft, part: float, at_most: float = inf) -> TimeLeft:
-    """A ``part`` (0 to 1) of what is left now, and ``at_most`` so many seconds."""
+    """Return a deadline after the fraction ``part`` of the remaining time, or ``at_most``
+    seconds.
+    """
     own = start_deadline(min(left() * part, at_most))
     return lambda: min(own(), left())
 
 
 def check_deadline(left: TimeLeft) -> None:
-    """Raises :class:`OutOfTime` when nothing is left."""
+    """Raise :class:`OutOfTime` if the deadline has passed."""
     if left() <= 0:
         raise OutOfTime

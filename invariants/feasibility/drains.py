@@ -1,7 +1,8 @@
-"""Is there an order of evictions in which every state of a drain has a placement?
+"""Drain feasibility: searches for an eviction order in which every state has a placement.
 
-All nodes are cordoned first, as ``kubectl drain`` does. A pod's successor is made when it has left,
-and is placed beside the pods that have not left yet. A budget says how many may wait at once.
+All nodes are cordoned first, as ``kubectl drain`` does. A replacement pod is created after its pod
+is evicted, and is placed alongside the pods not yet evicted. A PodDisruptionBudget limits how many
+replacements may be pending at once.
 """
 
 from __future__ import annotations
@@ -43,15 +44,16 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.selectors import LabelSelector
 
 NOT_READY_LABEL = "wavetank.example/not-ready"
-"""A label that tells such pods from the others of their workload."""
+"""A label that distinguishes unready pods from the other pods of their workload."""
 
 
 @frozen
 class DisruptionBudget:
-    """Of the pods that it selects in its namespace, ``allowed`` many may be without a node.
+    """A PodDisruptionBudget: at most ``allowed`` of the pods that it selects may be without a node.
 
-    ``free``: names of pods that are not ready, and may go whatever it allows; ``unstarted``: those
-    of them about which no budget is asked. ``why``: it allows no more, in words.
+    - ``free``: the names of unready pods, which can be evicted regardless of ``allowed``.
+    - ``unstarted``: the pods in ``free`` for which the eviction API checks no budget at all.
+    - ``why``: an explanation of why it allows no more disruptions.
     """
 
     name: str
@@ -63,11 +65,11 @@ class DisruptionBudget:
     why: str = ""
 
     def guards(self, group: PodGroup) -> bool:
-        """Whether it is about these pods."""
+        """Return whether the budget selects the group's pods."""
         return group.namespace == self.namespace and selector_matches(self.selector, group.labels)
 
     def sentence(self) -> str:
-        """As a reason."""
+        """Format the budget as a reason for infeasibility."""
         why = self.why and f" ({self.why})"
         return f"{self.name} lets {format_count(max(self.allowed, 0), 'pod')} go at a time{why}"
 
@@ -78,10 +80,10 @@ def check_drain(
     budgets: Sequence[DisruptionBudget] = (),
     left: TimeLeft | None = None,
 ) -> ScenarioResult:
-    """Evictions and placements that empty the nodes, or why there are none.
+    """Return evictions and placements that empty the nodes, or the reasons why there are none.
 
-    The end must also have a placement by itself: no pod may count on being near one that is about
-    to be evicted. ``left``: 20 seconds unless given.
+    The final state must also be feasible on its own: no pod may depend on affinity to a pod that is
+    about to be evicted. The deadline ``left`` defaults to 20 seconds.
     """
     try:
         answer = _decide_drain(
@@ -99,10 +101,10 @@ def _decide_drain(
     problem: PlacementProblem, names: set[str], budgets: Sequence[DisruptionBudget], left: TimeLeft
 ) -> FeasibilityResult:
     rooms = [room for room in problem.nodes if room.name in names]
-    every = [
+    removals = [
         removal_step(pod, room.name) for room in rooms for pod in room.running if not pod.group.tied
     ]
-    evictions = [step for step in every if not step.group.stopping]
+    evictions = [step for step in removals if not step.group.stopping]
     guards: dict[PodGroup, list[DisruptionBudget]] = {}
     for group in dict.fromkeys((*problem.groups, *(step.group for step in evictions))):
         check_deadline(left)
@@ -118,26 +120,30 @@ def _decide_drain(
     end = decide_feasibility(drain_nodes(problem, names), left=share_of_deadline(left, 0.8))
     if not isinstance(end, Feasible):
         return end
-    said = dict.fromkeys(each.sentence() for step in evictions for each in guards[step.group])
-    if not said:
-        return Feasible(steps=(*every, *end.steps), by=end.by)
-    stopped = [*(step for step in every if step.group.stopping), *free]
-    unwell = _unready_replacements(free)
-    guards.update({group: [] for group in unwell})
+    budget_reasons = dict.fromkeys(
+        each.sentence() for step in evictions for each in guards[step.group]
+    )
+    if not budget_reasons:
+        return Feasible(steps=(*removals, *end.steps), by=end.by)
+    stopped = [*(step for step in removals if step.group.stopping), *free]
+    unready = _unready_replacements(free)
+    guards.update({group: [] for group in unready})
     drain = _DrainSearch(
         PlacementChecker(apply_steps(problem, stopped), left), problem.groups, end.steps, left
     )
     drain.begin([step for step in evictions if step not in free], guards)
-    for group, pods in unwell.items():
+    for group, pods in unready.items():
         drain.wait(group, pods)
     steps = drain.search()
     if steps is None:
-        return drain.dead_end(format_names(list(said)), left)
+        return drain.dead_end(format_names(list(budget_reasons)), left)
     return Feasible(steps=(*stopped, *steps), by="search")
 
 
 def _unready_replacements(free: Sequence[PlacementStep]) -> Counter[PodGroup]:
-    """They need a place, and are no more ready than these were: no budget gains by them."""
+    """Return the replacements of unready pods. They need a node but stay unready for every
+    budget.
+    """
     return Counter(
         evolve(step.group, labels=step.group.labels.set(NOT_READY_LABEL, "")) for step in free
     )

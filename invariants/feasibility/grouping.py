@@ -1,8 +1,8 @@
-"""From nodes and pods to a problem: pods that placement cannot tell apart become one group.
+"""Builds a placement problem from nodes and pods, grouping pods that schedule identically.
 
-Rules of this file: a pod's *shape* is all that a filter reads of it. Its image, its environment
-and the name of its token's volume are not part of it; nor, for a waiting pod without an owner, are
-labels that no rule asks about.
+A pod's *shape* is everything that a filter reads from it. It excludes the image, the environment
+and the name of the token volume. For a pending pod without an owner, labels that no rule refers to
+are ignored too.
 """
 
 from __future__ import annotations
@@ -29,10 +29,12 @@ from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.frozen_map import FrozenMap
 
 DEFAULT_MAX_PODS = 110
-"""How many pods a kubelet takes unless it says otherwise."""
+"""The kubelet's default maximum number of pods."""
 
 AdmitHook = Callable[[PodGroup, bool], PodGroup]
-"""Adds what other objects say of pods; it is told whether they are yet to be created."""
+"""A hook that applies the effects of other objects to a group. Its second argument is true if the
+pods have not been created yet.
+"""
 
 
 def build_problem(
@@ -44,27 +46,27 @@ def build_problem(
     storage: StorageIndex | None = None,
     admit: AdmitHook = lambda group, is_new: group,
 ) -> PlacementProblem:
-    """The problem of placing the pods that are not bound, and the groups, on the nodes.
+    """Build the problem of placing the unbound pods and ``groups`` on the nodes.
 
-    Without ``storage`` claims are in nobody's way. Pods on nodes that are not there are left out.
+    Without ``storage``, claims are ignored. Pods bound to nodes that are not listed are omitted.
     """
 
     def complete(group: PodGroup, is_new: bool = True) -> PodGroup:
         return with_claims(admit(group, is_new), storage)
 
     alike: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
-    met: dict[Hashable, list[Pod]] = {}
+    by_identity: dict[Hashable, list[Pod]] = {}
     for pod in pods:
         if pod.status.phase in ("Succeeded", "Failed"):
             continue
         parts = _identity_key(pod)
-        if parts not in met:
+        if parts not in by_identity:
             group = complete(_group_of(pod), not pod.metadata.uid)
             key = (group.name, group.labels, bool(pod.spec.node_name), scheduling_shape(group))
-            met[parts] = alike.setdefault(key, (group, []))[1]
-        met[parts].append(pod)
+            by_identity[parts] = alike.setdefault(key, (group, []))[1]
+        by_identity[parts].append(pod)
     given = [complete(group) for group in groups]
-    seen = _build_label_projection([*given, *(group for group, _ in alike.values())])
+    visible_labels = _build_label_projection([*given, *(group for group, _ in alike.values())])
     running: dict[str, list[RunningPod]] = {}
     waiting: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
     for group, members in alike.values():
@@ -75,12 +77,12 @@ def build_problem(
                     RunningPod(pod.metadata.name, group)
                 )
         elif not group.stopping:
-            same = (
+            waiting_key = (
                 group.name,
-                group.labels if group.name else seen(group),
+                group.labels if group.name else visible_labels(group),
                 scheduling_shape(group),
             )
-            waiting.setdefault(same, (group, []))[1].extend(members)
+            waiting.setdefault(waiting_key, (group, []))[1].extend(members)
     rooms = []
     for node in sorted(nodes, key=lambda node: node.metadata.name):
         name = node.metadata.name
@@ -94,13 +96,13 @@ def build_problem(
 
 
 def with_claims(group: PodGroup, storage: StorageIndex | None) -> PodGroup:
-    """The group with what its volumes ask of a node."""
+    """Return the group with the node requirements of its volumes."""
     claims = () if storage is None else storage.claims_of(group.namespace, group.spec)
     return evolve(group, claims=claims) if claims else group
 
 
 def with_running(room: NodeCapacity, running: Iterable[RunningPod]) -> NodeCapacity:
-    """The node with these pods instead of its own, and with what is free then."""
+    """Return the node with its pods replaced by ``running``, and its free capacity updated."""
     now, free = tuple(running), dict(room.free)
     for sign, pods in ((1, room.running), (-1, now)):
         for pod in pods:
@@ -110,7 +112,7 @@ def with_running(room: NodeCapacity, running: Iterable[RunningPod]) -> NodeCapac
 
 
 def scheduling_shape(group: PodGroup) -> Hashable:
-    """All that filters and preemption read of the pods, but their labels."""
+    """Return everything that filters and preemption read from the pods, except their labels."""
     spec = group.spec
     return (
         (group.namespace, tuple(group.requests.items()), group.ports, group.claims),
@@ -122,7 +124,7 @@ def scheduling_shape(group: PodGroup) -> Hashable:
 
 
 def _identity_key(pod: Pod) -> Hashable:
-    """Pods that share all their parts are alike; that is seen without a look into any."""
+    """Return a cheap key from the identity of a pod's fields. Pods with equal keys are alike."""
     meta, spec = pod.metadata, pod.spec
     shared = (
         *(meta.labels, meta.owner_references, meta.annotations, spec.rest, spec.overhead),
@@ -134,7 +136,7 @@ def _identity_key(pod: Pod) -> Hashable:
 
 
 def _group_of(pod: Pod) -> PodGroup:
-    """The pod alone, by the name of its owner, "" for none."""
+    """Return a group of just this pod, named after its owner, or "" if it has none."""
     meta, owner = pod.metadata, controller_of(pod)
     spec: PodSpec = evolve(pod.spec, node_name="") if pod.spec.node_name else pod.spec
     name = "" if owner is None else format_object_name(owner.kind, meta.namespace, owner.name)
@@ -144,21 +146,21 @@ def _group_of(pod: Pod) -> PodGroup:
 
 
 def is_tied_to_node(pod: Pod) -> bool:
-    """Whether it ends with its node: it is a DaemonSet's, or static."""
+    """Return whether the pod ends with its node, as DaemonSet pods and static pods do."""
     owner = controller_of(pod)
     is_static = "kubernetes.io/config.mirror" in pod.metadata.annotations
     return is_static or (owner is not None and owner.kind in ("DaemonSet", "Node"))
 
 
 def _with_members(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
-    """Counted; without an owner called ``Pod a``, or ``Pod a and 3 like it``."""
+    """Set the group's count. Name an ownerless group ``Pod a`` or ``Pod a and 3 like it``."""
     name = format_object_name("Pod", group.namespace, pods[0].metadata.name)
     alike = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} like it"
     return evolve(group, name=group.name or alike, count=len(pods))
 
 
 def _build_label_projection(groups: Iterable[PodGroup]) -> Callable[[PodGroup], Hashable]:
-    """What the rules of these groups can see of the labels of a group."""
+    """Return a function that reduces a group's labels to what these groups' rules distinguish."""
     values: dict[str, set[str]] = {}
     compared: set[str] = set()
     for group in groups:

@@ -1,4 +1,4 @@
-"""Reasons against a placement, in the words of somebody who wrote the manifests."""
+"""Formatting of the reasons for infeasibility, in terms of the user's manifests."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from wavetank.model.api.quantity import format_amount
 
 
 def format_demand(group: PodGroup) -> str:
-    """``3 pods of Deployment web, requesting cpu 40 each, must be placed``."""
-    asked = ", ".join(
+    """Format a demand as ``3 pods of Deployment web, requesting cpu 40 each, must be placed``."""
+    requests = ", ".join(
         f"{name} {format_amount(name, amount)}"
         for name, amount in group.requests.items()
         if name != "pods"
     )
     each = " each" if group.count > 1 else ""
-    requesting = f", requesting {asked}{each}," if asked else ""
+    requesting = f", requesting {requests}{each}," if requests else ""
     return f"{format_count(group.count, 'pod')} of {group.name}{requesting} must be placed"
 
 
 def format_capacity(resource: str, free: Sequence[int]) -> str:
-    """``free cpu: 12 in all on 3 nodes, at most 4 on one``."""
+    """Format a capacity as ``free cpu: 12 in all on 3 nodes, at most 4 on one``."""
     total, most = sum(free), max(free, default=0)
     in_all = format_amount(resource, total)
     return (
@@ -33,14 +33,14 @@ def format_capacity(resource: str, free: Sequence[int]) -> str:
 
 
 def format_names(names: Sequence[str], more: str = "more") -> str:
-    """Up to four by name, else three and how many more."""
+    """List up to four names, or the first three and the number of others."""
     if len(names) > 4:
         return f"{', '.join(names[:3])} and {len(names) - 3:,} {more}"
     return ", ".join(names)
 
 
 def format_node_names(problem: PlacementProblem, nodes: Collection[int]) -> str:
-    """The nodes in words: up to four by name."""
+    """Format a set of nodes, naming up to four."""
     if len(nodes) == len(problem.nodes) > 1:
         return f"any of the {len(nodes):,} nodes"
     first = [problem.nodes[n].name for n in islice(nodes, 4)]

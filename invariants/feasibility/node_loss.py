@@ -1,8 +1,8 @@
-"""Is there a placement after any k nodes are lost, or all nodes of any one zone?
+"""Node loss feasibility: checks for a placement after losing any k nodes or any one zone.
 
-Pods on the other nodes stay where they are. Three things keep the cases few and cheap: nodes that
-nothing tells apart are lost in one way only; pods with more places than any loss can take away are
-not looked at again; and for the rest first fit is tried before the problem is solved anew.
+Pods on the surviving nodes do not move. Three optimisations keep the cases few and cheap.
+Equivalent nodes are treated as interchangeable. Pods with more candidate nodes than any loss can
+remove are skipped. For the rest, first fit is tried before the full solver.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ from wavetank.invariants.feasibility.transforms import (
 from wavetank.invariants.plurals import format_count
 
 NodeLoss = tuple[str, tuple[str, ...], int]
-"""What is lost in words, its nodes, and for how many cases it stands."""
+"""A description of the loss, the lost nodes, and the number of equivalent cases it represents."""
 
 
 def check_node_loss(
@@ -61,11 +61,12 @@ def check_node_loss(
     not_ready: bool = False,
     preempt: bool = False,
 ) -> ScenarioResult:
-    """The first loss after which there is no placement, or that there is none such.
+    """Return the first loss that leaves no placement, or a feasible result if there is none.
 
-    ``lose``: so many nodes, whichever; or a label, for all nodes with any one value of it.
-    ``left``: 20 seconds unless given. ``not_ready``: see :func:`without_nodes`. ``preempt``: the
-    pods may push out others, as in :func:`check_with_preemption`.
+    - ``lose``: a number of nodes, or a label key, to lose all nodes with any one value of it.
+    - ``left``: the deadline, 20 seconds by default.
+    - ``not_ready``: see :func:`without_nodes`.
+    - ``preempt``: allow preemption, as in :func:`check_with_preemption`.
     """
     left = left or start_deadline(20)
     done, open_case = 0, None
@@ -85,22 +86,24 @@ def check_node_loss(
         if repair is not None and repair.is_never_needed:
             return ScenarioResult(Feasible(by="spare places"), when, cases=cases)
         losses = zones if isinstance(lose, str) else _node_set_losses(problem, lose, left)
-        for words, names, alike in losses:
+        for description, names, weight in losses:
             check_deadline(left)
             if repair is None or not repair.works(names):
-                rest = without_nodes(problem, names, not_ready=not_ready)
-                its = left if done + alike == cases else share_of_deadline(left, 0.6)
+                remaining = without_nodes(problem, names, not_ready=not_ready)
+                case_deadline = left if done + weight == cases else share_of_deadline(left, 0.6)
                 answer = (
-                    check_with_preemption(rest, its).answer
+                    check_with_preemption(remaining, case_deadline).answer
                     if preempt
-                    else decide_feasibility(rest, left=its)
+                    else decide_feasibility(remaining, left=case_deadline)
                 )
                 if isinstance(answer, Infeasible):
-                    return ScenarioResult(answer, f"after losing {words}", names, done)
+                    return ScenarioResult(answer, f"after losing {description}", names, done)
                 if isinstance(answer, Undecided):
-                    open_case = open_case or ScenarioResult(answer, f"after losing {words}", names)
+                    open_case = open_case or ScenarioResult(
+                        answer, f"after losing {description}", names
+                    )
                     continue
-            done += alike
+            done += weight
     except OutOfTime:
         open_case = open_case or ScenarioResult(Undecided(TIMEOUT_REASON), when)
     return evolve(open_case or ScenarioResult(Feasible(), when), cases=done)
@@ -118,17 +121,18 @@ def _domain_losses(problem: PlacementProblem, key: str) -> list[NodeLoss]:
 
 
 def _node_set_losses(problem: PlacementProblem, size: int, left: TimeLeft) -> Iterator[NodeLoss]:
-    """Each way to lose so many nodes, but for those that are alike; the largest nodes first.
+    """Yield each set of ``size`` nodes up to equivalence, largest nodes first.
 
-    Every node has its turn early, before all sets with the first one are gone through.
+    With many node classes, a first pass covers every node once, so that no node waits for all sets
+    that contain the first one.
     """
-    same = _build_node_signature(problem)
+    signature = _build_node_signature(problem)
     alike: dict[Hashable, list[str]] = defaultdict(list)
     for room in sorted(
         problem.nodes, key=lambda r: (-r.node.status.allocatable.get("cpu", 0), -len(r.running))
     ):
         check_deadline(left)
-        alike[same(room)].append(room.name)
+        alike[signature(room)].append(room.name)
     classes = list(alike.values())
     names = [name for own in classes for name in own]
     of = [number for number, own in enumerate(classes) for _ in own]
@@ -145,7 +149,7 @@ def _node_set_losses(problem: PlacementProblem, size: int, left: TimeLeft) -> It
             lost,
             prod(comb(len(classes[c]), n) for c, n in taken),
         )
-        # The last one that can goes on to the next class, and those after it follow it closely.
+        # Advance the last position that can move to the next class. The later positions follow it.
         while chosen and ends[of[chosen[-1]]] + size - len(chosen) >= len(names):
             chosen.pop()
         if not chosen:
@@ -155,7 +159,9 @@ def _node_set_losses(problem: PlacementProblem, size: int, left: TimeLeft) -> It
 
 
 def _build_node_signature(problem: PlacementProblem) -> Callable[[NodeCapacity], Hashable]:
-    """All that any pod's rules can see of a node: two that agree in it can change places."""
+    """Return a function that gives a node's signature. Nodes with equal ones are
+    interchangeable.
+    """
     named: dict[str, set[str]] = defaultdict(set)
     keys: set[str] = set()
     compared: set[str] = set()
@@ -192,9 +198,9 @@ def _build_node_signature(problem: PlacementProblem) -> Callable[[NodeCapacity],
 
 
 class _FirstFitRepair:
-    """One placement, mended by first fit after each loss and then put back as it was.
+    """A base placement that is repaired by first fit after each loss, and then restored.
 
-    Waiting pods for which the order matters are not part of it: they come after each loss.
+    It excludes pending pods whose placement depends on order. They are placed after each loss.
     """
 
     @classmethod
@@ -250,10 +256,10 @@ class _FirstFitRepair:
         self.is_never_needed = len(self.safe) == len(groups)
 
     def _has_places(self, group: PodGroup, spare: int) -> bool:
-        """Whether ``spare`` nodes let such a pod in, in each domain that it is spread over.
+        """Return whether ``spare`` nodes accept a pod of the group, in each of its spread domains.
 
-        A node that is lost and a pod that is moved each spoil one of them at most, and the emptiest
-        domain always takes a pod: so it finds a place whatever came before.
+        Each lost node and each moved pod rules out at most one of them, and the emptiest domain
+        always accepts a pod. The pod therefore fits after any loss.
         """
         check_deadline(self.left)
         pods = self.placing.pods(group)
@@ -274,7 +280,7 @@ class _FirstFitRepair:
         return True
 
     def works(self, names: Sequence[str]) -> bool:
-        """Whether first fit finds a place for each pod when these nodes are lost."""
+        """Return whether first fit can place every pod after these nodes are lost."""
         placing = self.placing
         steps = [step for name in names for step in self.on[name]]
         waiting = [(step.group, -step.count) for step in steps if needs_rescheduling(step.group)]
@@ -293,7 +299,7 @@ class _FirstFitRepair:
         return works
 
     def _place(self, group: PodGroup, steps: list[PlacementStep]) -> bool:
-        """On the next node that lets it in, from where the last such pod went."""
+        """Place one pod on the next node that accepts it, starting from the group's last node."""
         check_deadline(self.left)
         first = self.at.get(group, len(self.at) % len(self.names))
         for at in chain(range(first, len(self.names)), range(first)):

@@ -1,7 +1,8 @@
-"""Pods that come and go one at a time, and the search for an order that gets to the end.
+"""Search for an order of pod placements and removals that reaches a goal.
 
-Drains, rollouts and preemption differ in who may leave when; all are searched alike, on the
-checker. A placement that is known is tried first, so that most searches never turn back.
+Drains, rollouts and preemption differ only in which pods may be removed when, so they share this
+search, which runs on the placement checker. A known placement is tried first, so most searches
+never backtrack.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ Move = tuple[PlacementStep, ...]
 
 
 class OrderSearch:
-    """A search. ``waiting``: pods to be placed, by group. ``hints``: steps to be tried first."""
+    """A backtracking search over placements and removals.
+
+    ``waiting`` counts the pending pods by group. ``hints`` are the steps to try first.
+    """
 
     def __init__(
         self,
@@ -47,27 +51,27 @@ class OrderSearch:
         self.stuck: tuple[tuple[PlacementStep, ...], PodGroup] | None = None
 
     def moves(self) -> Iterator[Move]:
-        """What may happen next; here, that a waiting pod comes."""
+        """Yield the possible next moves. By default, each places one pending pod."""
         for group in list(self.waiting):
             yield from self.arrivals(group)
 
     def note(self, step: PlacementStep, sign: int) -> None:
-        """The step is taken (1) or taken back (-1)."""
+        """Update the search state when a step is applied (``sign`` 1) or reverted (-1)."""
         if step.count > 0:
             self.wait(step.group, -sign)
 
     def is_done(self) -> bool:
-        """Whether the end is reached."""
+        """Return whether the goal is reached."""
         return not self.waiting
 
     def wait(self, group: PodGroup, pods: int) -> None:
-        """So many more pods of the group wait."""
+        """Add ``pods`` to the group's number of pending pods."""
         self.waiting[group] += pods
         if not self.waiting[group]:
             del self.waiting[group]
 
     def nodes_for(self, group: PodGroup) -> Iterator[str]:
-        """All nodes: those of the hints, then from where the last pod went."""
+        """Yield all nodes: the hinted ones first, then the rest from the last node tried."""
         check_deadline(self.left)
         hints, first = self._hints_of(group), self.at
         yield from (name for name, pods in hints.items() if pods > 0)
@@ -77,7 +81,7 @@ class OrderSearch:
                 yield self.names[at]
 
     def arrivals(self, group: PodGroup, nodes: Iterable[str] | None = None) -> Iterator[Move]:
-        """A pod of the group on each node that lets it in now."""
+        """Yield a move for each node that currently accepts a pod of the group."""
         for name in self.nodes_for(group) if nodes is None else nodes:
             if self.placing.objection(group, name) is None:
                 yield (PlacementStep(group, name),)
@@ -85,15 +89,17 @@ class OrderSearch:
             self.stuck = tuple(self.path), group
 
     def search(self) -> tuple[PlacementStep, ...] | None:
-        """Steps to the end, None where there are none. Raises ``OutOfTime``.
+        """Return steps that reach the goal, or None if there are none.
 
-        The checker is left as it was found.
+        The placement checker is restored afterwards. Raises ``OutOfTime`` at the deadline.
         """
         found = find_order(self._made, self.is_done, self.left)
         return None if found is None else tuple(chain(*found))
 
     def dead_end(self, rule: str, left: TimeLeft) -> Infeasible:
-        """Why the order that came furthest goes no further; ``rule``: who may leave when."""
+        """Explain why the longest order found is stuck. ``rule`` describes the limit on
+        removals.
+        """
         assert self.stuck is not None
         steps, group = self.stuck
         answer = decide_feasibility(

@@ -1,8 +1,8 @@
-"""The independent checker: is each pod let in when it comes? Plain Python, no solver.
+"""Independent placement checker: verifies each pod as it is placed, without a solver.
 
-It asks of each pod what the scheduler's filters would ask, and of those already there whether they
-stand it. It knows nothing of the numbers that the deciders work on. Counts are kept as pods come
-and go, so that a question costs the same among ten pods as among 150,000.
+It applies the scheduler's filters to each new pod, including the anti-affinity of pods already
+placed. It does not use the numeric encoding of the deciders. Counts are updated incrementally, so a
+check costs the same with ten pods as with 150,000.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from wavetank.model.api.selectors import LabelSelector
 
 
 def _add_count(counts: dict[Any, int], key: Hashable, count: int) -> None:
-    """What comes to 0 is taken out."""
+    """Add ``count`` to ``counts[key]``, and delete the key if the sum is zero."""
     counts[key] = now = counts.get(key, 0) + count
     if not now:
         del counts[key]
@@ -46,7 +46,12 @@ def _add_count(counts: dict[Any, int], key: Hashable, count: int) -> None:
 
 @define(eq=False)
 class TopologyDomains:
-    """The value of the label ``key`` ``of`` each node that counts; how many ``nodes`` have each."""
+    """The domains of one topology key.
+
+    - ``key``: the node label.
+    - ``of``: the label's value for each eligible node.
+    - ``nodes``: the number of nodes with each value.
+    """
 
     key: str
     of: Mapping[str, str]
@@ -55,9 +60,12 @@ class TopologyDomains:
 
 @define(eq=False)
 class DomainCounter:
-    """By domain: the ``number`` of pods that a rule ``counts``, and of pods that ``repel`` them.
+    """Pod counts per topology domain for one constraint.
 
-    ``levels``: how many domains have each number above 0.
+    - ``counts``: whether a group's pods match the constraint.
+    - ``number``: the number of matching pods in each domain.
+    - ``repel``: the number of pods in each domain that have anti-affinity to matching pods.
+    - ``levels``: for each positive count, the number of domains that have it.
     """
 
     domains: TopologyDomains
@@ -67,7 +75,7 @@ class DomainCounter:
     levels: dict[int, int] = field(factory=dict)
 
     def add(self, node: str, count: int) -> None:
-        """So many more pods that count are on the node."""
+        """Add ``count`` matching pods on the node."""
         value = self.domains.of.get(node)
         if value is not None:
             before = self.number.get(value, 0)
@@ -78,14 +86,20 @@ class DomainCounter:
                 _add_count(self.levels, before + count, 1)
 
     def least(self, min_domains: int | None) -> int:
-        """The number in the emptiest domain; 0 while there are too few domains."""
+        """Return the smallest count of any domain, or 0 if there are fewer than ``min_domains``."""
         is_full = len(self.number) == len(self.domains.nodes) >= (min_domains or 1)
         return min(self.levels) if is_full else 0
 
 
 @define(eq=False)
 class GroupState:
-    """The pods of a ``group``: ``where`` they are, who counts them, and their own rules."""
+    """The placed pods of one ``group``.
+
+    - ``where``: the number of pods on each node.
+    - ``counted_by``: the counters whose constraint these pods match.
+    - ``apart``, ``near``, ``spread``: the counters for the group's own anti-affinity, affinity and
+      topology spread constraints.
+    """
 
     group: PodGroup
     where: dict[str, int] = field(factory=dict)
@@ -96,7 +110,10 @@ class GroupState:
 
 
 class PlacementChecker:
-    """Nodes to which pods come, and from which they go. Raises ``OutOfTime`` when it is made."""
+    """A mutable cluster in which pods are checked, placed and removed.
+
+    The constructor raises ``OutOfTime`` at the deadline.
+    """
 
     def __init__(self, problem: PlacementProblem, left: TimeLeft = no_deadline) -> None:
         self.problem = problem
@@ -119,7 +136,7 @@ class PlacementChecker:
                 self._count(self.pods(pod.group), name, 1)
 
     def pods(self, group: PodGroup) -> GroupState:
-        """What is known of the pods of a group."""
+        """Return the state of a group's pods, creating it on first use."""
         found = self._pods.get(group)
         if found is None:
             found = self._pods[group] = GroupState(group)
@@ -133,13 +150,13 @@ class PlacementChecker:
         return found
 
     def selected(self, selector: LabelSelector | None) -> list[GroupState]:
-        """The pods that the selector may select, and few others."""
+        """Return a small superset of the groups that the selector matches."""
         return [pods for label in index_labels(selector) for pods in self._pods_with[label]]
 
     def _of_terms(
         self, terms: tuple[PodAffinityTerm, ...], term: PodAffinityTerm, space: str
     ) -> DomainCounter:
-        """The pods that all of the terms are about, in the domains of one of them."""
+        """Return the counter of pods that match all ``terms``, over the domains of ``term``."""
         return self._tally(
             (terms, space),
             self._over(term.topology_key, None, lambda room: True),
@@ -149,11 +166,11 @@ class PlacementChecker:
 
     def _of_spread(self, spread: TopologySpreadConstraint, group: PodGroup) -> DomainCounter:
         spec, keys = group.spec, tuple(each.topology_key for each in self.problem.spreads(group))
-        wanted = spread.node_affinity_policy == "Honor" and (
+        affinity_key = spread.node_affinity_policy == "Honor" and (
             spec.node_selector,
             node_terms_of(spec),
         )
-        stood = spread.node_taints_policy == "Honor" and spec.tolerations
+        tolerations_key = spread.node_taints_policy == "Honor" and spec.tolerations
 
         def has_a_say(room: NodeCapacity) -> bool:
             keyed = all(topology_domain(room.node, key) is not None for key in keys)
@@ -161,7 +178,7 @@ class PlacementChecker:
 
         return self._tally(
             (spread, group.namespace, tuple(map(group.labels.get, spread.match_label_keys))),
-            self._over(spread.topology_key, (keys, wanted, stood), has_a_say),
+            self._over(spread.topology_key, (keys, affinity_key, tolerations_key), has_a_say),
             spread.label_selector,
             lambda it: (
                 not it.stopping and counts_for_spread(spread, it.namespace, it.labels, group)
@@ -169,28 +186,28 @@ class PlacementChecker:
         )
 
     def _over(
-        self, key: str, same: Hashable, counts: Callable[[NodeCapacity], bool]
+        self, key: str, cache_key: Hashable, counts: Callable[[NodeCapacity], bool]
     ) -> TopologyDomains:
-        if (key, same) not in self._domains:
+        if (key, cache_key) not in self._domains:
             of = {
                 name: value
                 for name, room in self.rooms.items()
                 if (value := topology_domain(room.node, key)) is not None and counts(room)
             }
             nodes = Counter(value for name, value in of.items() if name not in self.gone)
-            self._domains[key, same] = TopologyDomains(key, of, nodes)
-        return self._domains[key, same]
+            self._domains[key, cache_key] = TopologyDomains(key, of, nodes)
+        return self._domains[key, cache_key]
 
     def _tally(
         self,
-        same: Hashable,
+        cache_key: Hashable,
         domains: TopologyDomains,
         selector: LabelSelector | None,
         counts: Callable[[PodGroup], bool],
     ) -> DomainCounter:
-        found = self._tallies.get((same, domains))
+        found = self._tallies.get((cache_key, domains))
         if found is None:
-            found = self._tallies[same, domains] = DomainCounter(domains, counts)
+            found = self._tallies[cache_key, domains] = DomainCounter(domains, counts)
             for label in index_labels(selector):
                 self._tallies_of[label].append(found)
                 for pods in self._pods_with[label]:
@@ -203,11 +220,11 @@ class PlacementChecker:
     # -- the filters ------------------------------------------------------------------------------
 
     def objection(self, group: PodGroup, name: str) -> str | None:
-        """Why one more pod of the group may not go to the node; None when it may."""
+        """Return why one more pod of the group cannot be placed on the node, or None if it can."""
         return self.objection_of_node(group, name) or self._of_spreads(self.pods(group), name)
 
     def objection_of_node(self, group: PodGroup, name: str, count: int = 1) -> str | None:
-        """The same for all but topology spread; of resources for ``count`` pods."""
+        """Like :meth:`objection`, without topology spread and with resources for ``count`` pods."""
         room = self.rooms.get(name)
         if room is None or name in self.gone:
             return f"there is no node {name}"
@@ -258,21 +275,26 @@ class PlacementChecker:
                 return f"claim {claim.key} {claim.refusal}"
             if claim.one_pod and claim in self._users:
                 return f"claim {claim.key} is for one pod, and another has it"
-            ways = (claim.reach, *(each.reach for each in self._bound.get((claim, ""), ())))
-            if not all(matches_volume_affinity(each, room.node) for each in ways):
+            reach_terms = (claim.reach, *(each.reach for each in self._bound.get((claim, ""), ())))
+            if not all(matches_volume_affinity(each, room.node) for each in reach_terms):
                 return f"{room.name} cannot have the volume of claim {claim.key}"
         for claim, volume in self._choose(group, room):
             if volume is None:
                 return f"{room.name} has no free volume for claim {claim.key}"
-        for driver, most in room.attachable.items():
-            there = self._attached[room.name, driver]
-            more = sum(c.driver == driver and (c.each or c not in there) for c in group.claims)
-            if more and more + sum(n if c.each else 1 for c, n in there.items()) > most:
+        for driver, limit in room.attachable.items():
+            attached = self._attached[room.name, driver]
+            additional = sum(
+                c.driver == driver and (c.each or c not in attached) for c in group.claims
+            )
+            if (
+                additional
+                and additional + sum(n if c.each else 1 for c, n in attached.items()) > limit
+            ):
                 return f"{room.name} can attach no more volumes of {driver}"
         return None
 
     def _choose(self, group: PodGroup, room: NodeCapacity) -> Iterator[tuple[Claim, Volume | None]]:
-        """For each claim that still needs one, the smallest volume that is left for the node."""
+        """For each unbound claim, yield the smallest free volume that the node can use, or None."""
         chosen: list[Volume | None] = []
         for claim in sorted(group.claims, key=lambda claim: len(claim.choices or ())):
             if claim.choices is not None and (claim.each or claim not in self._users):
@@ -282,10 +304,12 @@ class PlacementChecker:
                 )
                 yield claim, chosen[-1]
 
-    # -- coming and going -------------------------------------------------------------------------
+    # -- placing and removing pods ----------------------------------------------------------------
 
     def place(self, group: PodGroup, name: str, count: int = 1) -> None:
-        """Pods of the group come to the node, unasked; below 0 they leave it."""
+        """Place ``count`` pods of the group on the node unchecked. A negative count removes
+        pods.
+        """
         free = self.free[name]
         for resource, amount in group.requests.items():
             free[resource] = free.get(resource, 0) - amount * count
@@ -315,16 +339,18 @@ class PlacementChecker:
             _add_count(self._attached[name, claim.driver], claim, count)
 
     def set_gone(self, name: str, is_gone: bool) -> None:
-        """A node without pods is taken out of the cluster, or put back."""
+        """Remove an empty node from the cluster, or restore it."""
         (self.gone.add if is_gone else self.gone.remove)(name)
         for domains in self._domains.values():
             if name in domains.of:
                 _add_count(domains.nodes, domains.of[name], -1 if is_gone else 1)
 
     def take(self, steps: Iterable[PlacementStep], left: TimeLeft = no_deadline) -> str | None:
-        """Takes the steps up to the first that is refused, and says why. Raises ``OutOfTime``.
+        """Apply the steps until one is rejected, and return the reason, or None if all are
+        accepted.
 
-        Pods without a rule of their own come to a node all at once: a million cost as one does.
+        Pods without anti-affinity, spread constraints, host ports or claims are placed on a node in
+        one batch, so a million cost the same as one. Raises ``OutOfTime`` at the deadline.
         """
         for step in steps:
             check_deadline(left)
@@ -334,15 +360,15 @@ class PlacementChecker:
                     return f"no pod of {group.name} is on {name}"
                 self.place(group, name, step.count)
                 continue
-            ruled = pods.apart or pods.spread or group.ports or group.claims
-            for count in (1,) * step.count if ruled else (step.count,):
-                wrong = self.objection_of_node(group, name, count) or self._of_spreads(pods, name)
-                if wrong is not None:
-                    return wrong
+            is_constrained = pods.apart or pods.spread or group.ports or group.claims
+            for count in (1,) * step.count if is_constrained else (step.count,):
+                reason = self.objection_of_node(group, name, count) or self._of_spreads(pods, name)
+                if reason is not None:
+                    return reason
                 self.place(group, name, count)
         return None
 
     def undo(self, steps: Sequence[PlacementStep]) -> None:
-        """Takes back the steps that were taken last."""
+        """Revert ``steps``, which must be the most recently applied ones."""
         for step in reversed(steps):
             self.place(step.group, step.node, -step.count)

@@ -1,8 +1,8 @@
-"""Is there a placement when pods may push out pods of lower priority?
+"""Feasibility with preemption: pending pods may evict pods of lower priority.
 
-Source: Kubernetes documentation (Pod Priority and Preemption). Pods come by priority, the highest
-first. One that a node does not let in may have victims there: all pods of lower priority are taken
-off, and as many as can be are put back, the most important first. Victims are not placed again.
+Source: Kubernetes documentation (Pod Priority and Preemption). Pods are placed in descending order
+of priority. To choose victims on a node that rejects a pod, all lower-priority pods are removed,
+and as many as possible are reprieved, highest priority first. Victims are not rescheduled.
 """
 
 from __future__ import annotations
@@ -48,9 +48,10 @@ PREEMPTION_RULE = (
 def check_with_preemption(
     problem: PlacementProblem, left: TimeLeft | None = None
 ) -> ScenarioResult:
-    """Steps that place all pods, with their victims, or why there are none.
+    """Return steps that place all pods and remove their victims, or the reasons why there are none.
 
-    Nobody is pushed out where all are found to fit as it is. ``left``: 20 seconds unless given.
+    No pod is preempted if a placement is found without preemption. The deadline ``left`` defaults
+    to 20 seconds.
     """
     try:
         answer = _decide_preemption(problem, left or start_deadline(20))
@@ -60,7 +61,7 @@ def check_with_preemption(
 
 
 def possible_victims(problem: PlacementProblem, groups: Sequence[PodGroup]) -> list[PlacementStep]:
-    """The running pods that one of these groups outranks."""
+    """Return removal steps for the running pods that any of these groups can preempt."""
     rank = max(map(_preemption_threshold, groups), default=-inf)
     rooms = problem.nodes
     return [
@@ -69,40 +70,46 @@ def possible_victims(problem: PlacementProblem, groups: Sequence[PodGroup]) -> l
 
 
 def _preemption_threshold(group: PodGroup) -> float:
-    """Pods of a priority below this may have to go for it."""
+    """Return the priority below which the group can preempt pods."""
     return -inf if group.spec.rest.get("preemptionPolicy") == "Never" else group.spec.priority
 
 
 def _decide_preemption(problem: PlacementProblem, left: TimeLeft) -> FeasibilityResult:
     victims = possible_victims(problem, problem.groups)
-    plain = decide_feasibility(
+    unpreempted = decide_feasibility(
         problem, left=share_of_deadline(left, 0.25) if victims else left, explain=not victims
     )
-    if isinstance(plain, Feasible) or not victims:
-        return plain
+    if isinstance(unpreempted, Feasible) or not victims:
+        return unpreempted
     helpers = list(dict.fromkeys(step.group for step in victims))
     emptied = apply_steps(
         problem, victims, (relax_dependent_constraints(group, helpers) for group in problem.groups)
     )
-    most = decide_feasibility(emptied, left=share_of_deadline(left, 0.4))
-    if isinstance(most, Infeasible):
+    relaxed = decide_feasibility(emptied, left=share_of_deadline(left, 0.4))
+    if isinstance(relaxed, Infeasible):
         gone = f"even without the {format_count(len(victims), 'pod')} of lower priority"
-        return evolve(most, summary=", ".join(filter(None, (most.summary, gone))))
+        return evolve(relaxed, summary=", ".join(filter(None, (relaxed.summary, gone))))
     found: FeasibilityResult = Undecided(TIMEOUT_REASON)
     with suppress(OutOfTime):
         found = _place_by_priority(problem, share_of_deadline(left, 0.6))
     if isinstance(found, Feasible):
         return found
     with suppress(OutOfTime):
-        course = _PreemptionSearch(problem, most.steps if isinstance(most, Feasible) else (), left)
+        course = _PreemptionSearch(
+            problem, relaxed.steps if isinstance(relaxed, Feasible) else (), left
+        )
         if (steps := course.search()) is not None:
             return Feasible(steps=steps, by="search")
-        return course.dead_end(PREEMPTION_RULE, left) if isinstance(plain, Infeasible) else plain
+        return (
+            course.dead_end(PREEMPTION_RULE, left)
+            if isinstance(unpreempted, Infeasible)
+            else unpreempted
+        )
     return found
 
 
 def _place_by_priority(problem: PlacementProblem, left: TimeLeft) -> Feasible | Undecided:
-    """Each priority by itself, with victims of as low a priority as will do."""
+    """Place one priority level at a time, with victims of the lowest priority that suffices."""
     steps: tuple[PlacementStep, ...] = ()
     for level in sorted({group.spec.priority for group in problem.groups}, reverse=True):
         now = apply_steps(problem, steps, (g for g in problem.groups if g.spec.priority == level))
@@ -138,7 +145,9 @@ class _PreemptionSearch(OrderSearch):
         self.gone: set[PlacementStep] = set()
 
     def moves(self) -> Iterator[Move]:
-        """The highest priority that can come at all; who finds no node lets others go first."""
+        """Yield moves for the highest priority that can be placed, skipping pods that fit
+        nowhere.
+        """
         level = None
         for group in sorted(self.waiting, key=lambda group: -group.spec.priority):
             if level is not None and group.spec.priority < level:
@@ -151,13 +160,13 @@ class _PreemptionSearch(OrderSearch):
             yield from self.arrivals(group, ())
 
     def _victims(self, group: PodGroup, name: str) -> list[PlacementStep] | None:
-        """Who has to leave the node for the pod; None where that does not help."""
+        """Return the victims that make room for the pod on the node, or None if none would help."""
         placing, rank = self.placing, _preemption_threshold(group)
         if placing.objection(group, name) is None:
             return []
-        there = (removal_step(pod, name) for pod in placing.rooms[name].running)
+        removals = (removal_step(pod, name) for pod in placing.rooms[name].running)
         lower = [
-            step for step in there if step.group.spec.priority < rank and step not in self.gone
+            step for step in removals if step.group.spec.priority < rank and step not in self.gone
         ]
         placing.take(lower)
         if placing.objection(group, name) is not None:

@@ -1,8 +1,7 @@
-"""The placement problem: groups of equal pods, nodes with what is left of them.
+"""The placement problem: groups of identical pods, and nodes with their free capacity.
 
-Rules of this file: no solver. Pods that are alike in all that placement looks at form one group.
-What runs already is part of the nodes: it takes resources and host ports, and keeps others away by
-anti-affinity.
+This module uses no solver. Pods that are identical for scheduling form one group. Running pods are
+part of their nodes: they use resources and host ports, and repel other pods by anti-affinity.
 """
 
 from __future__ import annotations
@@ -29,18 +28,19 @@ HOSTNAME_LABEL = "kubernetes.io/hostname"
 CORDON_TAINT = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
 
 MAX_PLACED_PODS = 10_000_000
-"""So many pods are placed at most; counting refutes any number of them."""
+"""Maximum number of pods to place. The counting decider can refute larger problems."""
 
 Label = tuple[str, str]
 
 
 @frozen(cache_hash=True)
 class PodGroup:
-    """So many equal pods, known to the user as ``name`` (``Deployment web``, ``Pod db``).
+    """``count`` identical pods, shown to the user as ``name`` (``Deployment web``, ``Pod db``).
 
-    ``claims``: what the volumes of ``spec`` ask of a node. ``tied``: they end with their node, as
-    those of a DaemonSet do. ``stopping``: they are being deleted; they hold their room, count for
-    no spread, and need no other place.
+    - ``claims``: the node requirements of the volumes in ``spec``.
+    - ``tied``: the pods end with their node, as DaemonSet pods do.
+    - ``stopping``: the pods are terminating. They still use capacity, but do not count for topology
+      spread and are not rescheduled.
     """
 
     name: str
@@ -54,36 +54,36 @@ class PodGroup:
 
     @cached_property
     def requests(self) -> Mapping[str, int]:
-        """What each of the pods asks for, by resource; none of it is 0."""
+        """The non-zero resource requests of one pod."""
         return {name: amount for name, amount in requests_of(self.spec).items() if amount}
 
     @cached_property
     def ports(self) -> tuple[HostPort, ...]:
-        """The ports of its node that each of the pods takes."""
+        """The host ports of one pod."""
         return host_ports_of(self.spec)
 
 
 @frozen(order=True)
 class HostPort:
-    """A port on a node's own addresses. ``ip`` "": on all of them."""
+    """A host port. An empty ``ip`` means all addresses of the node."""
 
     port: int
     protocol: str = "TCP"
     ip: str = ""
 
     def clashes(self, other: HostPort) -> bool:
-        """Whether the two cannot be on one node."""
+        """Return whether the two ports conflict on one node."""
         same = (self.port, self.protocol) == (other.port, other.protocol)
         return same and ("" in (self.ip, other.ip) or self.ip == other.ip)
 
     def sentence(self) -> str:
-        """``443/TCP``."""
+        """Format the port as ``443/TCP``."""
         return f"{self.port}/{self.protocol}"
 
 
 @frozen
 class RunningPod:
-    """A pod that is bound already: its ``name``, and the ``group`` of those like it."""
+    """A pod that is already bound, with its ``name`` and its ``group``."""
 
     name: str
     group: PodGroup
@@ -91,9 +91,9 @@ class RunningPod:
 
 @frozen
 class NodeCapacity:
-    """A node: what is free of each resource, and which pods run on it.
+    """A node with its ``free`` resources and its ``running`` pods.
 
-    ``attachable``: how many volumes it can have in all, by CSI driver; of other drivers any number.
+    ``attachable`` holds its total volume limit by CSI driver. Other drivers are unlimited.
     """
 
     node: Node
@@ -109,11 +109,11 @@ class NodeCapacity:
 
 @frozen
 class PlacementProblem:
-    """Place all the groups on the nodes.
+    """The problem of placing all ``groups`` on the ``nodes``.
 
-    ``whole``: every rule of a real scheduler counts. Without it only those that hold at any later
-    time too: host ports, topology spread and required affinity are asked when a pod is bound, and
-    a pod that is deleted later can undo the last two.
+    With ``whole``, all of the scheduler's filters apply. Otherwise host ports, topology spread and
+    required affinity are ignored, which leaves the rules that also hold at any later time. Those
+    three are checked when a pod is bound, and a later deletion can invalidate the last two.
     """
 
     groups: tuple[PodGroup, ...]
@@ -121,29 +121,28 @@ class PlacementProblem:
     whole: bool = False
 
     def terms(self, group: PodGroup) -> tuple[PodAffinityTerm, ...]:
-        """What a pod of the group must be near to."""
+        """Return the required pod affinity terms that apply to the group."""
         return affinity_of(group.spec) if self.whole else ()
 
     def spreads(self, group: PodGroup) -> tuple[TopologySpreadConstraint, ...]:
-        """How evenly the pods of the group must be spread."""
+        """Return the topology spread constraints that apply to the group."""
         return spreads_of(group.spec) if self.whole else ()
 
     def ports(self, group: PodGroup) -> tuple[HostPort, ...]:
-        """Which ports of its node a pod of the group takes."""
+        """Return the host ports that apply to the group."""
         return group.ports if self.whole else ()
 
     @property
     def pods(self) -> int:
-        """How many are to be placed."""
+        """The number of pods to place."""
         return sum(group.count for group in self.groups)
 
 
 def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
-    """What a pod asks for, by resource; each pod also takes one of ``pods``.
+    """Return a pod's effective resource requests, including one unit of ``pods``.
 
-    The containers together, with those init containers that keep running (sidecars); or, if that
-    is more, an init container with the sidecars before it. What is asked for the pod as a whole
-    stands instead. The overhead of its runtime comes on top.
+    The request is the sum over containers and sidecars or, if larger, that of any init container
+    plus the sidecars before it. Pod-level requests override this. The pod overhead is added.
     """
     running: dict[str, int] = {}
     for container in spec.containers:
@@ -151,12 +150,12 @@ def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
     sidecars: dict[str, int] = {}
     peak: dict[str, int] = {}
     for init in spec.init_containers:
-        asked = init.requests
+        init_requests = init.requests
         if init.restart_policy == "Always":
-            _add_resources(sidecars, asked)
-            asked = FrozenMap()
+            _add_resources(sidecars, init_requests)
+            init_requests = FrozenMap()
         together = dict(sidecars)
-        _add_resources(together, asked)
+        _add_resources(together, init_requests)
         peak = {name: max(peak.get(name, 0), together.get(name, 0)) for name in peak | together}
     _add_resources(running, sidecars)
     total = {name: max(running.get(name, 0), peak.get(name, 0)) for name in running | peak}
@@ -172,17 +171,17 @@ def _add_resources(total: dict[str, int], more: Mapping[str, int]) -> None:
 
 
 def anti_affinity_of(spec: PodSpec) -> tuple[PodAffinityTerm, ...]:
-    """The required anti-affinity terms of a pod."""
+    """Return the pod's required pod anti-affinity terms."""
     return () if spec.affinity is None else spec.affinity.pod_anti
 
 
 def affinity_of(spec: PodSpec) -> tuple[PodAffinityTerm, ...]:
-    """The required affinity terms of a pod."""
+    """Return the pod's required pod affinity terms."""
     return () if spec.affinity is None else spec.affinity.pod
 
 
 def spreads_of(spec: PodSpec) -> tuple[TopologySpreadConstraint, ...]:
-    """The topology spread constraints that a scheduler may not break."""
+    """Return the pod's ``DoNotSchedule`` topology spread constraints."""
     return tuple(
         each
         for each in spec.topology_spread_constraints
@@ -191,7 +190,7 @@ def spreads_of(spec: PodSpec) -> tuple[TopologySpreadConstraint, ...]:
 
 
 def host_ports_of(spec: PodSpec) -> tuple[HostPort, ...]:
-    """The ports of the node that a pod takes, each once: on its network all that are listed."""
+    """Return the pod's distinct host ports. With hostNetwork, every container port is one."""
     on_its_network = spec.rest.get("hostNetwork") is True
     sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
     found = {
@@ -206,17 +205,23 @@ def host_ports_of(spec: PodSpec) -> tuple[HostPort, ...]:
 def counts_for_spread(
     spread: TopologySpreadConstraint, namespace: str, labels: FrozenMap[str, str], own: PodGroup
 ) -> bool:
-    """Whether a pod like this counts for the spread of ``own``'s pods; none for no labels."""
+    """Return whether a pod with this namespace and labels counts for a spread constraint of
+    ``own``.
+
+    An empty selector counts no pods.
+    """
     if namespace != own.namespace or not selector_matches(spread.label_selector, labels):
         return False
     keys = [key for key in spread.match_label_keys if key in own.labels]
-    said = spread.label_selector
-    asks = said is not None and bool(keys or said.match_labels or said.match_expressions)
-    return asks and all(labels.get(key) == own.labels[key] for key in keys)
+    selector = spread.label_selector
+    is_non_empty = selector is not None and bool(
+        keys or selector.match_labels or selector.match_expressions
+    )
+    return is_non_empty and all(labels.get(key) == own.labels[key] for key in keys)
 
 
 def is_spread_node(spread: TopologySpreadConstraint, group: PodGroup, node: Node) -> bool:
-    """Whether the node is one of those that the pods are spread over."""
+    """Return whether the node is eligible for the group's topology spread constraint."""
     if topology_domain(node, spread.topology_key) is None:
         return False
     if spread.node_affinity_policy == "Honor" and not selector_allows(group, node):
@@ -228,15 +233,15 @@ def is_spread_node(spread: TopologySpreadConstraint, group: PodGroup, node: Node
 def term_matches(
     term: PodAffinityTerm, own: str, namespace: str, labels: FrozenMap[str, str]
 ) -> bool:
-    """Whether a term of a pod in namespace ``own`` is about a pod like this."""
+    """Return whether an affinity term of a pod in namespace ``own`` matches the given pod."""
     spaces = term.namespaces or (own,)
     return namespace in spaces and selector_matches(term.label_selector, labels)
 
 
 def index_labels(selector: LabelSelector | None) -> tuple[Label | None, ...]:
-    """Labels of which whatever is selected has exactly one; ``(None,)`` where there are none such.
+    """Return labels of which every matching pod has exactly one, or ``(None,)`` if there are none.
 
-    With an index by label, nobody has to hold each selector against each pod.
+    They are keys for an index by label, which avoids matching every selector against every pod.
     """
     if selector is None:
         return ()
@@ -249,31 +254,31 @@ def index_labels(selector: LabelSelector | None) -> tuple[Label | None, ...]:
 
 
 def taints_of(node: Node) -> tuple[Taint, ...]:
-    """Its taints, with that which stands for a cordon."""
+    """Return the node's taints, plus the unschedulable taint if it is cordoned."""
     return (CORDON_TAINT, *node.spec.taints) if node.spec.unschedulable else node.spec.taints
 
 
 def find_blocking_taint(group: PodGroup, node: Node) -> Taint | None:
-    """The first taint that keeps the group off the node."""
+    """Return the first taint that keeps the group off the node, or None."""
     if not node.spec.taints and not node.spec.unschedulable:
         return None
     return find_untolerated_taint(taints_of(node), group.spec.tolerations)
 
 
 def node_terms_of(spec: PodSpec) -> tuple[NodeSelectorTerm, ...] | None:
-    """The terms of a pod's required node affinity, None where it has none."""
+    """Return the pod's required node affinity terms, or None if it has none."""
     return None if spec.affinity is None else spec.affinity.node
 
 
 def selector_allows(group: PodGroup, node: Node) -> bool:
-    """Whether node selector and required node affinity let the group onto the node."""
+    """Return whether the node matches the group's nodeSelector and required node affinity."""
     required = node_terms_of(group.spec)
     meta = node.metadata
     return matches_node_affinity(group.spec.node_selector, required, meta.labels, meta.name)
 
 
 def topology_domain(node: Node, key: str) -> str | None:
-    """The node's value for a topology key; its name stands in for a missing hostname label."""
+    """Return the node's value for a topology key. A missing hostname label defaults to its name."""
     value: str | None = node.metadata.labels.get(key)
     if value is None and key == HOSTNAME_LABEL:
         return node.metadata.name
@@ -281,5 +286,5 @@ def topology_domain(node: Node, key: str) -> str | None:
 
 
 def format_object_name(kind: str, namespace: str, name: str) -> str:
-    """``Deployment web``; with its namespace where that is not ``default``."""
+    """Format a name as ``Deployment web``, with the namespace unless it is ``default``."""
     return f"{kind} {name}" if namespace in ("", "default") else f"{kind} {namespace}/{name}"

@@ -1,4 +1,4 @@
-"""The three answers: yes with a witness, no with reasons, undecided with what is known."""
+"""Feasibility results: feasible with a witness, infeasible with reasons, or undecided."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class PlacementStep:
-    """``count`` pods of the ``group`` come to the ``node``; at -1 the one called ``pod`` leaves."""
+    """The placement of ``count`` pods of ``group`` on ``node``.
+
+    If ``count`` is -1, the pod named ``pod`` is removed from the node instead.
+    """
 
     group: PodGroup
     node: str
@@ -20,10 +23,12 @@ class PlacementStep:
 
 @frozen
 class Feasible:
-    """All pods can be placed.
+    """A result in which all pods can be placed.
 
-    ``assignment``: (number of the group, node) -> pods; empty where pods leave too. ``steps``: the
-    order in which the checker has let each pod in. ``by``: the decider that found it.
+    - ``assignment``: the number of pods for each (group index, node); empty if pods are also
+      removed.
+    - ``steps``: the order in which the placement checker accepted the pods.
+    - ``by``: the decider that found the placement.
     """
 
     assignment: FrozenMap[tuple[int, str], int] = FrozenMap()
@@ -33,12 +38,14 @@ class Feasible:
 
 @frozen
 class Infeasible:
-    """They cannot.
+    """A result in which the pods cannot all be placed.
 
-    ``reasons``: together a contradiction. ``further``: sets of reasons about other pods, each a
-    contradiction of its own. ``minimal``: for each reason of each set a placement was found that
-    keeps all others of the set. ``summary``: the count that shows it, in a sentence, if one does.
-    ``stay_out``: so many pods at least have no place. ``by``: the decider that refuted it.
+    - ``reasons``: a set of constraints that cannot be satisfied together.
+    - ``further``: more such sets, independent of the first and about other pods.
+    - ``minimal``: whether every set is proved minimal: without any one reason, a placement exists.
+    - ``summary``: a one-sentence counting argument, if there is one.
+    - ``stay_out``: a lower bound on the number of pods that cannot be placed.
+    - ``by``: the decider that proved infeasibility.
     """
 
     reasons: tuple[str, ...]
@@ -51,7 +58,7 @@ class Infeasible:
 
 @frozen
 class Undecided:
-    """It could not be decided: ``why``. ``placed``: so many pods at least fit together."""
+    """A result without a verdict, for the reason ``why``. At least ``placed`` pods fit together."""
 
     why: str
     placed: int = 0
@@ -64,10 +71,12 @@ TIMEOUT_REASON = "the time limit was reached"
 
 @frozen
 class ScenarioResult:
-    """The answer to a question about many cases: losses, the states of a drain or of rollouts.
+    """The result of a check over many cases: node losses, or the states of a drain or rollout.
 
-    ``when``: the case that the ``answer`` is about, in words. ``nodes``: those that are gone or
-    drained in it. ``cases``: how many were found to have a placement.
+    - ``answer``: the verdict.
+    - ``when``: a description of the case that the verdict is about.
+    - ``nodes``: the nodes that are lost or drained in that case.
+    - ``cases``: the number of cases found to be feasible.
     """
 
     answer: FeasibilityResult

@@ -1,8 +1,8 @@
-"""Is there a way through a rolling update on which every state has a placement?
+"""Rollout feasibility: searches for a rolling update in which every state has a placement.
 
-It begins when all that waits is placed. A new pod may come while there are fewer than replicas plus
-``maxSurge``; an old one may go while more than replicas less ``maxUnavailable`` have a node. Each
-rollout is taken by itself.
+The rollout starts after all pending pods are placed. A new pod may be created while there are fewer
+than replicas + ``maxSurge`` pods. An old pod may be deleted while more than replicas -
+``maxUnavailable`` pods are scheduled. Each rollout is checked independently.
 """
 
 from __future__ import annotations
@@ -46,10 +46,12 @@ from wavetank.model.api.selectors import LabelSelector
 
 @frozen
 class Rollout:
-    """The pods that ``selector`` selects give way to those of ``new``, whose count is the replicas.
+    """A rolling update that replaces the pods matching ``selector`` with those of ``new``.
 
-    ``max_surge``, ``max_unavailable``: in pods. ``keeps``: what each new pod has of the one that it
-    replaces, one at a time: "claims" in a StatefulSet, "node" in a DaemonSet, else "".
+    - ``new``: the new pods. Its count is the number of replicas.
+    - ``max_surge``, ``max_unavailable``: absolute numbers of pods.
+    - ``keeps``: what each new pod inherits when pods are replaced one at a time: "claims" for a
+      StatefulSet, "node" for a DaemonSet, otherwise "".
     """
 
     name: str
@@ -60,12 +62,12 @@ class Rollout:
     keeps: str = ""
 
     def replaces(self, group: PodGroup) -> bool:
-        """Whether these are old pods of it."""
+        """Return whether the group consists of old pods of this rollout."""
         is_there = group.namespace == self.new.namespace and not group.stopping
         return is_there and selector_matches(self.selector, group.labels)
 
     def sentence(self) -> str:
-        """As a reason."""
+        """Format the rollout's limits as a reason for infeasibility."""
         return (
             f"{self.name} is rolled out with maxSurge {self.max_surge} and maxUnavailable "
             f"{self.max_unavailable}"
@@ -75,9 +77,10 @@ class Rollout:
 def check_rollouts(
     problem: PlacementProblem, rollouts: Sequence[Rollout], left: TimeLeft | None = None
 ) -> ScenarioResult:
-    """The first rollout that has no way to its end, or that each has; of a single one, its steps.
+    """Return the first rollout that cannot complete, or a feasible result if all can.
 
-    ``left``: 20 seconds unless given.
+    For a single rollout, the result includes its steps. The deadline ``left`` defaults to 20
+    seconds.
     """
     left = left or start_deadline(20)
     start = answer = decide_feasibility(problem, left=share_of_deadline(left, 0.7))
@@ -114,14 +117,14 @@ def check_rollouts(
 def _decide_rollout(
     problem: PlacementProblem, rollout: Rollout, left: TimeLeft
 ) -> FeasibilityResult:
-    """States that no way avoids are solved, to refute or to lead; then all ways are tried."""
+    """Solve the unavoidable states, for a refutation or for hints, and then search all orders."""
     hints: tuple[PlacementStep, ...] = ()
     try:
         check_deadline(left)
-        for words, state in () if rollout.keeps else _unavoidable_states(problem, rollout):
+        for description, state in () if rollout.keeps else _unavoidable_states(problem, rollout):
             answer = decide_feasibility(state, left=share_of_deadline(left, 0.4))
             if isinstance(answer, Infeasible):
-                return evolve(answer, reasons=(words, *answer.reasons))
+                return evolve(answer, reasons=(description, *answer.reasons))
             if isinstance(answer, Feasible):
                 hints = answer.steps
                 placed = [step for step in hints if step.group in problem.groups]
@@ -148,7 +151,9 @@ def _roll_out_greedily(
     hints: Sequence[PlacementStep],
     left: TimeLeft,
 ) -> tuple[PlacementStep, ...] | None:
-    """The straight way from this placement of what waits, if it is one and there is one."""
+    """Try the rollout without backtracking after ``placed``, if that validly places all pending
+    pods.
+    """
     if sum(step.count for step in placed) != problem.pods or PlacementChecker(problem).take(
         placed, left
     ):
@@ -170,7 +175,7 @@ def _old_pod_removals(problem: PlacementProblem, rollout: Rollout) -> list[Place
 def _unavoidable_states(
     problem: PlacementProblem, rollout: Rollout
 ) -> Iterator[tuple[str, PlacementProblem]]:
-    """The end; and the first new pod beside all old ones, where none of them may go before."""
+    """Yield the final state and, if no old pod may go first, the state with one surge pod."""
     old, new = _old_pod_removals(problem, rollout), rollout.new
     waiting = [group for group in problem.groups if rollout.replaces(group)]
     others = [group for group in problem.groups if not rollout.replaces(group)]
@@ -192,7 +197,7 @@ def _replacement_group(rollout: Rollout, old: PlacementStep) -> PodGroup:
 def _refute_replacements(
     problem: PlacementProblem, rollout: Rollout, left: TimeLeft
 ) -> Infeasible | None:
-    """Whether the successors have no room even when all old pods are gone."""
+    """Return a refutation if the replacement pods do not fit even with all old pods gone."""
     old = _old_pod_removals(problem, rollout)
     helpers = [*dict.fromkeys(step.group for step in old), *problem.groups]
     new = Counter(_replacement_group(rollout, step) for step in old).items()
@@ -206,7 +211,10 @@ def _refute_replacements(
 
 
 class _RolloutSearch(OrderSearch):
-    """Unless it ``turns_back`` it takes the first move each time, and failing proves nothing."""
+    """The search for a rollout order.
+
+    Without ``turns_back`` it always takes the first move, so a failure proves nothing.
+    """
 
     def __init__(
         self,
@@ -249,7 +257,7 @@ class _RolloutSearch(OrderSearch):
                     yield (self.order[at],)
 
     def _one_by_one(self) -> Iterator[Move]:
-        """From the highest ordinal down; with a surge the new pod comes before the old one goes."""
+        """Replace pods from the highest ordinal down. With surge, the new pod is placed first."""
         done, is_second = divmod(len(self.path) - self.before, 2)
         old = self.order[-1 - done]
         if bool(is_second) == bool(self.rollout.max_surge):

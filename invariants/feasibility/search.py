@@ -1,4 +1,4 @@
-"""Depth first through all orders of some steps, each set of steps once."""
+"""Depth-first search over the orders of moves, visiting each multiset of moves once."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, check_
 T = TypeVar("T", bound=Hashable)
 
 MAX_STATES = 2_000_000
-"""So many states are remembered at most; then the search ends as if its time were up."""
+"""Maximum number of visited states. Beyond it, the search ends as if it had timed out."""
 
 
 def find_order(
     moves: Callable[[], Generator[T]], is_done: Callable[[], bool], left: TimeLeft
 ) -> list[T] | None:
-    """Moves after which all is done; None when there are none such. Raises ``OutOfTime``.
+    """Return moves that reach the goal, or None if there are none. Raises ``OutOfTime``.
 
-    ``moves`` makes each move that is possible now, yields it, and takes it back, also when it is
-    closed: the state is afterwards as it was before. The same moves in another order must lead to
-    the same state. States are told apart by 128 bits.
+    ``moves`` applies each possible move, yields it and reverts it, also when the generator is
+    closed, so the state is always restored. The same moves in any order must lead to the same
+    state. States are identified by a 128-bit hash.
     """
     if is_done():
         return []

@@ -1,7 +1,7 @@
-"""Decides a placement problem: a placement, minimal sets of reasons, or undecided.
+"""Entry point for placement problems: returns a placement, minimal reasons, or undecided.
 
-Rules of this file: one time limit bounds the whole answer, and no placement leaves here that the
-checker has not taken pod by pod.
+One deadline bounds the whole call. Every returned placement has been verified pod by pod by the
+placement checker.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.frozen_map import FrozenMap
 
 MAX_FIRST_FIT_SIZE = 400
-"""Pods times nodes up to which first fit is tried before any solver is loaded."""
+"""Number of pods times nodes up to which first fit is tried before any solver is imported."""
 
 
 def decide_feasibility(
@@ -33,11 +33,12 @@ def decide_feasibility(
     *,
     explain: bool = True,
 ) -> FeasibilityResult:
-    """Whether all pods of the problem can be placed at once, and if not why not.
+    """Decide whether all pods of the problem can be placed together, and explain why not.
 
-    ``timeout_ms``: for the whole answer; or ``left``, which tells the seconds that are left.
-    Without ``explain`` reasons are not made minimal, and no further ones are looked for. Raises
-    ``AssertionError`` if a placement of ours does not pass the checker: that is our bug.
+    The whole call is bounded by the deadline ``left`` if given, otherwise by ``timeout_ms``.
+    Without ``explain``, reasons are not minimised and no further sets of reasons are sought. Raises
+    ``AssertionError`` if the placement checker rejects a decider's placement, which is a bug in
+    wavetank.
     """
     left = left or start_deadline(timeout_ms / 1000)
     if not problem.pods:
@@ -52,7 +53,9 @@ def decide_feasibility(
 
 
 def first_fit(problem: PlacementProblem) -> Feasible | None:
-    """Each pod on the first node that lets it in. That it fails is a proof for one pod only."""
+    """Place each pod on the first node that accepts it. A failure is a proof only for a single
+    pod.
+    """
     placing, steps = PlacementChecker(problem), []
     assignment: Counter[tuple[int, str]] = Counter()
     for number, group in enumerate(problem.groups):
@@ -83,17 +86,17 @@ def _solve_with_deciders(
     waiting = [group.count for group in problem.groups]
     for g, name, count in placed:
         steps.append(PlacementStep(problem.groups[g], name, count))
-        if wrong := placing.take(steps[-1:], left):
+        if error := placing.take(steps[-1:], left):
             binds = any(claim.choices for group in problem.groups for claim in group.claims)
-            assert binds, f"the checker rejects the placement by {by}: {wrong}"
-            return Undecided(f"no way was found to give each claim a volume of its own: {wrong}")
+            assert binds, f"the checker rejects the placement by {by}: {error}"
+            return Undecided(f"no way was found to give each claim a volume of its own: {error}")
         assignment[g, name] = assignment.get((g, name), 0) + count
         waiting[g] -= count
     if not any(waiting):
         return Feasible(FrozenMap(assignment), tuple(steps), by)
-    inside = problem.pods - sum(waiting)
+    fitted = problem.pods - sum(waiting)
     return Undecided(
-        f"{inside:,} of {pods} fit together; for the other {sum(waiting):,} neither a place nor a "
+        f"{fitted:,} of {pods} fit together; for the other {sum(waiting):,} neither a place nor a "
         "reason against one was found within the limit",
-        inside,
+        fitted,
     )

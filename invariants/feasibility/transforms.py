@@ -1,4 +1,4 @@
-"""The problem as it is after something has happened: nodes lost or cordoned, steps taken."""
+"""Transformations of a placement problem: lose, cordon or drain nodes, or apply steps."""
 
 from __future__ import annotations
 
@@ -30,12 +30,14 @@ UNREACHABLE_TAINT = Taint("node.kubernetes.io/unreachable", "", "NoSchedule")
 
 
 def needs_rescheduling(group: PodGroup) -> bool:
-    """Whether such a pod needs another place when its node is gone."""
+    """Return whether a pod of this group must be rescheduled when its node is lost."""
     return not group.tied and not group.stopping
 
 
 def displaced_groups(pods: Iterable[RunningPod]) -> tuple[PodGroup, ...]:
-    """Those of the pods that need another place, as groups; without an owner by their names."""
+    """Group the pods that must be rescheduled. A group of ownerless pods is named after its
+    pods.
+    """
     names: dict[PodGroup, list[str]] = defaultdict(list)
     for pod in pods:
         if needs_rescheduling(pod.group):
@@ -43,21 +45,21 @@ def displaced_groups(pods: Iterable[RunningPod]) -> tuple[PodGroup, ...]:
     return tuple(
         evolve(
             group,
-            count=len(own),
-            name=format_object_name("Pod", group.namespace, format_names(own)),
+            count=len(pod_names),
+            name=format_object_name("Pod", group.namespace, format_names(pod_names)),
         )
-        if group.name.startswith("Pod ") and all(own)
-        else evolve(group, count=len(own))
-        for group, own in names.items()
+        if group.name.startswith("Pod ") and all(pod_names)
+        else evolve(group, count=len(pod_names))
+        for group, pod_names in names.items()
     )
 
 
 def without_nodes(
     problem: PlacementProblem, names: Collection[str], *, not_ready: bool = False
 ) -> PlacementProblem:
-    """The nodes are lost, and their pods are to be placed, but those that end with their node.
+    """Return the problem after losing these nodes. Their pods become pending, unless tied to them.
 
-    ``not_ready``: their Node objects stay, and so their domains still count for topology spread.
+    With ``not_ready`` the Node objects remain, so their domains still count for topology spread.
     """
     gone = set(names)
     lost = [room for room in problem.nodes if room.name in gone]
@@ -71,12 +73,12 @@ def without_nodes(
     for room in lost if not_ready else ():
         spec = evolve(room.node.spec, taints=(*room.node.spec.taints, UNREACHABLE_TAINT))
         nodes.append(NodeCapacity(evolve(room.node, spec=spec), FrozenMap()))
-    more = displaced_groups(pod for room in lost for pod in room.running)
-    return PlacementProblem((*waiting, *more), tuple(nodes), problem.whole)
+    rescheduled = displaced_groups(pod for room in lost for pod in room.running)
+    return PlacementProblem((*waiting, *rescheduled), tuple(nodes), problem.whole)
 
 
 def cordon_nodes(problem: PlacementProblem, names: Collection[str]) -> PlacementProblem:
-    """The nodes take no more pods but those that tolerate it; they get the taint for that too."""
+    """Return the problem with these nodes marked unschedulable and tainted accordingly."""
 
     def cordon(room: NodeCapacity) -> NodeCapacity:
         spec = evolve(
@@ -88,7 +90,7 @@ def cordon_nodes(problem: PlacementProblem, names: Collection[str]) -> Placement
 
 
 def drain_nodes(problem: PlacementProblem, names: Collection[str]) -> PlacementProblem:
-    """The nodes are cordoned, and their pods are to be placed, but those that are tied to them."""
+    """Return the problem with these nodes cordoned and their pods pending, unless tied to them."""
     evicted = [
         (room.name, pod)
         for room in problem.nodes
@@ -103,7 +105,7 @@ def drain_nodes(problem: PlacementProblem, names: Collection[str]) -> PlacementP
 
 
 def without_terminating_pods(problem: PlacementProblem) -> PlacementProblem:
-    """The pods that are terminating are gone."""
+    """Return the problem after all terminating pods are gone."""
     gone = [
         removal_step(pod, r.name) for r in problem.nodes for pod in r.running if pod.group.stopping
     ]
@@ -111,14 +113,14 @@ def without_terminating_pods(problem: PlacementProblem) -> PlacementProblem:
 
 
 def removal_step(pod: RunningPod, node: str) -> PlacementStep:
-    """The step by which the pod leaves its node."""
+    """Return the step that removes the pod from the node."""
     return PlacementStep(pod.group, node, -1, pod.name)
 
 
 def apply_steps(
     problem: PlacementProblem, steps: Iterable[PlacementStep], groups: Iterable[PodGroup] = ()
 ) -> PlacementProblem:
-    """The problem of placing these groups once the steps are taken. New pods have no name."""
+    """Return the problem of placing ``groups`` after applying ``steps``. New pods have no name."""
     change: dict[str, Counter[RunningPod]] = defaultdict(Counter)
     for step in steps:
         change[step.node][RunningPod(step.pod, step.group)] += step.count
@@ -135,17 +137,17 @@ def apply_steps(
 
 
 def relax_dependent_constraints(group: PodGroup, helpers: Sequence[PodGroup]) -> PodGroup:
-    """The group without the affinity and spread that these pods count for.
+    """Return the group without the pod affinity and spread constraints that ``helpers`` count for.
 
-    They may have let it in before they left. What has no placement without them even so has none
-    whenever they leave.
+    Those pods could have satisfied the constraints before they were removed. If the relaxed group
+    has no placement without them, the original has none, whenever they are removed.
     """
     spec, terms = group.spec, affinity_of(group.spec)
     if not terms and not spec.topology_spread_constraints:
         return group
     spreads = spreads_of(spec)
     if any(counts_for_spread(s, it.namespace, it.labels, group) for s in spreads for it in helpers):
-        spec = evolve(spec, topology_spread_constraints=())  # each narrows the others' domains
+        spec = evolve(spec, topology_spread_constraints=())  # each restricts the others' domains
     if spec.affinity and any(
         term_matches(term, group.namespace, it.namespace, it.labels)
         for term in terms

@@ -1,8 +1,8 @@
-"""What the claims of a pod ask of its node, read once from claims, volumes and classes.
+"""Node requirements of a pod's volumes, derived from claims, volumes and StorageClasses.
 
 Sources: Kubernetes documentation (Persistent Volumes; Storage Classes; Node-specific Volume
-Limits). Rules of this file: told anew, the scheduler is not asked. What the objects do not tell is
-marked as unknown or as assumed, never guessed in silence.
+Limits). This is implemented independently of the model's scheduler. Anything that the objects do
+not determine is marked as unknown or as assumed.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ ZONE_LABEL = "topology.kubernetes.io/zone"
 REGION_LABEL = "topology.kubernetes.io/region"
 
 VolumeAffinity = tuple[tuple[NodeSelectorTerm, ...], ...]
-"""Which nodes can have a volume: those that match a term of each of these."""
+"""The nodes that can use a volume: those that match at least one term of every tuple."""
 
 MIGRATED_CSI_DRIVERS = {
     "awsElasticBlockStore": "ebs.csi.aws.com",
@@ -39,12 +39,12 @@ MIGRATED_CSI_DRIVERS = {
     "cinder": "cinder.csi.openstack.org",
     "gcePersistentDisk": "pd.csi.storage.gke.io",
 }
-"""Sources of volumes from before CSI, and the drivers against whose limits they count."""
+"""In-tree volume sources, and the CSI drivers whose attach limits they count against."""
 
 
 @frozen(cache_hash=True)
 class Volume:
-    """A PersistentVolume that no claim has yet."""
+    """A PersistentVolume that is not bound to a claim."""
 
     name: str
     reach: VolumeAffinity
@@ -52,12 +52,16 @@ class Volume:
 
 @frozen(cache_hash=True)
 class Claim:
-    """A claim, by ``key``, as a scheduler sees it.
+    """The scheduling requirements of the PersistentVolumeClaim ``key``.
 
-    ``reach``: where its volume is, or can be made. ``choices``: where none is made, the volumes
-    that would do, the smallest first. ``driver``: against whose limit it counts. ``each``: every
-    pod has one of its own. ``one_pod``: ReadWriteOncePod. ``refusal``: why no node will do.
-    ``unknown``: what is missing to tell. ``assumed``: a volume is taken to be made for it.
+    - ``reach``: the nodes where its volume is available or can be provisioned.
+    - ``choices``: without dynamic provisioning, the suitable free volumes, smallest first.
+    - ``driver``: the CSI driver whose attach limit it counts against.
+    - ``each``: every pod of the group has its own claim.
+    - ``one_pod``: its access mode is ReadWriteOncePod.
+    - ``refusal``: the reason why no node is suitable.
+    - ``unknown``: the information that is missing for a verdict.
+    - ``assumed``: a volume is assumed to be provisioned for it.
     """
 
     key: str
@@ -72,13 +76,13 @@ class Claim:
 
 
 def matches_volume_affinity(reach: VolumeAffinity, node: Node) -> bool:
-    """Whether the node can have the volume."""
+    """Return whether the node can use a volume with this node affinity."""
     meta = node.metadata
     return all(matches_node_affinity({}, terms, meta.labels, meta.name) for terms in reach)
 
 
 class StorageIndex:
-    """The claims, volumes, classes and CSINodes among some objects."""
+    """An index of the claims, volumes, StorageClasses and CSINodes in a set of objects."""
 
     def __init__(self, objects: Iterable[Any]) -> None:
         self.claims: dict[str, PersistentVolumeClaim] = {}
@@ -92,8 +96,8 @@ class StorageIndex:
                 self.volumes[obj.metadata.name] = obj
             elif obj.kind == "StorageClass":
                 self.classes[obj.metadata.name] = obj
-                said = obj.metadata.annotations
-                if said.get("storageclass.kubernetes.io/is-default-class") == "true":
+                annotations = obj.metadata.annotations
+                if annotations.get("storageclass.kubernetes.io/is-default-class") == "true":
                     self.classes.setdefault(None, obj)
             elif obj.kind == "CSINode":
                 self.attachable[obj.metadata.name] = _attach_limits_of(encode(obj))
@@ -103,31 +107,37 @@ class StorageIndex:
         for name, volume in sorted(
             self.volumes.items(), key=lambda each: _storage_capacity(each[1])
         ):
-            if held := volume.spec.rest.get("claimRef"):
+            if claim_ref := volume.spec.rest.get("claimRef"):
                 if volume.status.phase not in ("Released", "Failed"):
-                    self.reserved[f"{held.get('namespace', 'default')}/{held.get('name')}"] = name
+                    self.reserved[
+                        f"{claim_ref.get('namespace', 'default')}/{claim_ref.get('name')}"
+                    ] = name
             elif name not in named and not is_deleting(volume):
                 self.free.append((volume, Volume(name, _volume_affinity_of(volume))))
 
     def claims_of(self, namespace: str, spec: PodSpec) -> tuple[Claim, ...]:
-        """The claims of a pod, each once."""
+        """Return the distinct claims of a pod."""
         return tuple(dict.fromkeys(self._claims_of(namespace, spec)))
 
     def _claims_of(self, namespace: str, spec: PodSpec) -> Iterator[Claim]:
         for volume in spec.rest.get("volumes") or ():
-            if said := volume.get("persistentVolumeClaim"):
-                key = f"{namespace}/{said.get('claimName')}"
+            if volume_source := volume.get("persistentVolumeClaim"):
+                key = f"{namespace}/{volume_source.get('claimName')}"
                 if key in self.claims:
                     yield self._read(self.claims[key])
                 elif self.claims:
                     yield Claim(key, refusal="is not there")
                 else:
                     yield Claim(key, unknown="claims that are not among the manifests")
-            elif said := volume.get("ephemeral"):
-                asked = thaw((said.get("volumeClaimTemplate") or {}).get("spec")) or {}
+            elif volume_source := volume.get("ephemeral"):
+                claim_spec = (
+                    thaw((volume_source.get("volumeClaimTemplate") or {}).get("spec")) or {}
+                )
                 meta = ObjectMeta(volume.get("name", ""), namespace)
                 try:
-                    claim = PersistentVolumeClaim(meta, decode(PersistentVolumeClaimSpec, asked))
+                    claim = PersistentVolumeClaim(
+                        meta, decode(PersistentVolumeClaimSpec, claim_spec)
+                    )
                 except Undecodable as error:
                     yield Claim(meta.name, each=True, unknown=f"claim templates with {error}")
                 else:
@@ -149,30 +159,39 @@ class StorageIndex:
         return evolve(found, reach=_volume_affinity_of(volume), driver=_csi_driver(volume))
 
     def _unbound(self, claim: PersistentVolumeClaim, found: Claim) -> Claim:
-        """A claim of a cluster is taken as it is; one that is yet to be applied gets its chance."""
+        """Return the requirements of an unbound claim.
+
+        A claim from a live cluster is taken as it is. A claim that is yet to be applied may still
+        be bound.
+        """
         name = _class_name(claim)
-        of = self.classes.get(name)
-        waits = of is not None and of.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
+        storage_class = self.classes.get(name)
+        waits = (
+            storage_class is not None
+            and storage_class.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
+        )
         if claim.metadata.uid and not waits:
             if name != "" and not self.classes:
                 return evolve(found, unknown="claims whose classes are not among the manifests")
             return evolve(found, refusal="is not bound, and its class does not wait for a pod")
-        wanted = (name or "") if of is None else of.metadata.name
+        wanted = (name or "") if storage_class is None else storage_class.metadata.name
         choices = tuple(
             each for volume, each in self.free if _satisfies_claim(volume, claim, wanted)
         )
-        if of is None and name != "" and not choices:
+        if storage_class is None and name != "" and not choices:
             return evolve(found, assumed=True)
-        if of is None or of.provisioner == "kubernetes.io/no-provisioner":
+        if storage_class is None or storage_class.provisioner == "kubernetes.io/no-provisioner":
             return evolve(found, choices=choices, assumed=not waits and len(choices) > 1)
         terms = tuple(
             NodeSelectorTerm(
                 tuple(
-                    Requirement(one.get("key", ""), "In", tuple(one.get("values") or ()))
-                    for one in each.get("matchLabelExpressions") or ()
+                    Requirement(
+                        expression.get("key", ""), "In", tuple(expression.get("values") or ())
+                    )
+                    for expression in each.get("matchLabelExpressions") or ()
                 )
             )
-            for each in of.rest.get("allowedTopologies") or ()
+            for each in storage_class.rest.get("allowedTopologies") or ()
         )
         if terms and choices:
             return evolve(
@@ -181,11 +200,11 @@ class StorageIndex:
         reach: VolumeAffinity = (terms,) if terms else ()
         if node := claim.metadata.annotations.get("volume.kubernetes.io/selected-node"):
             reach += (node_name_terms(node),)
-        return evolve(found, reach=reach, driver=of.provisioner, assumed=not waits)
+        return evolve(found, reach=reach, driver=storage_class.provisioner, assumed=not waits)
 
 
 def node_name_terms(node: str) -> tuple[NodeSelectorTerm, ...]:
-    """The terms that this node alone matches."""
+    """Return node selector terms that match only this node."""
     return (NodeSelectorTerm((), (Requirement("metadata.name", "In", (node,)),)),)
 
 
@@ -206,24 +225,27 @@ def _access_modes(obj: PersistentVolume | PersistentVolumeClaim) -> set[str]:
 
 
 def _class_name(obj: PersistentVolume | PersistentVolumeClaim) -> str | None:
-    said = obj.metadata.annotations
-    return said.get("volume.beta.kubernetes.io/storage-class", obj.spec.storage_class_name)
+    annotations = obj.metadata.annotations
+    return annotations.get("volume.beta.kubernetes.io/storage-class", obj.spec.storage_class_name)
 
 
 def _csi_driver(volume: PersistentVolume) -> str:
-    said = volume.spec.rest
-    older = next((driver for source, driver in MIGRATED_CSI_DRIVERS.items() if source in said), "")
-    return str((said.get("csi") or {}).get("driver", older))
+    spec = volume.spec.rest
+    migrated = next(
+        (driver for source, driver in MIGRATED_CSI_DRIVERS.items() if source in spec), ""
+    )
+    return str((spec.get("csi") or {}).get("driver", migrated))
 
 
 def _satisfies_claim(volume: PersistentVolume, claim: PersistentVolumeClaim, of_class: str) -> bool:
-    has, asks = volume.spec.rest, claim.spec.rest
-    selector = asks.get("selector")
+    volume_spec, claim_spec = volume.spec.rest, claim.spec.rest
+    selector = claim_spec.get("selector")
     return (
         _class_name(volume) == of_class
         and _storage_capacity(volume) >= claim.spec.resources.requests.get("storage", 0)
         and _access_modes(claim) <= _access_modes(volume)
-        and has.get("volumeMode", "Filesystem") == asks.get("volumeMode", "Filesystem")
+        and volume_spec.get("volumeMode", "Filesystem")
+        == claim_spec.get("volumeMode", "Filesystem")
         and (
             not selector
             or selector_matches(decode(LabelSelector, thaw(selector)), volume.metadata.labels)
@@ -232,19 +254,26 @@ def _satisfies_claim(volume: PersistentVolume, claim: PersistentVolumeClaim, of_
 
 
 def _volume_affinity_of(volume: PersistentVolume) -> VolumeAffinity:
-    """By its node affinity and its labels; those mean nothing to a node of no zone or region."""
+    """Return the volume's node affinity, including that implied by its zone and region labels.
+
+    The labels do not restrict a node that has no zone or region label.
+    """
     found = []
     if required := (volume.spec.rest.get("nodeAffinity") or {}).get("required"):
         terms = required.get("nodeSelectorTerms") or ()
         found.append(tuple(decode(NodeSelectorTerm, thaw(term)) for term in terms))
-    older = {
+    legacy_keys = {
         key: key.replace("topology", "failure-domain.beta") for key in (ZONE_LABEL, REGION_LABEL)
     }
-    for key, old in older.items():
+    for key, old in legacy_keys.items():
         for label in (key, old):
-            if said := volume.metadata.labels.get(label):
-                values = tuple(said.split("__"))
-                unzoned = (Requirement(k, "DoesNotExist") for k in (*older, *older.values()))
-                there = (NodeSelectorTerm((Requirement(k, "In", values),)) for k in (label, key))
-                found.append((*there, NodeSelectorTerm(tuple(unzoned))))
+            if label_value := volume.metadata.labels.get(label):
+                values = tuple(label_value.split("__"))
+                unzoned = (
+                    Requirement(k, "DoesNotExist") for k in (*legacy_keys, *legacy_keys.values())
+                )
+                zone_terms = (
+                    NodeSelectorTerm((Requirement(k, "In", values),)) for k in (label, key)
+                )
+                found.append((*zone_terms, NodeSelectorTerm(tuple(unzoned))))
     return tuple(found)

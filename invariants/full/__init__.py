@@ -1,1 +1,1 @@
-"""What must hold where the control plane stands on replicated etcd."""
+"""Invariants of the ``full`` model, in which the control plane runs on replicated etcd."""

@@ -1,4 +1,4 @@
-"""What must hold between the control plane and the etcd below it."""
+"""Consistency between the API servers and the replicated etcd cluster behind them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from wavetank.model.worlds.full_world import FullWorld
 
 
 def cached_objects(server: ApiServer) -> FrozenMap[str, tuple[Any, int]]:
-    """What the cache of an API server shows: object and resourceVersion, by key in the store."""
+    """Return the API server's watch cache as (object, resourceVersion) by etcd key."""
     assert server.cache is not None
     return FrozenMap(
         {
@@ -29,7 +29,7 @@ def cached_objects(server: ApiServer) -> FrozenMap[str, tuple[Any, int]]:
 
 
 def stored_objects(keys: FrozenMap[str, KeyValue]) -> FrozenMap[str, tuple[Any, int]]:
-    """The same of what a store has."""
+    """Return the store's contents as (object, mod_revision) by etcd key."""
     return FrozenMap({key: (kv.value, kv.mod_revision) for key, kv in keys.items()})
 
 
@@ -38,13 +38,13 @@ _servers_and_store = attrgetter("plane.servers", "plane.store")
 
 @transition(
     "full",
-    source="design: what is shown over the atomic store holds over the real one",
+    source="wavetank design: replicated etcd refines the atomic store",
     when=_servers_and_store,
 )
 def api_servers_show_what_etcd_has(
     before: FullWorld, action: Action, after: FullWorld
 ) -> Iterator[str]:
-    """The cache of an API server that has come as far as etcd shows exactly what etcd has."""
+    """An API server's watch cache equals etcd's contents when both are at the same revision."""
     plane = after.plane
     for name, server in plane.servers.items():
         if server.cache is None or server.cache.revision != plane.store.revision:
@@ -59,11 +59,11 @@ def api_servers_show_what_etcd_has(
 
 @transition(
     "full",
-    source="Kubernetes: resourceVersion is etcd's revision, and only grows",
+    source="Kubernetes: resourceVersion is etcd's revision, which never decreases",
     when=attrgetter("plane.servers"),
 )
 def api_servers_never_go_back(before: FullWorld, action: Action, after: FullWorld) -> Iterator[str]:
-    """An API server that runs never goes back, whichever member of etcd it is connected to."""
+    """A running API server's cache revision never decreases, whichever etcd member it uses."""
     for name, server in after.plane.servers.items():
         was, now = before.plane.servers[name].cache, server.cache
         if was is not None and now is not None and now.revision < was.revision:
@@ -72,7 +72,7 @@ def api_servers_never_go_back(before: FullWorld, action: Action, after: FullWorl
 
 @sometimes("full", source="etcd documentation: a member may lag", when=_servers_and_store)
 def an_api_server_is_behind_etcd(world: FullWorld) -> bool:
-    """Etcd has taken a write that an API server has not seen."""
+    """An API server has not yet observed a write that etcd has applied."""
     return any(world.plane.is_behind(name) for name in world.plane.servers)
 
 
@@ -82,7 +82,7 @@ def an_api_server_is_behind_etcd(world: FullWorld) -> bool:
     when=attrgetter("plane.servers", "plane.sent"),
 )
 def a_write_outlives_its_request(world: FullWorld) -> bool:
-    """A transaction is under way in etcd for which nobody waits any more."""
+    """A transaction is in flight in etcd, but no API request is waiting for it any more."""
     waited_for = {
         handling.call
         for server in world.plane.servers.values()
@@ -97,7 +97,7 @@ def a_write_outlives_its_request(world: FullWorld) -> bool:
     when=attrgetter("plane.servers", "etcd.group.members"),
 )
 def etcd_changes_its_leader_under_an_api_server(world: FullWorld) -> bool:
-    """The member of an API server knows a leader of a later term than the first."""
+    """An API server's etcd member knows a leader in a term later than the first."""
     for server in world.plane.servers.values():
         node = world.etcd.group.node(server.member)
         if node is not None and node.term > 1 and node.leader != 0:
@@ -105,9 +105,9 @@ def etcd_changes_its_leader_under_an_api_server(world: FullWorld) -> bool:
     return False
 
 
-@eventually("full", source="design: what is shown over the atomic store holds", within=40)
+@eventually("full", source="wavetank design: replicated etcd refines the atomic store", within=40)
 def etcds_members_agree(world: FullWorld) -> Iterator[str]:
-    """All members of etcd have come as far as the one that has applied most."""
+    """All etcd members eventually reach the revision of the most advanced member."""
     store = world.plane.store
     for server_id, its_store in stores_to_converge(world.etcd).items():
         if its_store.revision != store.revision:

@@ -1,1 +1,1 @@
-"""Linearizability of histories, modelled and recorded."""
+"""Linearizability checkers for simulated and recorded histories."""

@@ -1,8 +1,8 @@
-"""Why a recorded history is not linearizable: the few answers that cannot all be right.
+"""Minimises a non-linearizable history to the few responses that contradict each other.
 
-Rules of this file: an answer is left out by taking the operation for one without an answer, which
-may have taken effect at any later time or never. That only ever allows more, so what is left
-contradicts itself whatever else happened.
+A response is dropped by treating its operation as pending, so that it may take effect at any later
+time or never. This only allows more behaviours, so the remaining responses conflict regardless of
+the rest of the history.
 """
 
 from __future__ import annotations
@@ -19,16 +19,17 @@ from wavetank.invariants.histories.offline import (
 from wavetank.model.evolve import evolve
 
 BASE_STEPS_PER_CHECK = 20_000
-"""Steps to see whether an answer can be left out, beside twice the verdict's; else it stays."""
+"""Step limit for checking whether a response can be dropped, in addition to twice the steps of the
+original check. The response is kept if the limit is reached.
+"""
 
 
 def find_minimal_conflict(
     operations: Sequence[Operation], specification: Specification, *, steps: int | None = None
 ) -> tuple[Operation, ...]:
-    """Operations whose answers contradict each other, in the order of their calls; without any of
-    them the others can be explained.
+    """Return a minimal set of operations with conflicting responses, in order of invocation.
 
-    Empty when the history is linearizable, or that was not decided within ``steps``.
+    The result is empty if the history is linearizable, or undecided within ``steps``.
     """
     verdict = check_linearizability(operations, specification, steps=steps)
     if verdict.linearizable is not False:
@@ -40,7 +41,7 @@ def find_minimal_conflict(
     found = _minimize_responses(list(history_until(history, until)), specification, steps)
     if set(history) <= set(operations):
         return found
-    needed = {(each.client, each.called) for each in found}  # of a coarser history
+    needed = {(each.client, each.called) for each in found}  # from a coarsened history
     part = history_until((each for each in operations if each.key == verdict.key), until)
     history = [
         each if (each.client, each.called) in needed else _without_response(each) for each in part
@@ -55,7 +56,7 @@ def _without_response(operation: Operation) -> Operation:
 def _minimize_responses(
     history: list[Operation], specification: Specification, steps: int
 ) -> tuple[Operation, ...]:
-    """Of a history that is not linearizable the answers that cannot be left out."""
+    """Return the operations whose responses are needed for the history to be non-linearizable."""
     answered = [number for number, each in enumerate(history) if each.returned is not None]
     size = max(1, len(answered) // 2)
     while True:

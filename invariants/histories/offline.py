@@ -1,17 +1,18 @@
-"""Is a recorded history linearizable? For histories of any system, checked as a whole.
+"""Offline linearizability checker for a complete recorded history of any system.
 
-The search of Wing and Gong with Lowe's memory of configurations, as in Porcupine: take any
-operation that may come first, go on with the rest, never look at the same configuration twice.
-Operations without an answer (crashed, timed out) make that explode when they are treated like the
-others. Here they are lazy: the search ends when all answered operations are explained; one without
-an answer is taken only where it changes the state; of several that ask the same, the one asked
-first; and a configuration is passed over when another with the same state has used up fewer.
-Of the answered ones, what only looks and fits is taken at once, and of several that are alike the
-one that ends first. A search that turns out hard uses the specification's :class:`SearchHints`.
+This is the search of Wing and Gong with Lowe's memoisation, as in Porcupine: pick any operation
+that can come first, continue with the rest, and never visit a configuration twice.
 
-Rules of this file: it knows no system. A specification is a pure function ``apply(state, request)
--> (state, result)``; parts of a history with different keys are independent. Where a bound on the
-search is hit the verdict is None, undecided, never a guess.
+Operations without a response (crashed or timed out) would make that search explode, so they are
+handled lazily. The search ends once all completed operations are linearized. A pending operation is
+used only if it changes the state, and of identical ones the earliest is used first. A configuration
+is skipped if another with the same state has used fewer pending operations. Among completed
+operations, a read-only one that matches is taken at once, and of identical ones the one that
+returns first. A hard search also uses the specification's :class:`SearchHints`.
+
+A specification is a pure function ``apply(state, request) -> (state, result)``. Partitions of the
+history with different keys are independent. If the step limit is reached, the verdict is None
+(undecided).
 """
 
 from __future__ import annotations
@@ -26,11 +27,11 @@ from wavetank.model.evolve import evolve
 
 @frozen
 class Operation:
-    """One operation of a client: what it asked and what came of it.
+    """One client operation, with its ``request`` and ``result``.
 
-    ``called`` and ``returned`` are positions in the history (or times), ``returned`` None when
-    the answer never came; then ``result`` means nothing. ``key``: the part of the system that it
-    is about, parts being independent.
+    - ``called``, ``returned``: positions in the history, or times. ``returned`` is None if there
+      was no response, and ``result`` is then meaningless.
+    - ``key``: the partition that it belongs to. Partitions are independent.
     """
 
     client: str
@@ -43,13 +44,16 @@ class Operation:
 
 @frozen(eq=False)
 class SearchHints:
-    """What spares a search most orders of operations that overlap. None changes a verdict.
+    """Functions that prune the orders of concurrent operations. They never change a verdict.
 
-    ``failed(operation)``: by its answer it has changed nothing. ``finds(operation)``: the state
-    that it must have found, if its answer tells; ``sets(operation)``: the one that it leaves
-    whatever was before; each a row of one or none. ``grows_to(state, later)``: operations that set
-    nothing may lead there. ``coarser(part, time)``: simpler histories that are linearizable if
-    this is, first those about what happened near that time.
+    - ``failed(operation)``: whether its response shows that it changed nothing.
+    - ``finds(operation)``: the state that it must have observed, as a tuple of zero or one items.
+    - ``sets(operation)``: the state that it leaves regardless of the previous one, in the same
+      form.
+    - ``grows_to(state, later)``: whether operations that set no state can lead from one to the
+      other.
+    - ``coarser(part, time)``: simpler histories that are linearizable if ``part`` is, starting with
+      those that concern operations near ``time``.
     """
 
     failed: Callable[[Operation], bool] = lambda operation: False
@@ -61,11 +65,12 @@ class SearchHints:
 
 @frozen
 class Specification:
-    """What the system should do: its state at the start, and one operation at a time.
+    """A sequential specification: the initial state ``start`` and the function ``apply``.
 
-    ``changes(request)`` is False for operations that never change the state: without an answer
-    they can be left out. ``invents(operations)``: whether an answer tells of what nobody has asked
-    for; no order explains that, and trying them all takes long where many operations overlap.
+    ``changes(request)`` is False for requests that never change the state, which can be ignored if
+    they have no response. ``invents(operations)`` returns whether a response contains a value that
+    no request wrote. No order can explain that, and trying all orders is slow if many operations
+    overlap.
     """
 
     start: Hashable
@@ -77,11 +82,13 @@ class Specification:
 
 @frozen
 class LinearizabilityResult:
-    """Whether a history is linearizable; None: not decided within ``steps``.
+    """The result of a linearizability check.
 
-    ``witness``: when it is, an order in which the operations can have taken effect (those without
-    an answer that are not in it need not have). ``key``: when it is not, the part that is to blame;
-    ``refuted``: its operations, or the coarser ones of which that was shown.
+    - ``linearizable``: True, False, or None if undecided after ``steps`` steps.
+    - ``witness``: if True, a valid order of the operations. Pending operations that are omitted
+      need not have taken effect.
+    - ``key``: if False, the partition that is not linearizable.
+    - ``refuted``: that partition's operations, or the coarsened history that was refuted.
     """
 
     linearizable: bool | None
@@ -92,13 +99,13 @@ class LinearizabilityResult:
 
 
 FIRST_SLICE_STEPS = 2_000
-"""Steps of the first turn of each part; every further turn takes twice as many."""
+"""Steps in each partition's first time slice. Each later slice is twice as long."""
 
 HARD_STEPS_PER_OPERATION = 20
-"""Steps for each of its operations after which the search of a part counts as hard."""
+"""Steps per operation after which the search of a partition counts as hard."""
 
 LOOK_AHEAD_OPERATIONS = 256
-"""Operations that a hard search asks whether they can still find what they have found."""
+"""Number of upcoming operations whose observed state a hard search checks for reachability."""
 
 
 def check_linearizability(
@@ -107,9 +114,10 @@ def check_linearizability(
     *,
     steps: int | None = None,
 ) -> LinearizabilityResult:
-    """The verdict on a history; ``steps``: operations tried in all before it is left undecided.
+    """Check a history for linearizability. The result is undecided after ``steps`` steps in total.
 
-    The parts take turns, so that one that is hard does not keep a plain violation waiting.
+    Partitions are searched round-robin, so a hard one does not delay an obvious violation in
+    another.
     """
     parts: dict[Hashable, list[Operation]] = {}
     for operation in operations:
@@ -140,16 +148,16 @@ def check_linearizability(
 
 
 def _partition_sort_key(part: tuple[Hashable, list[Operation]]) -> tuple[int, str]:
-    """Short parts first, then by key."""
+    """Sort key: short partitions first, then by key."""
     return len(part[1]), repr(part[0])
 
 
 def find_first_violation(
     operations: Sequence[Operation], specification: Specification, *, steps: int | None = None
 ) -> Operation | None:
-    """The operation whose answer nothing can explain: up to before it, the history is right.
+    """Return the first operation whose response makes the history non-linearizable.
 
-    None when the history is linearizable, or when that was not decided within ``steps`` a try.
+    Returns None if the history is linearizable, or if any one check is undecided after ``steps``.
     """
     answers = sorted(op.returned for op in operations if op.returned is not None)
     right, wrong = -1, len(answers)
@@ -170,7 +178,7 @@ def find_first_violation(
 
 
 def history_until(operations: Iterable[Operation], time: int) -> Iterator[Operation]:
-    """The history as it was known at ``time``."""
+    """Yield the history as of ``time``, with later responses removed."""
     for operation in operations:
         if operation.called > time:
             continue
@@ -187,11 +195,12 @@ _Choice = tuple[Operation, int, int, Hashable]
 
 @frozen
 class _SearchNode:
-    """Where the search can go on.
+    """A node of the search.
 
-    ``done``: the answered operations that are explained (as bits), ``first`` the first that is
-    not. ``used``: how many of those without an answer were used, by group. ``trail``: the order so
-    far, latest first.
+    - ``done``: the bit mask of the completed operations that are linearized.
+    - ``first``: the index of the first one that is not.
+    - ``used``: the number of pending operations used from each group.
+    - ``trail``: the order so far, as a linked list with the latest operation first.
     """
 
     done: int
@@ -202,11 +211,10 @@ class _SearchNode:
 
 
 class _PartitionSearch:
-    """The search for an order of one part, which can be interrupted and go on.
+    """A resumable search for a linearization of one partition.
 
-    ``verdict``: None while it goes on. Places that have used few of the lost operations come
-    first: what can be explained without one is never tried with it, so that using one up for
-    nothing is noticed at once.
+    ``verdict`` is None until it ends. Nodes that have used fewer pending operations are expanded
+    first, so a node that uses one needlessly is recognised as dominated at once.
     """
 
     def __init__(self, part: list[Operation], specification: Specification) -> None:
@@ -231,7 +239,7 @@ class _PartitionSearch:
         self.now, self.next = [start], list[_SearchNode]()
 
     def witness(self) -> tuple[Operation, ...]:
-        """The order that was found."""
+        """Return the linearization that was found."""
         order = []
         trail = self.trail
         while trail is not None:
@@ -240,7 +248,7 @@ class _PartitionSearch:
         return tuple(reversed(order))
 
     def go(self, steps: int) -> int:
-        """Try so many operations at most (those of one place together); say how many."""
+        """Run for about ``steps`` steps, finishing the current node, and return the steps used."""
         before = self.tried
         while self.verdict is None and self.tried - before < steps:
             if not self.now:
@@ -254,11 +262,11 @@ class _PartitionSearch:
 
     @property
     def is_hard(self) -> bool:
-        """Whether it has had to go back so often that looking ahead pays."""
+        """Whether the search has backtracked enough for look-ahead to pay off."""
         return self.tried > HARD_STEPS_PER_OPERATION * len(self.part)
 
     def try_coarser(self, steps: int) -> int:
-        """Look for about so many steps for a coarser history that is not linearizable either."""
+        """Spend about ``steps`` steps looking for a coarsened history that is not linearizable."""
         tried = 0
         for coarser in self.specification.hints.coarser(self.part, self.furthest):
             search = _PartitionSearch(coarser, self.specification)
@@ -270,7 +278,7 @@ class _PartitionSearch:
         return tried
 
     def _is_dead_end(self, place: _SearchNode) -> bool:
-        """Whether an operation to come has found a state that nothing is left to bring about."""
+        """Return whether an upcoming operation observed a state that is no longer reachable."""
         hints = self.specification.hints
         for position in range(
             place.first, min(place.first + LOOK_AHEAD_OPERATIONS, len(self.known))
@@ -284,7 +292,7 @@ class _PartitionSearch:
         return False
 
     def _sources(self, position: int, found: Hashable) -> tuple[int, list[int]]:
-        """Who may have set what an operation has found: answered ones as bits, lost by group."""
+        """Return the possible writers of a state: a mask of completed ones, and pending groups."""
         hints, end = self.specification.hints, self.known[position].returned or 0
 
         def may(other: Operation) -> bool:
@@ -295,11 +303,13 @@ class _PartitionSearch:
         return self.sources.setdefault(position, (known, groups))
 
     def _from(self, place: _SearchNode) -> int:
-        """Try everything that may come next here; the likeliest ends on top of what is to do."""
+        """Expand a node, leaving the likeliest successor on top of the stack. Return the steps
+        used.
+        """
         if place.used in self.seen.get((place.done, place.state), ()) or place.trail is None:
             choices = list(self._choices(place.done, place.used, place.first, place.state))
         else:
-            return 0  # meanwhile another place was found that leaves more to use
+            return 0  # dominated by a node found in the meantime
         for operation, bit, group, state in reversed(choices):
             done, used, first = place.done, place.used, place.first
             if bit:
@@ -320,7 +330,7 @@ class _PartitionSearch:
     def _choices(
         self, done: int, used: _UsedCounts, first: int, state: Hashable
     ) -> Iterator[_Choice]:
-        """What may come next: (operation, its bit or 0, its group, the state after it)."""
+        """Yield each possible next operation as (operation, its bit or 0, group, next state)."""
         apply = self.apply
         candidates: list[tuple[int, int]] = []
         deadline: int | None = None
@@ -340,12 +350,12 @@ class _PartitionSearch:
             if deadline is None or returned < deadline:
                 deadline = returned
         self.furthest = max(self.furthest, deadline or 0)
-        asked = set()
+        tried_requests = set()
         for _, position in sorted(candidates):
             operation = self.known[position]
             after, result = apply(state, operation.request)
-            if result == operation.result and operation.request not in asked:
-                asked.add(operation.request)
+            if result == operation.result and operation.request not in tried_requests:
+                tried_requests.add(operation.request)
                 yield operation, 1 << position, 0, after
         for group, (count, alike) in enumerate(zip(used, self.lost, strict=True)):
             if count == len(alike) or (deadline is not None and alike[count].called > deadline):
@@ -355,7 +365,7 @@ class _PartitionSearch:
                 yield alike[count], 0, group, after
 
     def _is_dominated(self, done: int, used: _UsedCounts, state: Hashable) -> bool:
-        """Whether this was seen with no more of the lost operations used; else note it."""
+        """Return whether an equal node used no more pending operations. If not, record this one."""
         earlier = self.seen.setdefault((done, state), [])
         for other in earlier:
             if all(mine >= theirs for mine, theirs in zip(used, other, strict=True)):
@@ -370,7 +380,7 @@ class _PartitionSearch:
 
 
 def _group_by_request(lost: Iterable[Operation]) -> list[list[Operation]]:
-    """Operations without an answer, those that ask the same together, in the order of asking."""
+    """Group pending operations by request, each group in order of invocation."""
     groups: dict[Any, list[Operation]] = {}
     for operation in sorted(lost, key=lambda op: op.called):
         groups.setdefault(operation.request, []).append(operation)

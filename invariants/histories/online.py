@@ -1,15 +1,15 @@
-"""Linearizability of a history with unknown outcomes (Herlihy and Wing 1990).
+"""Online linearizability checker for histories with unknown outcomes (Herlihy and Wing 1990).
 
-A checker that goes along with the history (Wing and Gong; Lowe, "Testing for linearizability",
-2017): it keeps every *configuration* that explains what was seen so far, which is a state of the
-specification and the requests that have taken effect in it but were not answered yet. A request
-without an answer may take effect at any later time, or never. Nothing explains the history any
-more when no configuration is left.
+The checker processes the history event by event (Wing and Gong; Lowe, "Testing for
+linearizability", 2017). It keeps every *configuration* consistent with the history so far: a state
+of the specification, plus the requests that have taken effect but have no response yet. A request
+without a response may take effect at any later time, or never. The history is not linearizable once
+no configuration is left.
 
-What changes nothing where it takes effect (a read, a compare-and-set that fails) is no choice that
-the others could notice. So it is not tried beforehand: a configuration remembers what it would
-have been answered on the way, and the answer is looked for there. Orders of requests that no open
-request could tell apart thus end in one configuration.
+A request that does not change the state (a read, a failed compare-and-set) cannot affect other
+requests, so the checker does not branch on it. Instead, each configuration records the results that
+the request would have had along the way, and its response is looked up there. Orders that no
+pending request can distinguish therefore collapse into one configuration.
 
 The specification is a pure function ``apply(state, request) -> (state, result)``.
 """
@@ -30,11 +30,12 @@ MayWaitFunction = Callable[[Any, Any, Any], bool]
 
 @frozen(cache_hash=True)
 class Linearization:
-    """One way in which the history can have come about.
+    """One possible linearization of the history so far.
 
-    ``state``: the specification's state; ``done``: requests that changed it and were not answered
-    yet, with their results, ascending by id. ``passed``: the results that open requests would
-    have had, without changing anything, in the states that it came through.
+    - ``state``: the state of the specification.
+    - ``done``: the pending requests that have changed the state, with their results, sorted by ID.
+    - ``passed``: the results that pending requests would have had in earlier states, without
+      changing them.
     """
 
     state: Hashable
@@ -42,7 +43,7 @@ class Linearization:
     passed: frozenset[tuple[str, Hashable]] = frozenset()
 
     def without(self, request_id: str) -> Linearization:
-        """The same when this request is no longer open."""
+        """Return the configuration with this request no longer pending."""
         done = tuple(each for each in self.done if each[0] != request_id)
         passed = frozenset(each for each in self.passed if each[0] != request_id)
         return Linearization(self.state, done, passed)
@@ -50,25 +51,25 @@ class Linearization:
 
 @frozen
 class LinearizationSet:
-    """All configurations that explain the history, and the requests that were not answered."""
+    """All ``configurations`` consistent with the history, and the pending (``open``) requests."""
 
     configurations: frozenset[Linearization]
     open: FrozenMap[str, Any] = FrozenMap()
 
     @classmethod
     def of(cls, state: Hashable) -> LinearizationSet:
-        """Nothing has happened: one configuration."""
+        """Return the single configuration of an empty history."""
         return cls(frozenset({Linearization(state)}))
 
 
 def record_invocation(known: LinearizationSet, request_id: str, request: Any) -> LinearizationSet:
-    """A request was sent; from now on it may take effect."""
+    """Record that a request was sent and may take effect from now on."""
     return evolve(known, open=known.open.set(request_id, request))
 
 
 def record_no_effect(known: LinearizationSet, request_id: str) -> LinearizationSet:
-    """A request is known not to have taken effect so far; :func:`record_invocation` again if it may
-    yet.
+    """Record that a request has not taken effect. Call :func:`record_invocation` again if it still
+    can.
     """
     left = frozenset(
         each.without(request_id)
@@ -85,38 +86,40 @@ def record_response(
     apply: ApplyFunction,
     may_wait: MayWaitFunction = lambda state, request, result: True,
 ) -> LinearizationSet:
-    """A request was answered: it has taken effect by now, with this result.
+    """Record a response: the request has taken effect by now, with this result.
 
-    No configurations are left when nothing explains that. ``may_wait(state, request, result)``
-    may say that in this state the request comes next or never, which spares looking at all that
-    could come before it.
+    No configurations remain if the response is not linearizable.
+    ``may_wait(state, request, result)`` can return False to say that the request must come next in
+    this state or never, which prunes the search.
 
-    Others that are open may have taken effect before it; those that might as well come later are
-    left for later, so only what leads to ``request_id`` is explored.
+    Other pending requests may have taken effect before it. Those that could equally come later are
+    deferred, so only paths that lead to ``request_id`` are explored.
     """
     request, answer = known.open[request_id], (request_id, result)
     found = [each for each in known.configurations if answer in (*each.done, *each.passed)]
     todo = [each for each in known.configurations if request_id not in dict(each.done)]
     seen = set(todo)
     while todo:
-        now = todo.pop()
-        done = dict(now.done)
+        current = todo.pop()
+        done = dict(current.done)
         outcomes = {
-            id: apply(now.state, asked) for id, asked in known.open.items() if id not in done
+            id: apply(current.state, asked) for id, asked in known.open.items() if id not in done
         }
-        idle = {id: own for id, (state, own) in outcomes.items() if state == now.state}
+        idle = {id: own for id, (state, own) in outcomes.items() if state == current.state}
         if outcomes[request_id][1] == result:
             stays = request_id in idle
-            found.append(now if stays else _advance(now, request_id, *outcomes[request_id], idle))
-        if may_wait(now.state, request, result):
+            found.append(
+                current if stays else _advance(current, request_id, *outcomes[request_id], idle)
+            )
+        if may_wait(current.state, request, result):
             for other, outcome in outcomes.items():
                 if other != request_id and other not in idle:
-                    after = _advance(now, other, *outcome, idle)
+                    after = _advance(current, other, *outcome, idle)
                     if after not in seen:
                         seen.add(after)
                         todo.append(after)
-    left = frozenset(each.without(request_id) for each in found)
-    return LinearizationSet(left, known.open.discard(request_id))
+    remaining = frozenset(each.without(request_id) for each in found)
+    return LinearizationSet(remaining, known.open.discard(request_id))
 
 
 def _advance(
@@ -126,6 +129,9 @@ def _advance(
     result: Hashable,
     idle: dict[str, Hashable],
 ) -> Linearization:
-    """After a request has changed the state; ``idle``: the results of those that would not have."""
+    """Return the configuration after a request changed the state.
+
+    ``idle`` holds the results of the pending requests that would not have changed it.
+    """
     done = tuple(sorted([*now.done, (request_id, result)], key=lambda each: each[0]))
     return Linearization(state, done, now.without(request_id).passed.union(idle.items()))

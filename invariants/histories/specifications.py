@@ -1,6 +1,6 @@
-"""Specifications that recorded histories are checked against: registers, texts, a whole store.
+"""Sequential specifications for recorded histories: a register, strings, and a store.
 
-Rules of this file: requests are tuples ``(kind, argument...)``, results what the client was told.
+A request is a tuple ``(kind, argument...)``. A result is the response that the client received.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def _apply_register(state: Any, request: Any) -> tuple[Any, Any]:
-    """``("read",)``, ``("write", v)``, ``("cas", old, new)``; a cas tells whether it was done."""
+    """Apply ``("read",)``, ``("write", v)`` or ``("cas", old, new)``. A cas returns its success."""
     match request:
         case ("read",):
             return state, state
@@ -25,7 +25,7 @@ def _apply_register(state: Any, request: Any) -> tuple[Any, Any]:
 
 
 def _apply_text(state: Any, request: Any) -> tuple[Any, Any]:
-    """``("get",)``, ``("put", text)``, ``("append", text)``, for one key."""
+    """Apply ``("get",)``, ``("put", text)`` or ``("append", text)`` to one key."""
     match request:
         case ("get",):
             return state, state
@@ -37,7 +37,7 @@ def _apply_text(state: Any, request: Any) -> tuple[Any, Any]:
 
 
 def _reads_unwritten_value(part: Sequence[Operation]) -> bool:
-    """Whether somebody has read, or compared with success, a value that nobody writes."""
+    """Return whether a read or a successful cas observed a value that no operation writes."""
     written = {None, *(each.request[-1] for each in part if _is_write(each.request))}
     answered = [each for each in part if each.returned is not None]
     found = {each.result for each in answered if each.request[0] == "read"}
@@ -64,10 +64,10 @@ _OTHER_VALUE = ("any other value",)
 
 
 def _coarsened_histories(part: Sequence[Operation], stuck: int) -> Iterator[list[Operation]]:
-    """The history with all values taken for one, but a few that were found near ``stuck``.
+    """Yield histories in which all values are merged, except a few observed near time ``stuck``.
 
-    Where each value is written once, two are enough to show what contradicts itself (Gibbons and
-    Korach, "Testing shared memories", 1997).
+    If each value is written only once, two values suffice to show a violation (Gibbons and Korach,
+    "Testing shared memories", 1997).
     """
     answered = (each for each in part if each.returned is not None)
     near = sorted(answered, key=lambda each: abs((each.returned or 0) - stuck))
@@ -81,14 +81,17 @@ def _merge_other_values(kept: set[Hashable], part: Sequence[Operation]) -> Itera
     for each in part:
         kind, *values = each.request
         if each.result is False and values and values[0] not in kept:
-            continue  # it has found something else, which may be any other value too
+            continue  # the value it saw may be one of the merged values
         request = (kind, *(value if value in kept else _OTHER_VALUE for value in values))
         result = _OTHER_VALUE if kind == "read" and each.result not in kept else each.result
         yield Operation(each.client, each.called, each.returned, request, result, each.key)
 
 
 def _apply_transaction(state: FrozenMap[str, Any], request: Any) -> tuple[Any, Any]:
-    """``("txn", ("r", k), ("w", k, v), ("append", k, v), ...)``: what it has read, else True."""
+    """Apply ``("txn", ("r", k), ("w", k, v), ("append", k, v), ...)``.
+
+    The result is the values read, or True if there are no reads.
+    """
     found = []
     for kind, key, *value in request[1:]:
         if kind == "r":
@@ -110,7 +113,7 @@ REGISTER_SPEC = Specification(
         coarser=_coarsened_histories,
     ),
 )
-"""One register, absent (None) at first: read, write, compare-and-set."""
+"""A single register, initially None, with read, write and compare-and-set."""
 
 TEXT_SPEC = Specification(
     "",
@@ -122,9 +125,9 @@ TEXT_SPEC = Specification(
         grows_to=lambda text, later: later.startswith(text),
     ),
 )
-"""Texts by key, all empty at first: get, put, append. Every key is a part of its own."""
+"""Strings by key, initially empty, with get, put and append. Each key is checked separately."""
 
 STORE_SPEC = Specification(
     FrozenMap(), _apply_transaction, lambda request: any(part[0] != "r" for part in request[1:])
 )
-"""All keys together, none there at first: transactions that read, write and append."""
+"""A multi-key store, initially empty, with transactions that read, write and append."""

@@ -1,1 +1,1 @@
-"""What must hold of requests on their way to pods."""
+"""Invariants of Service networking: DNS, Ingress, kube-proxy and client requests."""

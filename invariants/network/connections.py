@@ -1,7 +1,7 @@
-"""What must hold of connections that clients keep.
+"""Invariants of long-lived client connections to Services.
 
-Source: Kubernetes documentation (Virtual IPs and Service Proxies; Pod Lifecycle). Rules of this
-file: what clients see is held against what runs on the machines, and against the API's pods.
+Source: Kubernetes documentation (Virtual IPs and Service Proxies; Pod Lifecycle). What clients
+observe is compared with the containers running on the nodes and with the Pod objects in the API.
 """
 
 from __future__ import annotations
@@ -25,16 +25,18 @@ from wavetank.model.world import Action
 def connections_last_while_their_pods_run(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Continued, ...]
 ) -> Iterator[str]:
-    """No change of a Service or of its endpoints breaks a connection whose containers go on."""
+    """A change to a Service or its endpoints never breaks a connection to a pod that keeps
+    running.
+    """
     for seen in observed:
         if seen.outcome.fate == ANSWERED:
             continue
         for machine in before.machines.values():
-            there = machine.pods.get(seen.uid)
-            if there is None or there.state == "stopped":
+            pod = machine.pods.get(seen.uid)
+            if pod is None or pod.state == "stopped":
                 continue
-            if all(run.state == "running" and not run.restarts for run in there.containers):
-                yield f"{seen.sentence()}, while all containers of pod {there.key} run"
+            if all(run.state == "running" and not run.restarts for run in pod.containers):
+                yield f"{seen.sentence()}, while all containers of pod {pod.key} run"
 
 
 @transition(
@@ -46,7 +48,9 @@ def connections_last_while_their_pods_run(
 def connections_end_with_their_endpoints(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Continued, ...]
 ) -> Iterator[str]:
-    """Nobody is answered by a pod that is no ready endpoint of the Service any more."""
+    """An open connection is not served by a pod that is no longer a ready endpoint of the
+    Service.
+    """
     for seen in observed:
         service = before.object(Service.kind, seen.service)
         if seen.outcome.fate != ANSWERED or service is None:

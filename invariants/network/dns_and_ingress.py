@@ -1,8 +1,8 @@
-"""What must hold of names and URLs: that they lead where the API says.
+"""Invariants of cluster DNS resolution and Ingress routing.
 
-Sources: Kubernetes DNS-Based Service Discovery 1.1; Kubernetes documentation (Ingress), and
-``kubernetes_invariants`` names in brackets. Rules of this file: both are told here anew, from what
-those who answer have received.
+Sources: Kubernetes DNS-Based Service Discovery 1.1; Kubernetes documentation (Ingress). The
+expected results are computed independently of the model, from the informer caches of cluster DNS
+and the Ingress controller.
 """
 
 from __future__ import annotations
@@ -25,33 +25,36 @@ DNS_PROCESS, INGRESSES = ProcessName("cluster-dns"), ProcessName("ingress-contro
 
 
 def _informer_objects(plane: ControlPlane, process: ProcessName, kind: str) -> list[Any]:
-    """The objects of a kind that the informer of a process has."""
+    """Return the objects of a kind in a process's informer cache."""
     return [each.obj for _, each in plane.informers[kind][process].objects.items()]
 
 
 @transition(
     "network",
-    source="Kubernetes DNS-Based Service Discovery 1.1, sections 2.3 and 2.4 [DNS-1]",
+    source="Kubernetes DNS-Based Service Discovery 1.1, sections 2.3 and 2.4",
     sees=(Resolved,),
 )
 def a_name_stands_for_what_dns_knows(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Resolved, ...]
 ) -> Iterator[str]:
-    """A Service's name is its address; a headless one's, and that of one pod, is that of pods."""
+    """A Service name resolves to its cluster IP, or to pod addresses if the Service is headless.
+
+    The name of a single pod in a headless Service resolves to that pod's address.
+    """
     for seen in observed:
         *host, name, namespace = seen.name.split(".")
-        its = [
+        services = [
             each
             for each in _informer_objects(before, DNS_PROCESS, "Service")
             if (each.metadata.name, each.metadata.namespace) == (name, namespace)
         ]
-        wanted = _expected_addresses(before, its[0], host) if its else set()
+        wanted = _expected_addresses(before, services[0], host) if services else set()
         if set(seen.addresses) != wanted:
             yield f"{seen.sentence()}; DNS knows {', '.join(sorted(wanted)) or 'nobody'}"
 
 
 def _expected_addresses(plane: ControlPlane, service: Service, host: list[str]) -> set[str]:
-    """What a name within a Service stands for; the Service's own where there is no ``host``."""
+    """Return the addresses for the pod name ``host``, or for the Service itself if it is empty."""
     meta, spec = service.metadata, service.spec
     if spec.cluster_ip != "None":
         return set() if host else {spec.cluster_ip or f"{meta.namespace}/{meta.name}"}
@@ -66,13 +69,15 @@ def _expected_addresses(plane: ControlPlane, service: Service, host: list[str]) 
 
 @transition(
     "network",
-    source="Kubernetes documentation: Ingress, path types, hostname wildcards [ING-1]",
+    source="Kubernetes documentation: Ingress, path types, hostname wildcards",
     sees=(Requested,),
 )
 def a_url_leads_where_its_ingress_says(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
-    """The most exact host has the say, then an exact path, then the longest prefix."""
+    """Ingress routing prefers the most specific host, then an exact path, then the longest
+    prefix.
+    """
     for seen in observed:
         if ":" in seen.to or not before.processes[INGRESSES].up:
             continue
@@ -81,13 +86,19 @@ def a_url_leads_where_its_ingress_says(
             _informer_objects(before, INGRESSES, Ingress.kind), host, f"/{path}"
         )
         if seen.service not in wanted:
-            ours = seen.service or "nobody"
-            yield f"{seen.sentence()}, of {ours}; it is for {' or '.join(sorted(wanted))}"
+            actual = seen.service or "nobody"
+            yield f"{seen.sentence()}, of {actual}; it is for {' or '.join(sorted(wanted))}"
 
 
 @frozen
 class _IngressRule:
-    """``vagueness`` of the host, whether the path ``fits``, its ``rank``, the ``service``."""
+    """One Ingress path, evaluated for a request.
+
+    - ``vagueness``: 0 for an exact host, 1 for a wildcard, 2 for no host.
+    - ``fits``: whether the path matches.
+    - ``rank``: the path's precedence, lowest first.
+    - ``service``: the key of the backend Service.
+    """
 
     vagueness: int
     fits: bool
@@ -96,32 +107,34 @@ class _IngressRule:
 
 
 def _expected_backends(ingresses: list[Ingress], host: str, path: str) -> set[str]:
-    """The Services that a URL may lead to; more than one where rules are equal, "" for none."""
+    """Return the Services that a URL may be routed to: several if rules tie, "" for none."""
     rules = [rule for each in ingresses for rule in _rules_for_host(each, host, path)]
-    exactest = min((rule.vagueness for rule in rules), default=0)
-    fitting = [rule for rule in rules if rule.fits and rule.vagueness == exactest]
+    min_vagueness = min((rule.vagueness for rule in rules), default=0)
+    fitting = [rule for rule in rules if rule.fits and rule.vagueness == min_vagueness]
     best = min((rule.rank for rule in fitting), default=None)
     if best is not None:
         return {rule.service for rule in fitting if rule.rank == best}
-    left_over = [(each, each.spec.rest.get("defaultBackend")) for each in ingresses]
-    return {_backend_service_key(each, said) for each, said in left_over if said} or {""}
+    defaults = [(each, each.spec.rest.get("defaultBackend")) for each in ingresses]
+    return {_backend_service_key(each, backend) for each, backend in defaults if backend} or {""}
 
 
 def _rules_for_host(ingress: Ingress, host: str, path: str) -> Iterator[_IngressRule]:
-    """The rules of an Ingress that are about this host."""
-    said: Any = ingress.spec.rest
-    asked = [each for each in path.split("/") if each]
-    for rule in said.get("rules") or ():
+    """Yield the paths of the Ingress rules that match this host."""
+    spec: Any = ingress.spec.rest
+    segments = [each for each in path.split("/") if each]
+    for rule in spec.get("rules") or ():
         name = rule.get("host") or ""
         if name not in ("", host, f"*.{host.partition('.')[2]}"):
             continue
         vagueness = 0 if name == host else 1 if name else 2
-        for way in (rule.get("http") or {}).get("paths") or ():
-            wanted, is_exact = way.get("path") or "/", way.get("pathType") == "Exact"
+        for http_path in (rule.get("http") or {}).get("paths") or ():
+            wanted, is_exact = http_path.get("path") or "/", http_path.get("pathType") == "Exact"
             elements = [each for each in wanted.split("/") if each]
-            fits = wanted == path if is_exact else asked[: len(elements)] == elements
+            fits = wanted == path if is_exact else segments[: len(elements)] == elements
             rank = (not is_exact, -len(wanted))
-            yield _IngressRule(vagueness, fits, rank, _backend_service_key(ingress, way["backend"]))
+            yield _IngressRule(
+                vagueness, fits, rank, _backend_service_key(ingress, http_path["backend"])
+            )
 
 
 def _backend_service_key(ingress: Ingress, backend: Any) -> str:

@@ -1,8 +1,7 @@
-"""What must hold of the rules by which nodes send connections to pods.
+"""Invariants of the forwarding rules that kube-proxy programs on each node.
 
-Sources: Kubernetes documentation (Virtual IPs and Service Proxies), KEP-1669, and
-``kubernetes_invariants`` names in brackets. Rules of this file: who may be sent requests is told
-here anew, from slices; no proxy is asked.
+Sources: Kubernetes documentation (Virtual IPs and Service Proxies); KEP-1669. The expected backends
+are computed from the EndpointSlices, without calling the model's proxy code.
 """
 
 from __future__ import annotations
@@ -27,11 +26,11 @@ PROXY_PROCESS_PREFIX = "kube-proxy-"
 SERVICE_NAME_LABEL = "kubernetes.io/service-name"
 
 Backends = frozenset[tuple[str, int]]
-"""Addresses and ports of pods."""
+"""A set of pod (address, port) pairs."""
 
 
 def slices_of(service: Service, slices: Iterable[EndpointSlice]) -> list[EndpointSlice]:
-    """Those that say that they are of this Service, and are not on their way out."""
+    """Return the EndpointSlices that are labelled with this Service and are not being deleted."""
     meta = service.metadata
     return [
         each
@@ -45,42 +44,44 @@ def slices_of(service: Service, slices: Iterable[EndpointSlice]) -> list[Endpoin
 def expected_backends(
     port: ServicePort, slices: Iterable[EndpointSlice], node: str = "", near: TopologyHints = ()
 ) -> Backends:
-    """Where connections to this port may end; with a node: on that node alone.
+    """Return the backends for a Service port, limited to those on ``node`` if it is given.
 
-    At pods that are ready. Where there are none, at those that are on their way out and still
-    serve. ``near``: for which node and zone the pods should be meant, where all say for whom.
+    These are the ready endpoints or, if there are none, the terminating ones that are still
+    serving. ``near`` selects endpoints by their node or zone hints, provided that all ready
+    endpoints have them.
     """
-    ready, leaving = set(), set()
-    meant: dict[tuple[str, int], Mapping[str, Any]] = {}
+    ready, terminating = set(), set()
+    hints_by_backend: dict[tuple[str, int], Mapping[str, Any]] = {}
     for each in slices:
         numbers = [p.port for p in each.ports if (p.name, p.protocol) == (port.name, port.protocol)]
         for endpoint in each.endpoints:
             if node and endpoint.node_name != node:
                 continue
-            says = endpoint.conditions
+            conditions = endpoint.conditions
             for number in filter(None, numbers):
-                if says.ready:
+                if conditions.ready:
                     ready.add((endpoint.addresses[0], number))
                     hints: Any = endpoint.rest.get("hints")
-                    meant[endpoint.addresses[0], number] = hints or {}
-                elif says.serving and says.terminating:
-                    leaving.add((endpoint.addresses[0], number))
+                    hints_by_backend[endpoint.addresses[0], number] = hints or {}
+                elif conditions.serving and conditions.terminating:
+                    terminating.add((endpoint.addresses[0], number))
     for kind, here in near:
         names = {
-            at: {each["name"] for each in hints.get(kind) or ()} for at, hints in meant.items()
+            at: {each["name"] for each in hints.get(kind) or ()}
+            for at, hints in hints_by_backend.items()
         }
-        own = {at for at, said in names.items() if here in said}
-        if own and all(names.values()):
-            return frozenset(own)
-    return frozenset(ready or leaving)
+        preferred = {at for at, hinted in names.items() if here in hinted}
+        if preferred and all(names.values()):
+            return frozenset(preferred)
+    return frozenset(ready or terminating)
 
 
 TopologyHints = tuple[tuple[str, str], ...]
-"""(kind of hint, for whom): first for the node, then for its zone."""
+"""Pairs of (hint field, name) in order of preference: the node, then its zone."""
 
 
 def topology_hints_for(labels: Mapping[str, str], node: str) -> TopologyHints:
-    """What hints may say of a node with these labels."""
+    """Return the hints that select endpoints for a node with these labels."""
     zone = labels.get("topology.kubernetes.io/zone", "")
     return (("forNodes", node), ("forZones", zone)) if zone else (("forNodes", node),)
 
@@ -88,7 +89,7 @@ def topology_hints_for(labels: Mapping[str, str], node: str) -> TopologyHints:
 def _hinted_backends(
     port: ServicePort, slices: Iterable[EndpointSlice], node: str, only_here: bool
 ) -> Iterator[Backends]:
-    """Where connections may end for the sake of hints, whichever zone the node is in."""
+    """Yield the backend sets that topology hints allow, for each zone that the node could be in."""
     zones = {each.rest.get("zone") for one in slices for each in one.endpoints if each.rest}
     for zone in filter(None, zones) if not only_here else ():
         yield expected_backends(
@@ -97,19 +98,19 @@ def _hinted_backends(
 
 
 def service_frontends(service: Service) -> Iterator[tuple[str, ServicePort, bool]]:
-    """(destination, port, whether only the node's own pods may answer) for all that is reached."""
+    """Yield (destination, port, whether the traffic policy is Local) for each Service frontend."""
     spec = service.spec
     if spec.type == "ExternalName" or spec.cluster_ip == "None":
         return
-    meta, said = service.metadata, spec.rest
+    meta, fields = service.metadata, spec.rest
     address = spec.cluster_ip or f"{meta.namespace}/{meta.name}"
     for port in spec.ports:
         protocol = "" if port.protocol == "TCP" else f"/{port.protocol}"
         at = f"{address}:{port.port}{protocol}"
-        yield at, port, said.get("internalTrafficPolicy") == "Local"
+        yield at, port, fields.get("internalTrafficPolicy") == "Local"
         if port.rest.get("nodePort"):
             at = f"node:{port.rest['nodePort']}{protocol}"
-            yield at, port, said.get("externalTrafficPolicy") == "Local"
+            yield at, port, fields.get("externalTrafficPolicy") == "Local"
 
 
 def _chain_backends(chain: Chain | None) -> Backends:
@@ -123,14 +124,14 @@ def _format_backends(ends: Backends) -> str:
 
 @frozen
 class ProxyViews:
-    """What the proxies knew when they last began to work, by process."""
+    """Each proxy's informer caches at the start of its last sync, by process name."""
 
     views: FrozenMap[str, View] = FrozenMap()
 
 
 @history(
     "network",
-    source="Kubernetes documentation: Virtual IPs and Service Proxies; KEP-1669 [EP-4]",
+    source="Kubernetes documentation: Virtual IPs and Service Proxies; KEP-1669",
     start=ProxyViews(),
     sees=(ReconcileBegan, RulesWritten),
     by=(PROXY_PROCESS_PREFIX,),
@@ -138,7 +139,9 @@ class ProxyViews:
 def a_node_sends_where_its_proxy_knows_pods(
     known: ProxyViews, seen: ReconcileBegan | RulesWritten
 ) -> Generator[str, None, ProxyViews]:
-    """The rules that a proxy writes are what its caches show of the Service and its endpoints."""
+    """The rules that kube-proxy writes match the Service and EndpointSlices in its informer
+    caches.
+    """
     if isinstance(seen, ReconcileBegan):
         return ProxyViews(known.views.set(seen.process, seen.view))
     view = known.views[f"{PROXY_PROCESS_PREFIX}{seen.node}"]
@@ -163,11 +166,13 @@ def a_node_sends_where_its_proxy_knows_pods(
 
 @eventually(
     "network",
-    source="Kubernetes documentation: Virtual IPs and Service Proxies [EP-5]",
+    source="Kubernetes documentation: Virtual IPs and Service Proxies",
     within=rounds_to_converge,
 )
 def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
-    """Every node sends connections where the endpoints of today are, and knows no others."""
+    """Every node's rules eventually match the current Services and endpoints, with no stale
+    rules.
+    """
     wanted = {}
     for service in plane.objects(Service.kind):
         slices = slices_of(service, plane.objects(EndpointSlice.kind))
@@ -192,15 +197,17 @@ def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
 
 @transition(
     "network",
-    source="pkg/proxy/iptables: OnEndpointSliceAdd, Update and Delete [EP-5]",
+    source="pkg/proxy/iptables: OnEndpointSliceAdd, Update and Delete",
     sees=(Notified,),
     by=(PROXY_PROCESS_PREFIX,),
 )
 def every_change_wakes_the_proxy(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
 ) -> Iterator[str]:
-    """A proxy that hears of a Service or of one of its slices, be it of their end, means to write
-    that Service's rules."""
+    """Every Service or EndpointSlice event, including a deletion, queues a kube-proxy sync.
+
+    The sync is of the Service that the event concerns.
+    """
     for seen in (each for each in observed if each.process.startswith(PROXY_PROCESS_PREFIX)):
         for event in seen.events:
             meta = event.obj.metadata

@@ -1,8 +1,8 @@
-"""What must hold of requests: who answers them, and that somebody does.
+"""Invariants of client requests to Services: which pod responds, and that one does.
 
-Sources: Kubernetes documentation (Service; DNS for Services and Pods; Ingress). Rules of this file:
-it looks at what clients see, and at what the API says of pods; what carries the request is not
-asked.
+Sources: Kubernetes documentation (Service; DNS for Services and Pods; Ingress). The checks compare
+what clients observe with the pods in the API, and do not inspect the components that carry a
+request.
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ from wavetank.model.sorts import Moment
 from wavetank.model.world import Action
 
 PodUidsByService = FrozenMap[str, frozenset[str]]
-"""By Service, the uids of all pods that it has ever selected."""
+"""The UIDs of all pods that each Service has ever selected, by Service key."""
 
 
 def _add_selected_pods(
     members: PodUidsByService, services: Iterable[Service], pods: Sequence[Pod]
 ) -> PodUidsByService:
-    """With these pods, as far as these Services select them."""
+    """Return ``members`` extended with the ``pods`` that these Services select."""
     for service in services:
         wanted = dict(service.spec.selector).items()
-        its = {
+        uids = {
             pod.metadata.uid
             for pod in pods
             if wanted
@@ -46,8 +46,8 @@ def _add_selected_pods(
             and wanted <= dict(pod.metadata.labels).items()
         }
         known = members.get(key_of(service), frozenset())
-        if not its <= known:
-            members = members.set(key_of(service), known | its)
+        if not uids <= known:
+            members = members.set(key_of(service), known | uids)
     return members
 
 
@@ -59,7 +59,7 @@ def _initially_selected_pods(plane: ControlPlane) -> PodUidsByService:
 def pods_ever_selected(
     members: PodUidsByService, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> PodUidsByService:
-    """By Service, the uids of all pods that it has ever selected."""
+    """The UIDs of all pods that each Service has ever selected, by Service key."""
     obj = seen.obj
     if seen.verb == "deleted" or seen.kind not in (Pod.kind, Service.kind):
         return members
@@ -83,7 +83,7 @@ def only_pods_of_a_service_are_asked(
     observed: tuple[Requested, ...],
     members: PodUidsByService,
 ) -> Iterator[str]:
-    """A request to a Service comes to no pod that the Service has never selected."""
+    """A request to a Service reaches only a pod that the Service selects or has selected."""
     for seen in observed:
         pod = seen.outcome
         if pod.uid and pod.uid not in members.get(seen.service, ()):
@@ -98,7 +98,7 @@ def only_pods_of_a_service_are_asked(
 def a_local_policy_keeps_requests_on_the_node(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
-    """Where a Service has always had the policy Local, no request leaves the node it came to."""
+    """If a Service's traffic policy has always been Local, requests stay on the node they enter."""
     for seen in observed:
         where = seen.outcome.node
         if not seen.entry or not where or where == seen.entry:
@@ -121,7 +121,7 @@ NO_REQUESTS: LatestRequests = FrozenMap()
 def last_requests(
     latest: LatestRequests, before: ControlPlane, seen: Requested, after: ControlPlane
 ) -> LatestRequests:
-    """What became of the last request for each name and URL, from inside and from outside."""
+    """The last request to each name and URL, separately from inside and outside the cluster."""
     return latest.set(f"{seen.to} {'inside' if seen.client else 'outside'}", seen)
 
 
@@ -134,7 +134,7 @@ def last_requests(
 def every_service_with_a_ready_pod_answers(
     plane: ControlPlane, latest: LatestRequests
 ) -> Iterator[str]:
-    """Whoever asks a Service that has a ready pod is answered, by name and through an Ingress."""
+    """Requests to a Service with a ready pod eventually succeed, by name and through an Ingress."""
     for seen in latest.values():
         service = plane.object(Service.kind, seen.service)
         if (
@@ -149,15 +149,15 @@ def every_service_with_a_ready_pod_answers(
 
 
 def _has_restricted_backends(service: Service, seen: Requested) -> bool:
-    """Whether only pods of some nodes may answer, or one pod was meant."""
-    said = service.spec.rest
-    policies = (said.get("internalTrafficPolicy"), said.get("externalTrafficPolicy"))
+    """Return whether the request is restricted to node-local pods or addressed to a single pod."""
+    fields = service.spec.rest
+    policies = (fields.get("internalTrafficPolicy"), fields.get("externalTrafficPolicy"))
     return "Local" in policies or (bool(seen.client) and seen.to.count(".") > 1)
 
 
 @frozen
 class _AffinityEntry:
-    """``pod``: uid of who answered a client last, ``at`` a time."""
+    """The UID of the ``pod`` that last served a client, and the time ``at`` which it did."""
 
     pod: str
     at: Moment
@@ -165,10 +165,10 @@ class _AffinityEntry:
 
 @frozen
 class SessionAffinityState:
-    """Whom clients have been sent to by Services that keep them.
+    """The session affinity of all clients.
 
-    ``pods``: by client, node and what was asked for. ``broken``: sentences about those who were
-    sent to somebody else.
+    ``pods`` holds the last pod by client, entry node and destination. ``broken`` holds a message
+    for each request that went to a different pod.
     """
 
     pods: FrozenMap[str, _AffinityEntry] = FrozenMap()
@@ -182,33 +182,42 @@ def kept_clients(
     seen: Requested | RulesWritten,
     after: ControlPlane,
 ) -> SessionAffinityState:
-    """To which pod each client was sent last; all are free when the rules of their node change."""
+    """The pod that last served each client. Rewriting a node's rules resets its entries."""
     if isinstance(seen, RulesWritten):
-        left = {who: pod for who, pod in known.pods.items() if f" {seen.node} " not in who}
-        return known if len(left) == len(known.pods) else evolve(known, pods=FrozenMap(left))
+        remaining = {
+            client_key: pod
+            for client_key, pod in known.pods.items()
+            if f" {seen.node} " not in client_key
+        }
+        return (
+            known if len(remaining) == len(known.pods) else evolve(known, pods=FrozenMap(remaining))
+        )
     seconds = _affinity_timeout(after, seen)
     if not seconds or not seen.outcome.uid:
         return known
-    who = f"{seen.client} {seen.entry} {seen.to}"
-    had = known.pods.get(who)
+    client_key = f"{seen.client} {seen.entry} {seen.to}"
+    previous = known.pods.get(client_key)
     broken = known.broken
-    if had and had.pod != seen.outcome.uid and after.clock - had.at < seconds:
+    if previous and previous.pod != seen.outcome.uid and after.clock - previous.at < seconds:
         broken = (*broken, f"{seen.sentence()}, and not by the pod that it had before")
     return SessionAffinityState(
-        known.pods.set(who, _AffinityEntry(seen.outcome.uid, after.clock)), broken
+        known.pods.set(client_key, _AffinityEntry(seen.outcome.uid, after.clock)), broken
     )
 
 
 def _affinity_timeout(plane: ControlPlane, seen: Requested) -> int:
-    """For how many seconds the Service keeps a client, in all its versions; 0: not."""
-    found = []
+    """Return the shortest session affinity timeout of any version of the Service, in seconds.
+
+    0 means no affinity.
+    """
+    timeouts = []
     for each in (*plane.config.objects, *plane.config.edits):
         if isinstance(each, Service) and key_of(each) == seen.service:
-            said: Any = each.spec.rest
-            config = said.get("sessionAffinityConfig") or {"clientIP": {"timeoutSeconds": 10800}}
-            keeps = said.get("sessionAffinity") == "ClientIP" and bool(seen.entry)
-            found.append(config["clientIP"]["timeoutSeconds"] if keeps else 0)
-    return min(found, default=0)
+            fields: Any = each.spec.rest
+            config = fields.get("sessionAffinityConfig") or {"clientIP": {"timeoutSeconds": 10800}}
+            has_affinity = fields.get("sessionAffinity") == "ClientIP" and bool(seen.entry)
+            timeouts.append(config["clientIP"]["timeoutSeconds"] if has_affinity else 0)
+    return min(timeouts, default=0)
 
 
 @always(
@@ -218,17 +227,17 @@ def _affinity_timeout(plane: ControlPlane, seen: Requested) -> int:
     ghosts=(kept_clients,),
 )
 def a_client_keeps_its_pod(nothing: None, clients: SessionAffinityState) -> Iterator[str]:
-    """With sessionAffinity ClientIP a client comes to the same pod while the rules stay the
-    same."""
+    """With sessionAffinity ClientIP, a client reaches the same pod while the rules are
+    unchanged.
+    """
     yield from clients.broken
 
 
 @frozen
 class RequestFailures:
-    """What became of the last request that failed though a pod of its Service could have answered.
+    """The last requests that failed although their Service had a serving pod, as messages or "".
 
-    ``sent_in_vain``: to an address where nobody listened; ``sent_nowhere``: for want of endpoints.
-    Sentences, "" for none.
+    ``sent_in_vain`` was sent to an address with no listener. ``sent_nowhere`` found no endpoints.
     """
 
     sent_in_vain: str = ""
@@ -239,21 +248,24 @@ class RequestFailures:
 def last_failures(
     known: RequestFailures, before: ControlPlane, seen: Requested, after: ControlPlane
 ) -> RequestFailures:
-    """The last request that failed though a pod of its Service could have answered."""
+    """The last requests that failed although their Service had a serving pod."""
     service = after.object(Service.kind, seen.service)
     if seen.outcome.fate == ANSWERED or service is None or _has_restricted_backends(service, seen):
         return known
-    serves = next(serving_pod_keys(after, service), None)
-    if serves is None:
+    serving_pod = next(serving_pod_keys(after, service), None)
+    if serving_pod is None:
         return known
-    said = f"{seen.sentence()}, while pod {serves} runs and is ready"
+    message = f"{seen.sentence()}, while pod {serving_pod} runs and is ready"
     if seen.outcome.address:
-        return evolve(known, sent_in_vain=said)
-    return evolve(known, sent_nowhere=said) if seen.entry else known
+        return evolve(known, sent_in_vain=message)
+    return evolve(known, sent_nowhere=message) if seen.entry else known
 
 
 def serving_pod_keys(plane: ControlPlane, service: Service) -> Iterator[str]:
-    """The pods of a Service that could answer, whatever anybody thinks of them."""
+    """Yield the keys of the Service's pods that are running and ready on their nodes.
+
+    This uses the state of the node, not the status in the API.
+    """
     for pod in backend_pods(service, plane.objects(Pod.kind)):
         machine = plane.machines.get(pod.spec.node_name)
         runs = None if machine is None else machine.pods.get(pod.metadata.uid)
@@ -263,7 +275,7 @@ def serving_pod_keys(plane: ControlPlane, service: Service) -> Iterator[str]:
 
 @always(
     "network",
-    source="kubernetes/kubernetes issues 47597, 85643; KEP-1669 [EP-1]",
+    source="kubernetes/kubernetes issues 47597, 85643; KEP-1669",
     anomaly="N1",
     reads=lambda plane: None,
     ghosts=(last_failures,),
@@ -271,14 +283,14 @@ def serving_pod_keys(plane: ControlPlane, service: Service) -> Iterator[str]:
 def no_request_is_sent_to_a_pod_that_has_ended(
     nothing: None, failures: RequestFailures
 ) -> Iterator[str]:
-    """While a Service has a pod that serves, no request to it is sent to one that does not."""
+    """While a Service has a serving pod, no request is sent to a pod that has stopped serving."""
     if failures.sent_in_vain:
         yield failures.sent_in_vain
 
 
 @always(
     "network",
-    source="kubernetes/kubernetes issue 105617 [SVC-AVAIL]",
+    source="kubernetes/kubernetes issue 105617",
     anomaly="H7",
     reads=lambda plane: None,
     ghosts=(last_failures,),
@@ -286,12 +298,12 @@ def no_request_is_sent_to_a_pod_that_has_ended(
 def a_service_with_a_serving_pod_has_endpoints(
     nothing: None, failures: RequestFailures
 ) -> Iterator[str]:
-    """While a Service has a pod that serves, no node says that there is nobody."""
+    """While a Service has a serving pod, no node rejects a request for lack of endpoints."""
     if failures.sent_nowhere:
         yield failures.sent_nowhere
 
 
 @sometimes("network", source="KEP-1669", reads=lambda plane: None, ghosts=(last_requests,))
 def a_request_fails(nothing: None, latest: LatestRequests) -> bool:
-    """Somebody was not answered."""
+    """A client request has failed."""
     return any(seen.outcome.fate != ANSWERED for seen in latest.values())

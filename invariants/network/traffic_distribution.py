@@ -1,7 +1,7 @@
-"""What must hold of Services that want their requests answered near by.
+"""Invariants of Services that set ``trafficDistribution`` to prefer the client's zone.
 
-Source: Kubernetes documentation (Service: traffic distribution). Rules of this file: where pods run
-and in which zone is told by the API's pods and nodes; hints are what is looked at.
+Source: Kubernetes documentation (Service: traffic distribution). The EndpointSlice hints are
+checked against the zones given by the Pod and Node objects in the API.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ ZONE_LABEL = "topology.kubernetes.io/zone"
 
 
 def prefers_same_zone(service: Service) -> bool:
-    """Whether the Service prefers pods of the client's zone."""
+    """Return whether the Service prefers endpoints in the client's zone."""
     return bool(service.spec.rest.get("trafficDistribution"))
 
 
 def zone_of(plane: ControlPlane, node: str) -> str:
-    """The zone that the API has for a node, "" for none."""
+    """Return the node's zone label from the API, or "" if it has none."""
     found = plane.object(Node.kind, node)
     return "" if found is None else found.metadata.labels.get(ZONE_LABEL, "")
 
@@ -38,7 +38,7 @@ def zone_of(plane: ControlPlane, node: str) -> str:
     within=rounds_to_converge,
 )
 def endpoints_are_meant_for_their_zone(plane: ControlPlane) -> Iterator[str]:
-    """Every ready endpoint of such a Service is meant for the zone that it is in."""
+    """Each ready endpoint of a Service with trafficDistribution gets a hint for its own zone."""
     for service in filter(prefers_same_zone, plane.objects(Service.kind)):
         for each in slices_of(service, plane.objects(EndpointSlice.kind)):
             for endpoint in each.endpoints:
@@ -53,26 +53,34 @@ def endpoints_are_meant_for_their_zone(plane: ControlPlane) -> Iterator[str]:
 def last_request_from_afar(
     known: str, before: ControlPlane, seen: Requested, after: ControlPlane
 ) -> str:
-    """The last request that left its zone though a pod there could have answered, "" for none."""
+    """The last request that left its zone although a ready pod was available there, or ""."""
     service = after.object(Service.kind, seen.service)
-    here, there = zone_of(after, seen.entry), zone_of(after, seen.outcome.node)
-    if service is None or not prefers_same_zone(service) or not here or not there or here == there:
+    client_zone, zone = zone_of(after, seen.entry), zone_of(after, seen.outcome.node)
+    if (
+        service is None
+        or not prefers_same_zone(service)
+        or not client_zone
+        or not zone
+        or client_zone == zone
+    ):
         return known
     for key in serving_pod_keys(after, service):
         pod = after.object("Pod", key)
-        if pod is not None and zone_of(after, pod.spec.node_name) == here:
-            return f"{seen.sentence()} in {there}, while pod {key} of {here} runs and is ready"
+        if pod is not None and zone_of(after, pod.spec.node_name) == client_zone:
+            return (
+                f"{seen.sentence()} in {zone}, while pod {key} of {client_zone} runs and is ready"
+            )
     return known
 
 
 @always(
     "network",
-    source="KEP-4444: Traffic Distribution for Services, a preference and no promise",
+    source="KEP-4444: Traffic Distribution for Services (a preference, not a guarantee)",
     anomaly="N6",
     reads=lambda plane: None,
     ghosts=(last_request_from_afar,),
 )
 def requests_stay_in_their_zone(nothing: None, from_afar: str) -> Iterator[str]:
-    """While a pod of the client's own zone can answer, no pod of another one is asked."""
+    """Requests stay in the client's zone while a pod in that zone can serve them."""
     if from_afar:
         yield from_afar

@@ -1,1 +1,1 @@
-"""What people who run a cluster expect of an ordinary day: rollouts, drains, Services."""
+"""Operational expectations for routine work: rollouts, node drains and Service traffic."""

@@ -1,4 +1,4 @@
-"""Why a workload lacks pods: what keeps them off the nodes, or from being made at all."""
+"""Diagnosis of missing pods: rejected by the API server, unschedulable, or not ready."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Uid
 
 MAX_NODE_POD_PAIRS = 50_000
-"""Nodes times pods, beyond which nobody looks for what is against each node."""
+"""Number of nodes times pods above which the per-node reasons are not computed."""
 
 
 REJECTION_PREFIX = "the API server refuses"
-"""How the sentence begins that tells why something is not created."""
+"""The start of the message that reports a rejected create request."""
 
 RejectionsByWorkload = FrozenMap[Uid, str]
 
@@ -37,7 +37,7 @@ RejectionsByWorkload = FrozenMap[Uid, str]
 def refusals(
     known: RejectionsByWorkload, before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> RejectionsByWorkload:
-    """By the uid of a workload: why the last thing that was to be created for it was not."""
+    """The reason why the last create request for each workload was rejected, by workload UID."""
     request, answer = seen.request, seen.response
     if not isinstance(request, Create) or (uid := _owning_workload_uid(after, request.obj)) is None:
         return known
@@ -47,23 +47,23 @@ def refusals(
 
 
 def _owning_workload_uid(plane: ControlPlane, obj: KubeObject) -> Uid | None:
-    """The workload: of a ReplicaSet's pod the Deployment, of a claim the StatefulSet it names."""
+    """Return the UID of the object's top-level workload, or None.
+
+    That is the Deployment for a ReplicaSet's pod, and for a claim the StatefulSet in its name.
+    """
     owner, meta = controller_of(obj), obj.metadata
     if isinstance(obj, PersistentVolumeClaim):
         sets = (s.metadata for s in plane.objects("StatefulSet"))
-        its = (s for s in sets if meta.name.rpartition("-")[0].endswith(f"-{s.name}"))
-        return next((s.uid for s in its if s.namespace == meta.namespace), None)
+        candidates = (s for s in sets if meta.name.rpartition("-")[0].endswith(f"-{s.name}"))
+        return next((s.uid for s in candidates if s.namespace == meta.namespace), None)
     if owner is None:
         return None
-    made_by = plane.object(owner.kind, f"{meta.namespace}/{owner.name}")
-    return ((made_by and controller_of(made_by)) or owner).uid
+    owner_object = plane.object(owner.kind, f"{meta.namespace}/{owner.name}")
+    return ((owner_object and controller_of(owner_object)) or owner).uid
 
 
 def explain_missing_pods(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[str]:
-    """Why there are not so many ready pods of a workload, a sentence for each reason.
-
-    ``pods``: those that it has.
-    """
+    """Yield the reasons why a workload with these ``pods`` has too few ready ones."""
     waiting = [pod for pod in pods if not pod.spec.node_name and not is_deleting(pod)]
     if waiting:
         yield from _explain_unschedulable(plane, waiting)
@@ -75,30 +75,30 @@ def explain_missing_pods(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[s
 
 
 def container_statuses_of(pod: Pod) -> tuple[ContainerStatus, ...]:
-    """What its kubelet has told of all containers of a pod."""
+    """Return the statuses of all containers of a pod, including init containers."""
     return (*pod.status.init_container_statuses, *pod.status.container_statuses)
 
 
 def _explain_unready(pod: Pod) -> str:
-    for told in container_statuses_of(pod):
-        waiting = told.state.waiting
+    for status in container_statuses_of(pod):
+        waiting = status.state.waiting
         if waiting is not None and waiting.rest.get("message"):
             return f"waits: {waiting.reason}: {waiting.rest['message']}"
     return "was started and is not ready"
 
 
 def _explain_unbound(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
-    """Nothing of a claim that has its volume, or waits for a node."""
-    of = class_of(claim, plane.objects("StorageClass"))
-    if claim.status.phase == "Bound" or waits_for_a_pod(of):
+    """Return why the claim is unbound, or "" if it is bound or waits for its first consumer."""
+    storage_class = class_of(claim, plane.objects("StorageClass"))
+    if claim.status.phase == "Bound" or waits_for_a_pod(storage_class):
         return ""
     name = class_name(claim)
     lacking = f"there is no StorageClass {name}" if name else "it has no StorageClass"
-    return f"none that is free suits it, and {lacking if of is None else 'none is made'}"
+    return f"none that is free suits it, and {lacking if storage_class is None else 'none is made'}"
 
 
 def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
-    """What is against each node, of the first pod that waits for one."""
+    """Yield why the first pending pod cannot be scheduled, counting the nodes for each reason."""
     pod, number = waiting[0], format_count(len(waiting), "pod")
     for key in claims_of(pod) if binds_claims(plane.config) else ():
         claim = plane.object(PersistentVolumeClaim.kind, key)
@@ -109,12 +109,14 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
             yield f"{number} without a node: there is no PersistentVolumeClaim {key}"
             return
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
-    there = plane.objects(Pod.kind)
-    if len(nodes) * len(there) > MAX_NODE_POD_PAIRS:
+    all_pods = plane.objects(Pod.kind)
+    if len(nodes) * len(all_pods) > MAX_NODE_POD_PAIRS:
         yield f"{number} without a node"
         return
-    placed = [(p, str(p.spec.node_name)) for p in there if p.spec.node_name and not is_terminal(p)]
-    against = Counter(
+    placed = [
+        (p, str(p.spec.node_name)) for p in all_pods if p.spec.node_name and not is_terminal(p)
+    ]
+    nodes_by_reason = Counter(
         "it is cordoned"
         if node.spec.unschedulable
         else find_unfit_reason(pod, node, nodes, placed)
@@ -122,6 +124,6 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
         for node in nodes.values()
     )
     reasons = "; ".join(
-        f"{format_count(many, 'node')}: {why}" for why, many in against.most_common()
+        f"{format_count(count, 'node')}: {why}" for why, count in nodes_by_reason.most_common()
     )
     yield f"{number} without a node ({reasons})"

@@ -1,7 +1,7 @@
-"""What people write an object for: a budget is to guard pods, a claim to get a volume.
+"""Checks that each object has its intended effect, such as a claim being bound to a volume.
 
-As in ``days.py``, none of it is promised by Kubernetes: the manifests decide. Rules of this file:
-each is asked by itself, in a small cluster that has just what it is about and has come to rest.
+As in ``days.py``, Kubernetes guarantees none of these: they depend on the manifests. Each is
+checked on its own, in a small converged cluster that contains only the relevant objects.
 """
 
 from __future__ import annotations
@@ -33,22 +33,22 @@ from wavetank.model.services.outcome import ANSWERED, Requested
 from wavetank.model.world import Action
 
 ROUNDS_PER_MINUTE = 6
-"""Rounds in which a small cluster does whatever it is going to do."""
+"""Rounds in one simulated minute, enough for a small cluster to converge."""
 
 
 @eventually(
     "operations", source="Kubernetes documentation: Pod Lifecycle", within=2 * ROUNDS_PER_MINUTE
 )
 def what_is_asked_for_runs(plane: ControlPlane) -> Iterator[str]:
-    """Every workload has its pods, paused or not, and no pod waits to be started."""
+    """Every workload, paused or not, eventually has its pods, and no pod stays Pending."""
     for owner in long_running_workloads(plane):
         yield from describe_missing_pods(plane, owner)
     for job in plane.objects(Job.kind):
         if not (job.status.active or job.status.succeeded or job.status.failed):
             yield f"Job {key_of(job)} gets no pod"
     for pod in plane.objects(Pod.kind):
-        made_by = controller_of(pod)
-        if pod.status.phase == "Pending" and (made_by is None or made_by.kind == Job.kind):
+        pod_owner = controller_of(pod)
+        if pod.status.phase == "Pending" and (pod_owner is None or pod_owner.kind == Job.kind):
             yield f"Pod {key_of(pod)} is not started"
             yield from explain_missing_pods(plane, (pod,))
 
@@ -57,7 +57,7 @@ def what_is_asked_for_runs(plane: ControlPlane) -> Iterator[str]:
 def pods_are_let_in(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
-    """The API server takes the pods that controllers make of their templates."""
+    """The API server admits the pods that controllers create from their templates."""
     for seen in observed:
         request, answer = seen.request, seen.response
         if isinstance(request, Create) and isinstance(request.obj, Pod) and answer.code >= 400:
@@ -68,7 +68,7 @@ def pods_are_let_in(
 def manifests_are_let_in(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
-    """The API server takes what users apply."""
+    """The API server admits the objects that users apply."""
     for seen in observed:
         if seen.process == KUBECTL and seen.response.code == 403:
             yield f"the user is told: {seen.response.message}"
@@ -82,13 +82,13 @@ def manifests_are_let_in(
 def containers_keep_running(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A container that works is not stopped and started again and again."""
+    """A healthy container is not restarted repeatedly."""
     for seen in observed:
-        for told in container_statuses_of(seen.obj) if seen.kind == Pod.kind else ():
-            if told.restart_count > 1:
-                last = told.last_state.terminated
+        for status in container_statuses_of(seen.obj) if seen.kind == Pod.kind else ():
+            if status.restart_count > 1:
+                last = status.last_state.terminated
                 why = " (OOMKilled)" if last is not None and last.reason == "OOMKilled" else ""
-                yield f"container {told.name} of pod {seen.key} is killed again and again{why}"
+                yield f"container {status.name} of pod {seen.key} is killed again and again{why}"
 
 
 @eventually(
@@ -97,19 +97,19 @@ def containers_keep_running(
     within=ROUNDS_PER_MINUTE,
 )
 def a_container_that_hangs_is_restarted(plane: ControlPlane) -> Iterator[str]:
-    """A liveness probe ends a container that has ceased to answer."""
+    """A container that stops responding is restarted by its liveness probe."""
     for pod in plane.objects(Pod.kind):
-        restarts = {told.name: told.restart_count for told in container_statuses_of(pod)}
+        restarts = {status.name: status.restart_count for status in container_statuses_of(pod)}
         for each in (*pod.spec.init_containers, *pod.spec.containers):
-            does = plane.config.behaviours.get(each.image)
-            hangs = does is not None and does.hangs_after is not None
+            behaviour = plane.config.behaviours.get(each.image)
+            hangs = behaviour is not None and behaviour.hangs_after is not None
             if hangs and restarts.get(each.name) == 0:
                 yield f"container {each.name} of pod {key_of(pod)} hangs, and is left running"
 
 
 @eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
 def a_budget_guards_somebody(plane: ControlPlane) -> Iterator[str]:
-    """A disruption budget counts pods."""
+    """A PodDisruptionBudget selects at least one pod."""
     for budget in plane.objects(PodDisruptionBudget.kind):
         if not budget.status.expected_pods:
             yield f"PodDisruptionBudget {key_of(budget)} counts 0 pods: no eviction asks it"
@@ -117,7 +117,7 @@ def a_budget_guards_somebody(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
 def a_budget_keeps_a_pod(plane: ControlPlane) -> Iterator[str]:
-    """A disruption budget over several pods does not let all of them go."""
+    """A PodDisruptionBudget that covers several pods does not allow all of them to be evicted."""
     for budget in plane.objects(PodDisruptionBudget.kind):
         if 1 < (pods := budget.status.expected_pods) <= budget.status.disruptions_allowed:
             yield f"PodDisruptionBudget {key_of(budget)} allows {pods} disruptions of {pods} pods"
@@ -129,7 +129,7 @@ def a_budget_keeps_a_pod(plane: ControlPlane) -> Iterator[str]:
     within=ROUNDS_PER_MINUTE,
 )
 def more_load_brings_more_pods(plane: ControlPlane) -> Iterator[str]:
-    """Where there is far too much to do an autoscaler asks for more than the fewest pods."""
+    """Under heavy load, a HorizontalPodAutoscaler scales above minReplicas."""
     for scaler in plane.objects(HorizontalPodAutoscaler.kind):
         if scaler.status.desired_replicas <= scaler.spec.min_replicas:
             why = "".join(f": {c.message}" for c in scaler.status.conditions if c.status == "False")
@@ -140,7 +140,7 @@ def more_load_brings_more_pods(plane: ControlPlane) -> Iterator[str]:
 def the_same_load_needs_no_more_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """An autoscaler adds no pods while each uses as little as before."""
+    """A HorizontalPodAutoscaler does not scale up while the usage per pod stays low."""
     for seen in observed:
         is_scaled = seen.by == "horizontal-pod-autoscaler" and seen.kind == Deployment.kind
         if is_scaled and seen.obj.spec.replicas > seen.before.spec.replicas:
@@ -151,7 +151,7 @@ def the_same_load_needs_no_more_pods(
     "operations", source="Kubernetes documentation: Persistent Volumes", within=ROUNDS_PER_MINUTE
 )
 def a_claim_gets_a_volume(plane: ControlPlane) -> Iterator[str]:
-    """A PersistentVolumeClaim is bound."""
+    """Every PersistentVolumeClaim is eventually bound."""
     for claim in plane.objects(PersistentVolumeClaim.kind):
         if claim.status.phase != "Bound":
             yield f"PersistentVolumeClaim {key_of(claim)} is still pending"
@@ -161,7 +161,7 @@ def a_claim_gets_a_volume(plane: ControlPlane) -> Iterator[str]:
     "operations", source="Kubernetes documentation: Deployments, selector", within=ROUNDS_PER_MINUTE
 )
 def a_selector_finds_its_own_pods(plane: ControlPlane) -> Iterator[str]:
-    """Who goes by the selector of a workload finds no more pods than that asks for."""
+    """A workload's selector matches no more pods than its desired replicas."""
     for owner in long_running_workloads(plane):
         found = sum(
             pod.metadata.namespace == owner.metadata.namespace
@@ -177,7 +177,7 @@ def a_selector_finds_its_own_pods(plane: ControlPlane) -> Iterator[str]:
     "operations", source="Kubernetes documentation: Finalizers", within=2 * ROUNDS_PER_MINUTE
 )
 def a_deletion_ends(plane: ControlPlane) -> Iterator[str]:
-    """What is deleted is gone in the end."""
+    """A deleted object is eventually removed, and is not held by a finalizer forever."""
     for stored in plane.store.keys.values():
         obj = stored.value
         if is_deleting(obj) and obj.metadata.finalizers:
@@ -187,7 +187,7 @@ def a_deletion_ends(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("operations", source="Kubernetes documentation: DaemonSet", within=ROUNDS_PER_MINUTE)
 def a_daemon_runs_somewhere(plane: ControlPlane) -> Iterator[str]:
-    """A DaemonSet finds a node that is for it."""
+    """A DaemonSet has at least one eligible node."""
     for owner in plane.objects("DaemonSet"):
         if not owner.status.desired_number_scheduled:
             yield f"DaemonSet {key_of(owner)} wants 0 pods"
@@ -201,18 +201,18 @@ def a_daemon_runs_somewhere(plane: ControlPlane) -> Iterator[str]:
 def a_rollout_keeps_its_deadline(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A Deployment is not declared failed while its pods only take their time."""
+    """A Deployment does not exceed its progress deadline just because its pods start slowly."""
     for seen in observed:
-        for told in seen.obj.status.conditions if seen.kind == Deployment.kind else ():
-            if told.reason == "ProgressDeadlineExceeded":
-                yield f"Deployment {seen.key} says {told.reason}"
+        for condition in seen.obj.status.conditions if seen.kind == Deployment.kind else ():
+            if condition.reason == "ProgressDeadlineExceeded":
+                yield f"Deployment {seen.key} says {condition.reason}"
 
 
 @transition("traffic", source="Kubernetes documentation: Service; Ingress", sees=(Requested,))
 def whoever_asks_is_answered(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
-    """A request to a Service or an Ingress comes to a pod that listens."""
+    """A request to a Service or an Ingress reaches a listening pod."""
     yield from (seen.sentence() for seen in observed if seen.outcome.fate != ANSWERED)
 
 
@@ -222,7 +222,7 @@ def whoever_asks_is_answered(
     within=ROUNDS_PER_MINUTE,
 )
 def a_stateful_pod_is_found_by_name(plane: ControlPlane) -> Iterator[str]:
-    """Cluster DNS knows the first pod of a StatefulSet."""
+    """Cluster DNS resolves the name of a StatefulSet's first pod."""
     for owner in plane.objects(StatefulSet.kind):
         meta, spec = owner.metadata, owner.spec
         name = f"{meta.name}-{spec.start}.{spec.service_name}.{meta.namespace}.svc"
@@ -231,5 +231,7 @@ def a_stateful_pod_is_found_by_name(plane: ControlPlane) -> Iterator[str]:
 
 
 def is_checked_in_isolation(invariant: Invariant) -> bool:
-    """Whether it is of this file: an ordinary day of a whole cluster is not held to those."""
+    """Return whether the invariant is from this module, and so is not checked on a whole
+    cluster.
+    """
     return invariant.check.__module__ == __name__

@@ -1,8 +1,8 @@
-"""What people who run a cluster expect while they roll out and drain, and nothing breaks.
+"""Availability expectations for rollouts and node drains in a cluster without faults.
 
-None of it is promised by Kubernetes: whether it holds is decided by the manifests. So it is asked
-only where one ordinary thing is done to a cluster at rest, without a fault. Rules of this file:
-the first sentence names the object that it is about and is the same whenever that is the cause.
+Kubernetes guarantees none of these: whether they hold depends on the manifests. They are therefore
+checked only when one routine operation is applied to a converged cluster, without faults. The first
+evidence message names the affected object and is identical for the same cause.
 """
 
 from __future__ import annotations
@@ -39,17 +39,19 @@ from wavetank.model.sorts import NodeName
 from wavetank.model.world import Action
 
 LACKS_PODS_SUFFIX = "does not get its pods ready"
-"""How the first sentence about each such workload ends."""
+"""The end of the first evidence message for a workload that lacks ready pods."""
 
 PER_POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
-"""Labels that tell the pods of a StatefulSet apart."""
+"""Labels that identify a single pod of a StatefulSet."""
 
 ROUNDS_SAVED_WITHOUT_FAULTS = BASE_ROUNDS - 12
-"""Rounds less than after faults, of which some are only noticed after minutes: two minutes stay."""
+"""Rounds subtracted from the bound for recovery from faults, some of which take minutes to detect.
+Two minutes remain.
+"""
 
 
 def _rounds_to_finish(plane: ControlPlane) -> int:
-    """Rounds in which every rollout can end, and every pod that is told to stop can be gone."""
+    """Return the rounds needed for every rollout to finish and every grace period to elapse."""
     graces = [pod.spec.termination_grace_period_seconds for pod in plane.objects(Pod.kind)]
     return (
         rounds_to_converge(plane)
@@ -59,7 +61,7 @@ def _rounds_to_finish(plane: ControlPlane) -> int:
 
 
 def _can_receive_traffic(pod: Pod | None) -> bool:
-    """Whether requests may be sent to the pod: it is ready, and nobody has told it to stop."""
+    """Return whether the pod can receive requests: it is ready and not terminating."""
     return pod is not None and pod.metadata.deletion_timestamp is None and is_ready(pod)
 
 
@@ -71,12 +73,12 @@ def _can_receive_traffic(pod: Pod | None) -> bool:
 def a_service_keeps_a_ready_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A Service that has ready pods keeps one, whatever is rolled out, drained or scaled."""
+    """A Service with ready pods keeps at least one during any rollout, drain or scaling."""
     for seen in observed:
         if seen.kind != Pod.kind or not _can_receive_traffic(seen.before):
             continue
         if seen.verb != "deleted" and (_can_receive_traffic(seen.obj) or is_terminal(seen.obj)):
-            continue  # one that has done its work is no outage
+            continue  # a pod that has completed is not an outage
         space, labels = seen.obj.metadata.namespace, seen.obj.metadata.labels
         for service in after.objects(Service.kind):
             selector = LabelSelector(service.spec.selector)
@@ -94,12 +96,15 @@ def a_service_keeps_a_ready_pod(
 
 
 def _is_per_pod_service(plane: ControlPlane, service: Service, pod: Pod) -> bool:
-    """Whether the Service is for one member of a StatefulSet, which is to come again."""
+    """Return whether the Service selects a single StatefulSet pod that will be recreated."""
     owner, ordinal = controller_of(pod), pod.metadata.name.rpartition("-")[2]
     if owner is None or not any(label in service.spec.selector for label in PER_POD_LABELS):
         return False
-    its = plane.object(StatefulSet.kind, f"{pod.metadata.namespace}/{owner.name}")
-    return its is not None and int(ordinal) < its.spec.start + its.spec.replicas
+    stateful_set = plane.object(StatefulSet.kind, f"{pod.metadata.namespace}/{owner.name}")
+    return (
+        stateful_set is not None
+        and int(ordinal) < stateful_set.spec.start + stateful_set.spec.replicas
+    )
 
 
 @eventually(
@@ -108,7 +113,7 @@ def _is_per_pod_service(plane: ControlPlane, service: Service, pod: Pod) -> bool
     within=_rounds_to_finish,
 )
 def a_drain_ends(plane: ControlPlane) -> Iterator[str]:
-    """Whoever drains a node gets it empty."""
+    """A node drain eventually completes."""
     process = plane.processes[KUBECTL]
     keys: tuple[Any, ...] = (
         *process.queue,
@@ -116,19 +121,19 @@ def a_drain_ends(plane: ControlPlane) -> Iterator[str]:
         *(program.key for program in process.running.values()),
     )
     for node in sorted({key.node for key in keys if isinstance(key, Drained)}):
-        left = _pods_to_evict(plane, node)
+        remaining = _pods_to_evict(plane, node)
         for budget in plane.objects(PodDisruptionBudget.kind):
-            held = [pod for pod in left if _budget_selects(budget, pod)]
-            if held:
+            guarded = [pod for pod in remaining if _budget_selects(budget, pod)]
+            if guarded:
                 yield f"PodDisruptionBudget {key_of(budget)} lets no pod go"
                 yield from _describe_budget_wait(plane, budget)
-        names = ", ".join(key_of(pod) for pod in left[:3])
-        more = f" and {format_count(len(left) - 3, 'other')}" if len(left) > 3 else ""
+        names = ", ".join(key_of(pod) for pod in remaining[:3])
+        more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
         yield f"still on {node}: {names or 'no pod'}{more}"
 
 
 def _pods_to_evict(plane: ControlPlane, node: NodeName) -> list[Pod]:
-    """The pods that have to go; those of DaemonSets stay."""
+    """Return the pods that the drain must still evict. DaemonSet pods are excluded."""
     return [
         pod
         for pod in plane.objects(Pod.kind)
@@ -139,7 +144,7 @@ def _pods_to_evict(plane: ControlPlane, node: NodeName) -> list[Pod]:
 
 
 def _describe_budget_wait(plane: ControlPlane, budget: PodDisruptionBudget) -> Iterator[str]:
-    """Those that the budget waits for."""
+    """Yield a message about the unready or unscheduled pods that the budget is waiting for."""
     pods = [each for each in plane.objects(Pod.kind) if _budget_selects(budget, each)]
     waiting = [pod for pod in pods if not pod.spec.node_name and not is_terminal(pod)]
     unready = [
@@ -163,9 +168,10 @@ def _budget_selects(budget: PodDisruptionBudget, pod: Pod) -> bool:
     ghosts=(refusals,),
 )
 def a_workload_has_its_pods(plane: ControlPlane, refused: RejectionsByWorkload) -> Iterator[str]:
-    """What is rolled out comes to as many ready pods of its current template as it asks for.
+    """Every workload eventually has the desired number of ready pods from its current template.
 
-    Of a DaemonSet: as its status says. One that is updated by hand, or in part, is not asked.
+    For a DaemonSet, the desired number comes from its status. Paused, OnDelete and partitioned
+    rollouts are not checked.
     """
     for owner in long_running_workloads(plane):
         if not _is_rollout_held(owner):
@@ -173,7 +179,7 @@ def a_workload_has_its_pods(plane: ControlPlane, refused: RejectionsByWorkload) 
 
 
 def long_running_workloads(plane: ControlPlane) -> Iterator[Any]:
-    """The workloads that keep pods running; of a Deployment's ReplicaSets the Deployment."""
+    """Yield the Deployments, StatefulSets, DaemonSets and ownerless ReplicaSets, unless deleted."""
     for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet):
         for owner in plane.objects(kind.kind):
             if not is_deleting(owner) and (kind is not ReplicaSet or controller_of(owner) is None):
@@ -181,7 +187,9 @@ def long_running_workloads(plane: ControlPlane) -> Iterator[Any]:
 
 
 def _is_rollout_held(owner: Any) -> bool:
-    """Whether its author lets old pods stay."""
+    """Return whether old pods are kept on purpose: the rollout is paused, OnDelete or
+    partitioned.
+    """
     if isinstance(owner, Deployment):
         return owner.spec.paused
     if isinstance(owner, ReplicaSet):
@@ -193,10 +201,13 @@ def _is_rollout_held(owner: Any) -> bool:
 def describe_missing_pods(
     plane: ControlPlane, owner: Any, refused: str | None = None
 ) -> Iterator[str]:
-    """That a workload lacks ready pods of its current template, and why: ``refused``, say."""
+    """Yield messages if a workload lacks ready pods from its current template, with the cause.
+
+    ``refused`` is the API server's rejection, if that is the cause.
+    """
     images = [container.image for container in owner.spec.template.spec.containers]
     nodes = {node.metadata.name for node in plane.objects(Node.kind)}
-    its = [
+    pods = [
         pod
         for pod in plane.objects(Pod.kind)
         if pod.metadata.namespace == owner.metadata.namespace
@@ -209,9 +220,9 @@ def describe_missing_pods(
         if isinstance(owner, DaemonSet)
         else owner.spec.replicas
     )
-    new = [pod for pod in its if [c.image for c in pod.spec.containers] == images]
+    new = [pod for pod in pods if [c.image for c in pod.spec.containers] == images]
     ready = sum(map(_can_receive_traffic, new))
     if ready < wanted:
         yield f"{owner.kind} {key_of(owner)} {LACKS_PODS_SUFFIX}"
         yield f"{ready} of {wanted:,} pods are ready with its current template"
-        yield from (refused,) if refused else explain_missing_pods(plane, its)
+        yield from (refused,) if refused else explain_missing_pods(plane, pods)

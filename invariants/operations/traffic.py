@@ -1,7 +1,7 @@
-"""What people who use a cluster expect while it is rolled out: that somebody answers.
+"""Expectations for client traffic during rollouts, drains and scaling.
 
-None of it is promised by Kubernetes: it is asked only where nothing fails. Rules of this file: the
-first sentence names the object that it is about.
+Kubernetes guarantees none of these, so they are checked only in runs without faults. The first
+evidence message names the affected object.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from wavetank.model.world import Action
 def no_request_fails(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
-    """While a Service has pods that serve, whoever asks is answered."""
+    """No request to a Service fails while the Service has a serving pod."""
     for seen in observed:
         service = after.object(Service.kind, seen.service)
         if service is None or seen.outcome.fate == ANSWERED:
@@ -45,7 +45,7 @@ def no_request_fails(
     within=rounds_to_converge,
 )
 def what_was_asked_for_is_over(plane: ControlPlane) -> Iterator[str]:
-    """A rollout, a drain or a scaling comes to its end, and whoever had to go is gone."""
+    """Every rollout, drain or scaling eventually completes, and no pod is left terminating."""
     yield from a_workload_has_its_pods(plane, FrozenMap())
     for pod in plane.objects(Pod.kind):
         if is_deleting(pod):

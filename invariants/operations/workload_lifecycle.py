@@ -1,6 +1,6 @@
-"""What people who run a cluster expect of Jobs, autoscalers and pods that nobody makes anew.
+"""Operational expectations for Jobs, autoscaled workloads and the replacement of pods.
 
-As in ``days.py``, none of it is promised by Kubernetes: the manifests decide.
+As in ``days.py``, Kubernetes guarantees none of these: they depend on the manifests.
 """
 
 from __future__ import annotations
@@ -23,21 +23,21 @@ from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.world import Action
 
 CRON_JOB_OBSERVATION_SECONDS = 330
-"""Seconds for which a CronJob that is due each minute is looked at before it is judged."""
+"""Seconds for which a CronJob that runs every minute is observed before it is checked."""
 
 HANGING_JOB_ROUNDS = 42
-"""Rounds, seven minutes: a run that hangs is ended after one, and the next ones have begun."""
+"""Bound in rounds (seven minutes): a hung run is ended after one, and later runs have started."""
 
 
 @transition(
     "operations",
-    source="Kubernetes documentation: Horizontal Pod Autoscaling, migrating Deployments to it",
+    source="Kubernetes documentation: Horizontal Pod Autoscaling, migrating Deployments",
     sees=(ApiEvent,),
 )
 def an_apply_takes_no_pod_away(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """Who applies a manifest that has not changed leaves what an autoscaler has made of it."""
+    """Re-applying an unchanged manifest does not undo a HorizontalPodAutoscaler's scale-up."""
     for seen in observed:
         if seen.by != KUBECTL or seen.verb != "updated" or seen.before is None:
             continue
@@ -62,7 +62,7 @@ def an_apply_takes_no_pod_away(
 def who_is_evicted_comes_again(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """Of what a drain takes away somebody makes a new one."""
+    """Every pod that a drain evicts has a controller that recreates it."""
     for seen in observed:
         if seen.kind != Pod.kind or seen.by != KUBECTL or seen.before is None:
             continue
@@ -77,9 +77,9 @@ def who_is_evicted_comes_again(
     within=lambda plane: HANGING_JOB_ROUNDS if _hanging_jobs(plane) else 0,
 )
 def a_run_that_hangs_is_ended(plane: ControlPlane) -> Iterator[str]:
-    """A Job whose containers never come to their end is ended, and its CronJob goes on.
+    """A Job whose containers hang is eventually terminated, and its CronJob keeps running.
 
-    Asked where containers are told to hang, and nowhere else.
+    Checked only for containers that are configured to hang.
     """
     by_owner: dict[str, list[Job]] = {}
     hanging = _hanging_jobs(plane)
@@ -110,7 +110,7 @@ def a_run_that_hangs_is_ended(plane: ControlPlane) -> Iterator[str]:
 
 
 def _hanging_jobs(plane: ControlPlane) -> tuple[Job | CronJob, ...]:
-    """The Jobs and CronJobs whose containers are told to hang."""
+    """Return the Jobs and CronJobs whose containers are configured to hang."""
     jobs = ((job, job.spec) for job in plane.objects(Job.kind))
     cron_jobs = ((each, each.spec.job_template.spec) for each in plane.objects(CronJob.kind))
     return tuple(
@@ -125,17 +125,17 @@ def _is_old(plane: ControlPlane, job: Job) -> bool:
 
 
 MAX_CONSECUTIVE_LOSSES = 3
-"""So often in a row a pod may be made in place of one that was lost; once more is no accident."""
+"""Number of consecutive replacement pods that may be lost. One more indicates a loop."""
 
 LossesByWorkload = FrozenMap[str, tuple[int, int]]
-"""By the uid of a workload: how many times its pods were lost, and the revision of the last."""
+"""The number of pod losses and the revision of the last one, by workload UID."""
 
 
 @ghost("operations", start=lambda plane: LossesByWorkload(), sees=(ApiEvent,))
 def pods_lost(
     losses: LossesByWorkload, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> LossesByWorkload:
-    """By the uid of a workload: how often it has lost a pod that was made after the last loss."""
+    """How often each workload has lost a pod that was created after its previous loss, by UID."""
     owner = controller_of(seen.obj) if _is_involuntary_loss(seen) else None
     stored = before.store.get(store_key(seen.kind, seen.key))
     if owner is None or owner.kind == Job.kind or stored is None:
@@ -146,16 +146,16 @@ def pods_lost(
 
 
 def _is_involuntary_loss(seen: ApiEvent) -> bool:
-    """Whether a pod ends that neither a user nor its own controller has asked to."""
+    """Return whether a pod ends without a user or its own controller having deleted it."""
     if seen.kind != Pod.kind or seen.before is None or not is_active(seen.before):
         return False
-    is_meant = seen.by == KUBECTL or seen.by.endswith("set-controller")
-    return not is_meant and (seen.verb == "deleted" or not is_active(seen.obj))
+    is_intended = seen.by == KUBECTL or seen.by.endswith("set-controller")
+    return not is_intended and (seen.verb == "deleted" or not is_active(seen.obj))
 
 
 @transition(
     "operations",
-    source="kubernetes/kubernetes issues 38806 and 89007 [OSC-2, HOT-1]",
+    source="kubernetes/kubernetes issues 38806 and 89007",
     sees=(ApiEvent,),
     ghosts=(pods_lost,),
 )
@@ -166,13 +166,13 @@ def pods_are_not_replaced_without_end(
     observed: tuple[ApiEvent, ...],
     losses: LossesByWorkload,
 ) -> Iterator[str]:
-    """A pod that is made in place of a lost one is not lost in its turn, again and again."""
+    """A workload's replacement pods do not fail or get evicted in an endless loop."""
     for seen in filter(_is_involuntary_loss, observed):
         owner, space = controller_of(seen.obj), seen.obj.metadata.namespace
         if owner is None or losses.get(owner.uid, (0, 0))[0] <= MAX_CONSECUTIVE_LOSSES:
             continue
-        made_by = after.object(owner.kind, f"{space}/{owner.name}")
-        top = (made_by and controller_of(made_by)) or owner
+        owner_object = after.object(owner.kind, f"{space}/{owner.name}")
+        top = (owner_object and controller_of(owner_object)) or owner
         fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is driven out"
         yield f"{top.kind} {space}/{top.name} makes pod after pod, and none stays"
         yield f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, as those before it"

@@ -1,1 +1,1 @@
-"""What must hold of the controllers that users bring, whatever these are for."""
+"""Generic invariants for user-supplied controllers, independent of their purpose."""

@@ -1,4 +1,4 @@
-"""The stock checks of what a controller deletes: only its own, and only what it has seen."""
+"""Generic invariants for a controller's deletions: only objects that it owns and has read."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def a_controller_deletes_only_its_own(
     observed: tuple[ApiEvent, ...],
     made: CreatedObjects,
 ) -> Iterator[str]:
-    """A controller deletes what it has made or owns, and nothing of anybody else's."""
+    """A controller deletes only objects that it has created or owns."""
     for seen in observed:
         controller = controller_for_process(seen.by)
         if controller is None or not _is_deletion(seen):
@@ -53,7 +53,7 @@ def a_controller_deletes_only_its_own(
 def a_controller_deletes_what_it_has_seen(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A deletion is of the object that was looked at, and not of a later one of that name."""
+    """A controller deletes the object that it read, not a newer object with the same name."""
     for seen in observed:
         if controller_for_process(seen.by) is None or not _is_deletion(seen):
             continue
@@ -73,7 +73,7 @@ def a_controller_deletes_what_it_has_seen(
 def a_controller_leaves_the_finalizers_of_others(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """Where a controller takes a finalizer off, that of somebody else would have stayed."""
+    """A controller that removes its finalizer preserves the finalizers of other controllers."""
     for seen in observed:
         controller, was = controller_for_process(seen.by), seen.before
         if controller is None or was is None or not (held := was.metadata.finalizers):
@@ -93,19 +93,19 @@ def a_controller_leaves_the_finalizers_of_others(
 
 
 def _observed_uids(running: Running, kind: str, key: str) -> tuple[str, ...]:
-    """The uids of what a program has seen under this name: in its cache, and in answers."""
+    """Return the UIDs that a program has seen for this key, in its cache or in API responses."""
     views = [each for each in running.waiting.arguments if isinstance(each, View)]
     cached = [view.get(kind, key) for view in views if kind in view.kinds]
-    told = [each.obj for each in running.waiting.answers if isinstance(each, Response)]
+    responses = [each.obj for each in running.waiting.answers if isinstance(each, Response)]
     return tuple(
         obj.metadata.uid
-        for obj in (*cached, *told)
+        for obj in (*cached, *responses)
         if obj is not None and obj.kind == kind and key_of(obj) == key
     )
 
 
 def _is_deletion(seen: ApiEvent) -> bool:
-    """Whether somebody has just asked for the object's deletion."""
+    """Return whether the event is the first request to delete the object."""
     if seen.before is None or is_deleting(seen.before):
         return False
     return seen.verb == "deleted" or is_deleting(seen.obj)

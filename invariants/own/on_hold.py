@@ -1,4 +1,4 @@
-"""When a controller may leave things as they are: it is told to, or waits for something named."""
+"""Cases in which a controller may do nothing: it is paused, or a referenced object is gone."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _PAUSE_FIELD = re.compile("pause|suspend|unmanaged", re.IGNORECASE)
 
 
 def is_paused(obj: KubeObject) -> bool:
-    """Whether a custom resource says ``paused: true``, or the like."""
+    """Return whether a custom resource's spec has ``paused: true`` or an equivalent field."""
     spec = obj.spec if isinstance(obj, CustomResource) and isinstance(obj.spec, Mapping) else {}
     return any(
         it == "Unmanaged" or (it is True and _PAUSE_FIELD.search(name)) for name, it in spec.items()
@@ -22,7 +22,7 @@ def is_paused(obj: KubeObject) -> bool:
 
 
 def references_deleted_object(plane: ControlPlane, spec: Any) -> bool:
-    """Whether a text in the spec names an object that the world began with and has lost."""
+    """Return whether a string in the spec names an initial object that no longer exists."""
     if isinstance(spec, Mapping | tuple):
         inside = spec.values() if isinstance(spec, Mapping) else spec
         return any(references_deleted_object(plane, each) for each in inside)

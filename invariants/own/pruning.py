@@ -1,4 +1,4 @@
-"""The stock check of what a controller writes in vain: the API server drops it, and says 200."""
+"""Generic invariant for field pruning: the API server drops unknown fields and returns 200."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from wavetank.model.world import Action
 def a_controller_writes_what_the_schema_keeps(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
-    """Each field that a controller writes into a custom resource is one that its definition has."""
+    """Every field that a controller writes to a custom resource is in the CRD's schema."""
     for seen in observed:
         if not isinstance(seen.request, Create | Update | UpdateStatus):
             continue

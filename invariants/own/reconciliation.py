@@ -1,9 +1,9 @@
-"""The stock checks: what must hold of any controller, whatever it is for.
+"""Generic controller invariants: convergence, idempotence, level triggering and cleanup.
 
 Sources: Kubernetes documentation (Controllers), API conventions, controller-runtime's FAQ. A
-controller is level-triggered: what it makes follows from what there is, and not from what has
-happened. So a world at rest is held against two others that are tried from it: the controller
-starts anew, and the controller starts anew where nothing is there that it has made.
+controller is level-triggered: its output depends on the current state, not on past events. A
+converged state is therefore compared with two trials that start from it. In one the controller
+restarts. In the other it restarts after everything that it created has been removed.
 """
 
 from __future__ import annotations
@@ -49,34 +49,33 @@ from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 MAX_CONSECUTIVE_WRITES = 8
-"""Changes of one object, with nothing else changed in between, after which nobody believes that it
-comes to an end."""
+"""Number of consecutive writes to one object, with no other change, that counts as a hot loop."""
 
 QUIET_ROUNDS = 6
-"""Rounds, a minute, for which a controller must have been at rest."""
+"""Rounds (one minute) for which a controller must make no changes."""
 
 CLOCK_SHIFT_SECONDS = 40_000_001
-"""Seconds. What a controller would write otherwise so much later is a time, and may be any."""
+"""Clock shift in seconds. A field that differs after it is time-dependent and is not compared."""
 
 RETAINED_KINDS = ("Job", "PersistentVolumeClaim", "ReplicaSet", "ControllerRevision")
-"""Kinds that are meant to stay as they were made: what has run, data, history."""
+"""Kinds that are meant to stay as created: completed work, data and revision history."""
 
 ADMISSION_POD_FIELDS = ("priority", "preemptionPolicy")
 
 
 def _running_controllers(plane: ControlPlane) -> Iterator[Controller]:
-    """The users' controllers that run in this world."""
+    """Return the user-supplied controllers that run in this cluster."""
     return (each for name, each in registered_controllers().items() if name in plane.processes)
 
 
-# -- it converges -------------------------------------------------------------------------------
+# -- convergence --------------------------------------------------------------------------------
 
 
 @eventually(
     "kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, lasting=QUIET_ROUNDS, ghosts=(stir,)
 )
 def a_controller_comes_to_rest(plane: ControlPlane, stir: ActivityByController) -> Iterator[str]:
-    """Left alone, a controller stops changing things."""
+    """Without external changes, a controller eventually stops writing and retrying."""
     for controller in _running_controllers(plane):
         name = controller.name
         busy = stir.get(name)
@@ -89,9 +88,9 @@ def a_controller_comes_to_rest(plane: ControlPlane, stir: ActivityByController) 
 
 
 def _format_with_counts(words: Iterable[str]) -> str:
-    """What was done, each once, with how often."""
+    """Join the distinct messages, each with its number of occurrences."""
     times = Counter(words)
-    return "; ".join(f"{said} ({n} times)" if n > 1 else said for said, n in times.items())
+    return "; ".join(f"{message} ({n} times)" if n > 1 else message for message, n in times.items())
 
 
 @transition("kube", source=CONTROLLER_FAQ_SOURCE, sees=(ApiEvent,), ghosts=(changes_in_a_row,))
@@ -102,7 +101,7 @@ def a_controller_does_not_wake_itself(
     observed: tuple[ApiEvent, ...],
     rows: FrozenMap[ProcessName, WriteStreak],
 ) -> Iterator[str]:
-    """A controller does not answer its own changes with further ones, for ever."""
+    """A controller does not respond to its own writes with further writes in an endless loop."""
     for name, again in rows.items():
         if again.times >= MAX_CONSECUTIVE_WRITES and any(seen.by == name for seen in observed):
             yield (
@@ -112,7 +111,7 @@ def a_controller_does_not_wake_itself(
             )
 
 
-# -- it is level-triggered ----------------------------------------------------------------------
+# -- level triggering ---------------------------------------------------------------------------
 
 
 @once
@@ -122,13 +121,13 @@ def _cached_trial_restart(controller: Controller, plane: ControlPlane) -> TrialR
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS)
 def a_controller_misses_nothing(plane: ControlPlane) -> Iterator[str]:
-    """A controller that is at rest would not find anything to do if it started again."""
+    """An idle controller would find nothing to do if it were restarted."""
     for controller in _running_controllers(plane):
-        tried = _cached_trial_restart(controller, plane)
-        if tried.changes and not run_trial_restart(controller, tried.plane).changes:
+        trial = _cached_trial_restart(controller, plane)
+        if trial.changes and not run_trial_restart(controller, trial.plane).changes:
             yield (
                 f"{controller.name} does nothing more, and would if it started again: "
-                f"{_format_changes(tried.changes)}; nothing wakes it for that: return "
+                f"{_format_changes(trial.changes)}; nothing wakes it for that: return "
                 "Reconciled(requeue_after=...) where something failed or is not there yet, and "
                 "name the kinds that are to wake it in owns= or depends_on="
             )
@@ -138,13 +137,13 @@ def a_controller_misses_nothing(plane: ControlPlane) -> Iterator[str]:
 def a_second_look_changes_nothing(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileRan, ...]
 ) -> Iterator[str]:
-    """A reconcile is idempotent: looking at the same things again, it finds them done."""
+    """Reconciliation is idempotent: reconciling the same state again makes no changes."""
     for seen in observed:
         controller = controller_for_process(seen.process)
         if controller is None or after.processes[seen.process].queue:
             continue
-        tried = _cached_trial_restart(controller, after)
-        again = run_trial_restart(controller, tried.plane, turns=1).changes
+        trial = _cached_trial_restart(controller, after)
+        again = run_trial_restart(controller, trial.plane, turns=1).changes
         if again:
             yield (
                 f"each time that {controller.name} looks at the same things it changes something: "
@@ -155,11 +154,11 @@ def a_second_look_changes_nothing(
 def _idempotence_advice(
     controller: Controller, plane: ControlPlane, changes: Iterable[ApiEvent]
 ) -> str:
-    kind, said = controller.reconciles, "look first, and write only what differs"
+    kind, advice = controller.reconciles, "look first, and write only what differs"
     if not kind or len(plane.objects(kind)) < 2 or all(each.kind == kind for each in changes):
-        return said
+        return advice
     return (
-        f"{said}; if two {kind} objects fight over it, name it after its owner, or say "
+        f"{advice}; if two {kind} objects fight over it, name it after its owner, or say "
         "singleton=True where there is only ever one"
     )
 
@@ -171,7 +170,7 @@ def _format_changes(changes: Iterable[ApiEvent]) -> str:
 
 
 def _first_changed_field(change: ApiEvent) -> str:
-    """The first field that an update has changed, but for the metadata."""
+    """Format the first field outside the metadata that an update changed."""
     if change.verb != "updated":
         return ""
     was, now = ({**encode_object(each), "metadata": {}} for each in (change.before, change.obj))
@@ -182,16 +181,18 @@ def _first_changed_field(change: ApiEvent) -> str:
 def what_a_controller_made_is_up_to_date(
     plane: ControlPlane, made: CreatedObjects
 ) -> Iterator[str]:
-    """What a controller has made is as it would make it today."""
+    """The objects that a controller has created match what it would create from the current
+    state.
+    """
     for controller in _running_controllers(plane):
-        today = _trial_from_scratch(controller, plane, made).plane
+        fresh = _trial_from_scratch(controller, plane, made).plane
         for each, now in _existing_objects(controller, plane, made):
-            wanted = today.object(each.kind, each.key)
+            wanted = fresh.object(each.kind, each.key)
             if each.is_changed or wanted is None or is_deleting(now) or each.kind in RETAINED_KINDS:
                 continue
             if _comparable_content(wanted) == _comparable_content(now):
                 continue
-            # It may tell of what has come of the others meanwhile: the addresses of pods, say.
+            # The object may depend on the current state of the others, such as pod addresses.
             wanted = _recreate_object(controller, plane, now) or wanted
             later = (
                 _recreate_object(
@@ -199,23 +200,23 @@ def what_a_controller_made_is_up_to_date(
                 )
                 or wanted
             )
-            for said in describe_differences(
+            for difference in describe_differences(
                 mask_differences(_comparable_content(wanted), _comparable_content(later)),
                 _comparable_content(now),
             ):
                 yield (
                     f"{each.kind} {each.key} is as {controller.name} made it once, and not as it "
-                    f"would make it today: {said}"
+                    f"would make it today: {difference}"
                 )
 
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_controller_finishes_what_it_began(plane: ControlPlane, made: CreatedObjects) -> Iterator[str]:
-    """Nothing is left out for good because a controller was stopped between two writes."""
+    """No object stays missing because the controller was stopped between two writes."""
     ever = {(each.kind, each.key) for each in made.values()}
     for controller in _running_controllers(plane):
         if _cached_trial_restart(controller, plane).changes:
-            continue  # it is still at work, or has missed something
+            continue  # still working, or has missed an event
         for seen in _trial_from_scratch(controller, plane, made).changes:
             if seen.verb != "created" or seen.obj.metadata.generate_name or seen.kind == "Job":
                 continue
@@ -227,14 +228,16 @@ def a_controller_finishes_what_it_began(plane: ControlPlane, made: CreatedObject
 
 
 def _comparable_content(obj: KubeObject) -> object:
-    said = desired_state(encode_object(obj))
+    content = desired_state(encode_object(obj))
     if obj.kind == "Pod":
-        said["spec"] = {k: v for k, v in said["spec"].items() if k not in ADMISSION_POD_FIELDS}
-    return said
+        content["spec"] = {
+            k: v for k, v in content["spec"].items() if k not in ADMISSION_POD_FIELDS
+        }
+    return content
 
 
 def _recreate_object(controller: Controller, plane: ControlPlane, obj: KubeObject) -> Any:
-    """What it would make in its place if this one were lost, None for nothing."""
+    """Return the object that the controller would create if this one were deleted, or None."""
     return run_trial_restart(controller, plane, (store_key_of(obj),)).plane.object(
         obj.kind, key_of(obj)
     )
@@ -243,7 +246,7 @@ def _recreate_object(controller: Controller, plane: ControlPlane, obj: KubeObjec
 def _existing_objects(
     controller: Controller, plane: ControlPlane, made: CreatedObjects
 ) -> Iterator[tuple[CreatedObject, Any]]:
-    """What the controller has made that is still there, each with the object as it is now."""
+    """Yield (record, current object) for each of the controller's objects that still exists."""
     for uid, each in made.items():
         obj = plane.object(each.kind, each.key) if each.by == controller.name else None
         if obj is not None and obj.metadata.uid == uid:
@@ -254,12 +257,12 @@ def _existing_objects(
 def _trial_from_scratch(
     controller: Controller, plane: ControlPlane, made: CreatedObjects
 ) -> TrialResult:
-    """What there would be if the controller began today: nothing is there that it has made."""
+    """Run a trial restart after removing everything that the controller has created."""
     mine = [obj for _, obj in _existing_objects(controller, plane, made)]
     gone, keys = {obj.metadata.uid for obj in mine}, {*map(store_key_of, mine)}
     objects = [kv.value for kv in plane.store.keys.values()]
     found = True
-    while found:  # what they own goes with them
+    while found:  # remove their dependents too
         found = False
         for obj in objects:
             uid = obj.metadata.uid
@@ -270,19 +273,21 @@ def _trial_from_scratch(
     return run_trial_restart(controller, plane, tuple(sorted(keys)))
 
 
-# -- what it owns, and what not -----------------------------------------------------------------
+# -- ownership and cleanup ----------------------------------------------------------------------
 
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_controller_leaves_nothing_behind(plane: ControlPlane, made: CreatedObjects) -> Iterator[str]:
-    """What a controller has made goes with what it was made for."""
+    """The objects that a controller has created are deleted after their parent object is
+    deleted.
+    """
     for controller in _running_controllers(plane):
         kind = controller.reconciles
         for each, obj in _existing_objects(controller, plane, made):
             if not (kind and each.parent) or plane.object(kind, each.parent) is not None:
                 continue
             if is_deleting(obj) or obj.metadata.owner_references:
-                continue  # the garbage collector sees to what has owners
+                continue  # the garbage collector deletes objects with owners
             if (
                 _trial_from_scratch(controller, plane, made).plane.object(each.kind, each.key)
                 is None
@@ -299,7 +304,7 @@ def a_controller_leaves_nothing_behind(plane: ControlPlane, made: CreatedObjects
 def a_controller_removes_what_is_not_wanted(
     plane: ControlPlane, made: CreatedObjects
 ) -> Iterator[str]:
-    """What only an earlier spec has asked for goes."""
+    """A controller deletes objects that only an earlier version of the spec required."""
     for controller in _running_controllers(plane):
         for each, obj in _existing_objects(controller, plane, made):
             parent = plane.object(controller.reconciles, each.parent) if each.made_for else None
@@ -319,10 +324,10 @@ def a_controller_removes_what_is_not_wanted(
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(finalizers,))
 def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName]) -> Iterator[str]:
-    """A controller takes its finalizer off an object of its kind that was deleted."""
+    """A controller eventually removes its finalizer from a deleted object of its kind."""
     for controller in _running_controllers(plane):
-        there = plane.objects(controller.reconciles) if put_on and controller.reconciles else ()
-        for obj in filter(is_deleting, there):
+        objects = plane.objects(controller.reconciles) if put_on and controller.reconciles else ()
+        for obj in filter(is_deleting, objects):
             for name in obj.metadata.finalizers:
                 if put_on.get(name) == controller.name and not is_paused(obj):
                     yield (
@@ -333,44 +338,47 @@ def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_controller_makes_nothing_twice(plane: ControlPlane, made: CreatedObjects) -> Iterator[str]:
-    """Of what a controller names by ``generate_name`` there is no more than it would make today."""
+    """A controller creates no duplicate objects with ``generate_name``.
+
+    The expected number is what it would create from the current state.
+    """
     for controller in _running_controllers(plane):
         found = _group_generated_names(
             controller, plane, (each.key for each, _ in _existing_objects(controller, plane, made))
         )
         if all(len(keys) < 2 for keys in found.values()):
             continue
-        today = _trial_from_scratch(controller, plane, made).plane
-        there = {kv.value.metadata.uid for kv in plane.store.keys.values()}
+        fresh = _trial_from_scratch(controller, plane, made).plane
+        existing_uids = {kv.value.metadata.uid for kv in plane.store.keys.values()}
         new = (
             key_of(kv.value)
-            for kv in today.store.keys.values()
-            if kv.value.metadata.uid not in there
+            for kv in fresh.store.keys.values()
+            if kv.value.metadata.uid not in existing_uids
         )
-        wanted = _group_generated_names(controller, today, new)
-        for what, keys in found.items():
-            right = len(wanted.get(what, ()))
-            if 0 < right < len(keys):
+        wanted = _group_generated_names(controller, fresh, new)
+        for group, keys in found.items():
+            needed = len(wanted.get(group, ()))
+            if 0 < needed < len(keys):
                 yield (
-                    f"there are {len(keys)} {what[0]} objects {', '.join(keys)} for one and the "
-                    f"same, and {controller.name} would make {right}: its cache did not show yet "
+                    f"there are {len(keys)} {group[0]} objects {', '.join(keys)} for one and the "
+                    f"same, and {controller.name} would make {needed}: its cache did not show yet "
                     "what it had just made; give it a name that follows from its owner's"
                 )
 
 
 GeneratedNameKey = tuple[str, str, str, str]
-"""Kind, namespace, how the generated name begins, and the uid of the first owner."""
+"""Kind, namespace, ``generate_name`` prefix, and the UID of the first owner."""
 
 
 def _group_generated_names(
     controller: Controller, plane: ControlPlane, keys: Iterable[str]
 ) -> dict[GeneratedNameKey, list[str]]:
-    """Those of these objects that have generated names, by what they have in common."""
+    """Group the given keys of objects with generated names by :data:`GeneratedNameKey`."""
     wanted, found = set(keys), dict[GeneratedNameKey, list[str]]()
     for kv in plane.store.keys.values():
         obj, meta = kv.value, kv.value.metadata
         if obj.kind in controller.kinds and meta.generate_name and key_of(obj) in wanted:
             owner = meta.owner_references[0].uid if meta.owner_references else ""
-            what = (obj.kind, meta.namespace, meta.generate_name, owner)
-            found.setdefault(what, []).append(key_of(obj))
+            group = (obj.kind, meta.namespace, meta.generate_name, owner)
+            found.setdefault(group, []).append(key_of(obj))
     return found

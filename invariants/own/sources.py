@@ -1,4 +1,4 @@
-"""Where the stock checks come from."""
+"""Upstream sources cited by the generic controller invariants."""
 
 CONTROLLER_FAQ_SOURCE = (
     "Kubernetes documentation: Controllers; controller-runtime: FAQ, level-based reconciling"

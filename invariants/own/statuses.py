@@ -1,7 +1,7 @@
-"""The stock checks of a controller that believes its own status more than what there is.
+"""Generic invariant for controllers that trust their own status over the actual state.
 
-Rules of this file: a world at rest is held against one in which the controller starts anew and
-finds no status. A status may remember what cannot be seen any more, so little is compared.
+A converged state is compared with a trial restart in which the status is cleared. A status may
+record facts that can no longer be observed, so only a few fields are compared.
 """
 
 from __future__ import annotations
@@ -23,38 +23,40 @@ from wavetank.model.evolve import evolve
 CURRENT_STATE_FIELDS = re.compile(
     "observedGeneration|replicas|(ready|available|updated)(Replicas)?"
 )
-"""Fields of a status that by the conventions of the API tell how things stand now."""
+"""Status fields that, by the API conventions, describe the current state."""
 
 RUN_ONCE_KINDS = ("Job", "Pod")
-"""Kinds that need not come again."""
+"""Kinds that need not be recreated after deletion."""
 
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))
 def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: CreatedObjects) -> Iterator[str]:
-    """A status is kept up to date, and what a user has deleted comes again whatever it says."""
+    """A controller keeps the status current, and recreates deleted objects whatever the status
+    says.
+    """
     for name, controller in registered_controllers().items():
         runs = controller.reconciles and name in plane.processes
         for obj in plane.objects(controller.reconciles) if runs else ():
             if not isinstance(obj, CustomResource) or not obj.status or is_deleting(obj):
                 continue
             key, store = key_of(obj), plane.store.put(store_key_of(obj), obj.with_status({}))
-            tried = run_trial_restart(controller, evolve(plane, store=store))
+            trial = run_trial_restart(controller, evolve(plane, store=store))
             last = {(each.kind, each.key): each for each in made.values() if each.parent == key}
             for at, each in last.items():
                 is_missing = (
                     each.is_lost and each.kind not in RUN_ONCE_KINDS and not plane.object(*at)
                 )
-                if is_missing and tried.plane.object(*at):
+                if is_missing and trial.plane.object(*at):
                     yield (
                         f"{each.kind} {each.key} was deleted, and {name} does not make it again, "
                         f"for the status of {obj.kind} {key} says that all is done"
                     )
-            today = tried.plane.object(obj.kind, key)
-            if today is None or any(each.kind != obj.kind for each in tried.changes):
+            fresh = trial.plane.object(obj.kind, key)
+            if fresh is None or any(each.kind != obj.kind for each in trial.changes):
                 continue
             for field in filter(CURRENT_STATE_FIELDS.fullmatch, obj.status):
-                if today.status.get(field) not in (None, obj.status[field]):
+                if fresh.status.get(field) not in (None, obj.status[field]):
                     yield (
                         f"status.{field} of {obj.kind} {key} is {obj.status[field]!r}, and {name} "
-                        f"would write {today.status[field]!r} today"
+                        f"would write {fresh.status[field]!r} today"
                     )

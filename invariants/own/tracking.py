@@ -1,6 +1,6 @@
-"""The controllers that users have brought, and what each has done: the ghosts of their checks.
+"""Registry of user-supplied controllers, and ghost variables that track their writes.
 
-Rules of this file: nothing is known of a controller but its kinds and what it has written.
+Nothing is assumed about a controller except the kinds it declares and the writes it has made.
 """
 
 from __future__ import annotations
@@ -31,46 +31,48 @@ _periodic: set[ProcessName] = set()
 _singletons: set[ProcessName] = set()
 
 TIMER_INTERVAL_SECONDS = 60
-"""Seconds; who changes a thing less often than that does so by a timer, and on purpose."""
+"""Writes more than this many seconds apart are assumed to be intentional and timer-driven."""
 
 
 def is_periodic(name: ProcessName) -> bool:
-    """Whether it is meant to write whenever time has passed."""
+    """Return whether the controller is declared to write periodically."""
     return name in _periodic
 
 
 def is_singleton(kind: str) -> bool:
-    """Whether a controller of this kind counts on there being one object of it at most."""
+    """Return whether a controller of this kind assumes that at most one such object exists."""
     return any(_registered[name].reconciles == kind for name in _singletons)
 
 
 def track_controller(
     controller: Controller, *, periodic: bool = False, singleton: bool = False
 ) -> None:
-    """From now on the stock checks are asked of this controller too."""
+    """Register a controller, so that the generic controller invariants are checked for it."""
     (_periodic.add if periodic else _periodic.discard)(controller.name)
     (_singletons.add if singleton else _singletons.discard)(controller.name)
     _registered[controller.name] = controller
 
 
 def registered_controllers() -> Mapping[ProcessName, Controller]:
-    """The controllers that users have brought, by name."""
+    """Return the user-supplied controllers by name."""
     return _registered
 
 
 def controller_for_process(process: str) -> Controller | None:
-    """The user's controller that runs as this process, None when it is none of theirs."""
+    """Return the user-supplied controller that runs as this process, or None."""
     return _registered.get(component_of(ProcessName(process)))
 
 
 @frozen
 class CreatedObject:
-    """An object that a user's controller has created.
+    """An object that a user-supplied controller has created.
 
-    ``by``: the controller; ``kind``, ``key``: of the object. ``parent``: the key of the object of
-    the controller's own kind that it was made for, "" when that is not known. ``is_changed``:
-    somebody else has changed since what it asks for. ``made_for``: the spec of the parent as the
-    controller saw it then, None where there is none. ``is_lost``: somebody else has deleted it.
+    - ``by``: the controller.
+    - ``kind``, ``key``: the object's kind and key.
+    - ``parent``: the key of the reconciled object that it was created for, or "" if unknown.
+    - ``is_changed``: another writer has since changed its desired state.
+    - ``made_for``: the parent's spec as the controller saw it at creation, or None.
+    - ``is_lost``: a user has deleted it.
     """
 
     by: ProcessName
@@ -93,16 +95,18 @@ def _no_created_objects(plane: ControlPlane) -> CreatedObjects:
 def belongings(
     made: CreatedObjects, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> CreatedObjects:
-    """What the users' controllers have ever created, by uid."""
+    """All objects that user-supplied controllers have ever created, by UID."""
     controller = controller_for_process(seen.by)
     if seen.verb == "created":
         if controller is None:
             return made
         running = find_requesting_program(before, seen)
         parent = "" if running is None else str(running.key)
-        given = running.waiting.arguments if running and controller.reconciles else ()
-        saw = (each.get(controller.reconciles, parent) for each in given if isinstance(each, View))
-        spec = getattr(next(saw, None), "spec", None)
+        arguments = running.waiting.arguments if running and controller.reconciles else ()
+        cached_parents = (
+            each.get(controller.reconciles, parent) for each in arguments if isinstance(each, View)
+        )
+        spec = getattr(next(cached_parents, None), "spec", None)
         return made.set(
             seen.uid, CreatedObject(controller.name, seen.kind, seen.key, parent, made_for=spec)
         )
@@ -123,7 +127,7 @@ Finalizers = FrozenMap[str, ProcessName]
 def finalizers(
     put_on: Finalizers, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Finalizers:
-    """Those that the users' controllers have put on objects, each with whose it is."""
+    """The finalizers that user-supplied controllers have added, each with its controller."""
     controller = controller_for_process(seen.by)
     if controller is None or seen.before is None:
         return put_on
@@ -132,24 +136,25 @@ def finalizers(
 
 
 def desired_state_of(obj: Any) -> tuple[Any, ...]:
-    """What an object says beside its metadata and its status."""
+    """Return all fields of an object except its metadata and status."""
     names = (field.name for field in attrs.fields(type(obj)))
     return tuple(getattr(obj, name) for name in names if name not in ("metadata", "status"))
 
 
 def find_requesting_program(before: ControlPlane, seen: ApiEvent) -> Running | None:
-    """The program that has asked for this write, None when it does not run any more."""
+    """Return the program that requested this write, or None if it is no longer running."""
     process = before.processes.get(ProcessName(seen.by))
-    asking = () if process is None else process.running.values()
-    return next((each for each in asking if each.request == seen.request), None)
+    programs = () if process is None else process.running.values()
+    return next((each for each in programs if each.request == seen.request), None)
 
 
 @frozen
 class RecentActivity:
-    """What a controller has done since the clocks moved last.
+    """A controller's activity since the clock last advanced.
 
-    ``at``: what they said. ``changes``: what it has changed, in words, in order. ``failed``: what
-    it will try again at once, and why.
+    - ``at``: the clock's value.
+    - ``changes``: descriptions of its latest writes, in order.
+    - ``failed``: the keys that it will retry immediately, with the reasons.
     """
 
     at: Moment
@@ -171,7 +176,7 @@ def stir(
     seen: ApiEvent | ReconcileRan,
     after: ControlPlane,
 ) -> ActivityByController:
-    """What the users' controllers have done since the clocks moved last."""
+    """Each user-supplied controller's activity since the clock last advanced."""
     by = seen.by if isinstance(seen, ApiEvent) else seen.process
     controller = controller_for_process(by)
     if controller is None:
@@ -191,15 +196,17 @@ def stir(
 
 
 MAX_RECENT_ACTIONS = 4
-"""So many of the last deeds are told."""
+"""Number of recent writes and failures kept for reports."""
 
 
 @frozen
 class WriteStreak:
-    """One object that a controller has changed again and again.
+    """A run of consecutive writes by one controller to one object.
 
-    ``obj``: its kind and key. ``times``: in a row, while nothing else has changed that the
-    controller looks at. ``at``: when for the last time.
+    - ``obj``: the object's kind and key.
+    - ``times``: the number of writes, with no other change to the kinds that the controller
+      watches.
+    - ``at``: the time of the last write.
     """
 
     obj: str
@@ -218,7 +225,7 @@ def _no_write_streaks(plane: ControlPlane) -> WriteStreaks:
 def changes_in_a_row(
     rows: WriteStreaks, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> WriteStreaks:
-    """By controller of the users': what it has changed last, and how often in a row."""
+    """For each user-supplied controller, the last object it wrote and how many times in a row."""
     for name, controller in _registered.items():
         if component_of(ProcessName(seen.by)) == name:
             obj = f"{seen.kind} {key_of(seen.obj)}"

@@ -1,7 +1,7 @@
-"""What a controller would do if it started anew, with nobody else in the cluster.
+"""Trial restart: runs one controller from a fresh start, with no other process running.
 
-Rules of this file: a world is a value, so this can be tried on any of them, and changes none. The
-controller is run by the rules of the ``kube`` layer, as everywhere; time does not pass.
+States are immutable, so a trial can start from any state without affecting it. The controller runs
+under the usual rules of the ``kube`` model, and time does not advance.
 """
 
 from __future__ import annotations
@@ -24,12 +24,14 @@ from wavetank.model.world import Layer
 from wavetank.model.worlds.kube import kube_layer
 
 MAX_QUEUE_PASSES = 8
-"""So often it works through its queue: its own writes wake it again."""
+"""Maximum number of passes over the work queue. The controller's own writes refill it."""
 
 
 @frozen
 class TrialResult:
-    """What came of it: the ``plane`` after it, and the ``changes`` that the controller has made."""
+    """The result of a trial: the final state ``plane`` and the ``changes`` that the controller
+    made.
+    """
 
     plane: ControlPlane
     changes: tuple[ApiEvent, ...]
@@ -46,10 +48,10 @@ def run_trial_restart(
     without: tuple[str, ...] = (),
     turns: int = MAX_QUEUE_PASSES,
 ) -> TrialResult:
-    """The controller starts, sees all that there is, and works until it has nothing to do.
+    """Restart the controller with fresh caches and run it until its work queue is empty.
 
-    ``without``: keys in the store of what is not there. ``turns``: how often at most it works
-    through its queue. It ends early where the controller breaks.
+    ``without`` lists store keys to delete first. ``turns`` limits the passes over the queue. The
+    trial ends early if the controller raises an error.
     """
     name, store = controller.name, plane.store
     for key in without:
@@ -76,5 +78,5 @@ def run_trial_restart(
                 plane = transition.world
                 changes += [each for each in transition.observed if isinstance(each, ApiEvent)]
     except ProgramError:
-        pass  # that is found, and told with its line, when it happens in a run
+        pass  # reported with its source line when it occurs in a real run
     return TrialResult(plane, tuple(changes))

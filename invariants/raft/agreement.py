@@ -1,4 +1,4 @@
-"""What all members agree on over a whole run (Raft paper, figure 3)."""
+"""Leader Completeness and State Machine Safety over a whole run (Raft paper, figure 3)."""
 
 from __future__ import annotations
 
@@ -27,9 +27,11 @@ NO_ENTRIES: FrozenMap[Index, Entry] = FrozenMap()
 
 @frozen
 class CommittedLog:
-    """What anybody ever knew committed: the entry by index, and the least term that knew it.
+    """All entries that any member has known to be committed.
 
-    ``leaders``: who was elected, by term.
+    - ``entries``: the entries by index.
+    - ``known_in``: the lowest term in which each index was known to be committed.
+    - ``leaders``: the elected leader of each term.
     """
 
     entries: FrozenMap[Index, Entry] = NO_ENTRIES
@@ -38,16 +40,16 @@ class CommittedLog:
 
 
 def _find_conflicting_entries(
-    entries: FrozenMap[Index, Entry], fresh: tuple[Entry, ...], who: str, was: str
+    entries: FrozenMap[Index, Entry], fresh: tuple[Entry, ...], prefix: str, verb: str
 ) -> Iterator[str]:
     for entry in fresh:
         other = entries.get(entry.index)
         if other is not None and other != entry:
-            yield f"{who} {entry.sentence()}, but {other.sentence()} was {was} there"
+            yield f"{prefix} {entry.sentence()}, but {other.sentence()} was {verb} there"
 
 
 def _check_leader_has_entry(leader: BecameLeader, entry: Entry, term: Term) -> Iterator[str]:
-    """Whether a leader lacks an entry that was committed in an earlier term."""
+    """Yield a violation if the leader lacks an entry that was committed in an earlier term."""
     if term < leader.term and not has_entry(leader.log, entry.index, entry.term):
         yield (
             f"member {leader.member} leads term {leader.term} without {entry.sentence()}, "
@@ -64,7 +66,7 @@ def _check_leader_has_entry(leader: BecameLeader, entry: Entry, term: Term) -> I
 def leader_completeness(
     committed: CommittedLog, seen: Observation
 ) -> Generator[str, None, CommittedLog]:
-    """An entry committed in a term is in the log of the leader of every later term."""
+    """An entry committed in one term is present in the log of the leader of every later term."""
     if isinstance(seen, Committed):
         yield from _find_conflicting_entries(
             committed.entries, seen.entries, f"member {seen.member} knows committed:", "committed"
@@ -83,9 +85,9 @@ def leader_completeness(
         )
     if isinstance(seen, BecameLeader):
         for index, entry in committed.entries.items():
-            said = tuple(_check_leader_has_entry(seen, entry, committed.known_in[index]))
-            if said:
-                yield from said
+            violations = tuple(_check_leader_has_entry(seen, entry, committed.known_in[index]))
+            if violations:
+                yield from violations
                 break
         return evolve(committed, leaders=committed.leaders.set(seen.term, seen))
     return committed
@@ -93,7 +95,7 @@ def leader_completeness(
 
 @frozen
 class AppliedLog:
-    """What any member ever applied, by index, and how far each has come since it started."""
+    """All applied ``entries`` by index, and each running member's applied index (``upto``)."""
 
     entries: FrozenMap[Index, Entry] = NO_ENTRIES
     upto: FrozenMap[MemberId, Index] = FrozenMap()
@@ -102,7 +104,7 @@ class AppliedLog:
 def _check_snapshot_contents(
     entries: FrozenMap[Index, Entry], snapshot: Snapshot, member: int
 ) -> Iterator[str]:
-    """Whether a snapshot holds just what was applied up to its index."""
+    """Yield a violation unless the snapshot holds exactly the entries applied up to its index."""
     if not snapshot.index:
         return
     values = tuple(e.data for i, e in entries.items() if i <= snapshot.index and e.data)
@@ -128,7 +130,9 @@ def _check_snapshot_contents(
 def state_machine_safety(
     applied: AppliedLog, seen: Observation
 ) -> Generator[str, None, AppliedLog]:
-    """No two members apply different entries at one index; each applies in order, without gaps."""
+    """No two members apply different entries at one index, and each applies in order without
+    gaps.
+    """
     if isinstance(seen, Crashed):
         return evolve(applied, upto=applied.upto.discard(seen.member))
     if isinstance(seen, Restarted | Restored):

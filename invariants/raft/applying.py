@@ -1,7 +1,7 @@
-"""What a node hands to its application, and what it makes of the answers.
+"""Invariants for the entries, snapshots and messages that a node hands to its application.
 
-Source: etcd-io/raft, log.go and log_unstable.go. Rules of this file: the node's own counts are held
-against what its application and its disk really have.
+Source: etcd-io/raft, log.go and log_unstable.go. The node's own counters are compared with the
+actual contents of its application and its disk.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _WAIT_FOR_DISK_TYPES = (
 
 @always("raft", source="etcd-io/raft raft.go MaxCommittedSizePerReady", each=members_of)
 def committed_entries_are_handed_out(member_id: MemberId, member: Member) -> Iterator[str]:
-    """The application is given all that is committed, or as much as its limit in bytes allows."""
+    """The application receives all committed entries, up to the MaxCommittedSizePerReady limit."""
     memory = member.memory
     if memory is None or memory.node.unstable.snapshot is not None:
         return
@@ -58,7 +58,7 @@ def committed_entries_are_handed_out(member_id: MemberId, member: Member) -> Ite
 def what_is_applied_makes_room(
     member_id: MemberId, was: Member, action: Action, now: Member
 ) -> Iterator[str]:
-    """What is applied counts no longer as uncommitted."""
+    """Applying entries reduces the leader's uncommitted size by their payload size."""
     if was.memory is None or now.memory is None:
         return
     old, new = was.memory.node, now.memory.node
@@ -75,7 +75,7 @@ def what_is_applied_makes_room(
 def a_snapshot_shortens_the_log(
     before: RaftGroup, action: Action, after: RaftGroup
 ) -> Iterator[str]:
-    """What a snapshot has leaves the log, but for what is kept for slow followers."""
+    """Taking a snapshot compacts the log, except for the entries retained for slow followers."""
     for member_id, old, new in changed_nodes(before.members, after.members):
         if new.snapshot is old.snapshot or old.unstable.snapshot is not None:
             continue
@@ -89,7 +89,9 @@ def a_snapshot_shortens_the_log(
 def an_entry_is_applied_once(
     before: Members, action: Action, after: Members, observed: tuple[Applied, ...]
 ) -> Iterator[str]:
-    """What a snapshot has is not applied again, and only what clients proposed leaves a value."""
+    """Entries in a snapshot are not applied again, and only client proposals add a value to the
+    state.
+    """
     for seen in observed:
         was, now = before[seen.member].memory, after[seen.member].memory
         if was is None or now is None:
@@ -106,19 +108,26 @@ def an_entry_is_applied_once(
     Type.SNAP, Type.STORAGE_APPEND_RESP, source="etcd-io/raft log_unstable.go stableSnapTo"
 )
 def a_snapshot_is_written_once(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A snapshot is handed to the disk once, and is unstable until the disk names that very one."""
-    waits, still = old.unstable.snapshot, new.unstable.snapshot
-    if old.unstable.snapshot_in_progress != (waits is not None):
+    """A snapshot is handed to storage once, and is unstable until storage acknowledges that
+    snapshot.
+    """
+    pending, still_pending = old.unstable.snapshot, new.unstable.snapshot
+    if old.unstable.snapshot_in_progress != (pending is not None):
         yield "does not know whether its disk was given a snapshot"
     if new.unstable.offset <= new.log.compacted:
         yield f"takes {new.unstable.offset} for unstable, which is part of a snapshot"
-    if waits is not None and still is None and given.snapshot != waits:
-        yield f"takes the snapshot up to {waits.index} for written after {given.sentence()}"
+    if pending is not None and still_pending is None and given.snapshot != pending:
+        yield f"takes the snapshot up to {pending.index} for written after {given.sentence()}"
 
 
 @always("raft", source="etcd-io/raft rawnode.go HasReady; dissertation 10.2.1", each=members_of)
 def nothing_is_held_back(member_id: MemberId, member: Member) -> Iterator[str]:
-    """A Ready takes all there is; with asynchronous writes only promises wait for the disk."""
+    """A Ready contains all pending messages and reads, and only those that need durability wait for
+    it.
+
+    With asynchronous storage writes, these are vote requests and the responses to appends and
+    votes.
+    """
     memory = member.memory
     if memory is None:
         return

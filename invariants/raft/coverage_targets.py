@@ -1,4 +1,4 @@
-"""Situations that a run must come to, else it was blind; the drivers go on from them."""
+"""Coverage targets for Raft: states that a run should reach, and that drivers restart from."""
 
 from __future__ import annotations
 
@@ -35,19 +35,19 @@ def _allows_snapshots(group: RaftGroup) -> bool:
 
 
 def _node_if_leader(member: Member) -> Node | None:
-    """The member's node, if it leads."""
+    """Return the member's node if it is leader, otherwise None."""
     memory = member.memory
     return memory.node if memory is not None and memory.node.role is Role.LEADER else None
 
 
 @once
 def _leaders(members: Members) -> tuple[Node, ...]:
-    """Most situations look at the leaders of the same world, one after the other."""
+    """Return all current leaders. Cached, because most targets need them for the same state."""
     return tuple([node for node in nodes_of(members) if node.role is Role.LEADER])
 
 
 def _oldest_uncommitted(node: Node) -> Entry | None:
-    """The first entry that a leader does not know committed, where it is of an earlier term."""
+    """Return the leader's first uncommitted entry if it is from an earlier term, otherwise None."""
     entry = node.log.at(node.commit + 1)
     return entry if entry is not None and entry.term < node.term else None
 
@@ -56,14 +56,16 @@ def _oldest_uncommitted(node: Node) -> Entry | None:
 def a_leader_holds_an_uncommitted_entry_of_an_older_term(
     member_id: MemberId, member: Member
 ) -> bool:
-    """A leader has an entry of an earlier term that it does not know committed."""
+    """A leader has an uncommitted entry from an earlier term."""
     node = _node_if_leader(member)
     return node is not None and _oldest_uncommitted(node) is not None
 
 
 @sometimes("raft", source="Raft paper, figure 8 (b) and (c)", reads=members_of)
 def a_rival_log_could_overwrite_an_older_entry(members: Members) -> bool:
-    """A leader has an older uncommitted entry where another log has one of a later term."""
+    """A leader has an old uncommitted entry at an index where another log has one of a later
+    term.
+    """
     for node in _leaders(members):
         entry = _oldest_uncommitted(node)
         if entry is not None and any(
@@ -76,7 +78,7 @@ def a_rival_log_could_overwrite_an_older_entry(members: Members) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 8 (c)", reads=members_of)
 def an_older_entry_is_on_a_majority_and_not_committed(members: Members) -> bool:
-    """A leader has an uncommitted entry of an earlier term that a majority has on disk."""
+    """A leader has an uncommitted entry from an earlier term that a majority has persisted."""
     for node in _leaders(members):
         entry = _oldest_uncommitted(node)
         if entry is None:
@@ -95,13 +97,13 @@ def an_older_entry_is_on_a_majority_and_not_committed(members: Members) -> bool:
     "raft", source="Raft paper, section 5.2: split votes and stale leaders", reads=members_of
 )
 def two_members_believe_they_lead(members: Members) -> bool:
-    """Two members lead at once, in different terms."""
+    """Two members are leaders at the same time, in different terms."""
     return len(_leaders(members)) > 1
 
 
 @sometimes("raft", source="Raft paper, section 5.3", reads=members_of, when=disks_of)
 def logs_have_diverged(members: Members) -> bool:
-    """Two members' logs have different entries at one index."""
+    """Two members' logs have conflicting entries at the same index."""
     logs = {i: m.disk.written.log for i, m in members.items()}
     return any(
         ours.term != theirs.term
@@ -112,14 +114,14 @@ def logs_have_diverged(members: Members) -> bool:
 
 @sometimes("raft", source="Raft paper, section 6", needs=_allows_conf_changes, each=members_of)
 def a_configuration_is_joint(member_id: MemberId, member: Member) -> bool:
-    """A leader needs two majorities."""
+    """A leader is in a joint configuration."""
     node = _node_if_leader(member)
     return node is not None and node.configuration.is_joint
 
 
 @sometimes("raft", source="Raft paper, section 6", needs=_allows_conf_changes, each=members_of)
 def a_leader_was_elected_while_joint(member_id: MemberId, member: Member) -> bool:
-    """A leader has come to office in a joint configuration, which it has not left yet."""
+    """A leader was elected in a joint configuration and has not yet left it."""
     node = _node_if_leader(member)
     return (
         node is not None
@@ -131,7 +133,7 @@ def a_leader_was_elected_while_joint(member_id: MemberId, member: Member) -> boo
 
 @sometimes("raft", source="dissertation 4.1", needs=_allows_conf_changes, reads=members_of)
 def two_configurations_are_in_use(members: Members) -> bool:
-    """Two running members have applied different configurations."""
+    """Two running members have different applied configurations."""
     return len({node.configuration for node in nodes_of(members)}) > 1
 
 
@@ -139,7 +141,7 @@ def two_configurations_are_in_use(members: Members) -> bool:
     "raft", source="dissertation 4.1; raft-dev 2015", needs=_allows_conf_changes, each=members_of
 )
 def a_leader_has_inherited_a_change(member_id: MemberId, member: Member) -> bool:
-    """A leader has a change of the configuration of an earlier term that it has not applied."""
+    """A leader has an unapplied configuration change from an earlier term."""
     node = _node_if_leader(member)
     return node is not None and any(
         entry.change is not None and entry.term < node.term
@@ -149,7 +151,7 @@ def a_leader_has_inherited_a_change(member_id: MemberId, member: Member) -> bool
 
 @sometimes("raft", source="dissertation 4.2.3", needs=_allows_conf_changes, reads=members_of)
 def a_removed_server_does_not_know(members: Members) -> bool:
-    """A running server still counts itself a voter, its leader has removed it."""
+    """A running server still considers itself a voter after the leader has removed it."""
     return any(
         node.id in node.configuration.voters and node.id not in members_in(leader.configuration)
         for leader in _leaders(members)
@@ -166,14 +168,14 @@ def a_removed_server_does_not_know(members: Members) -> bool:
     each=members_of,
 )
 def a_leader_hands_over(member_id: MemberId, member: Member) -> bool:
-    """A leader waits for the member that is to lead next to catch up."""
+    """A leadership transfer is in progress."""
     node = _node_if_leader(member)
     return node is not None and node.transferee != NONE
 
 
 @sometimes("raft", source="Raft paper, section 7", needs=_allows_snapshots, each=members_of)
 def a_follower_needs_a_snapshot(member_id: MemberId, member: Member) -> bool:
-    """A leader has sent a snapshot, for its log does not reach back far enough."""
+    """A leader has sent a snapshot because the entries that a follower needs are compacted."""
     node = _node_if_leader(member)
     return node is not None and any(
         progress.state is ProgressState.SNAPSHOT for progress in node.progress.values()
@@ -185,7 +187,9 @@ def _allows_reads(group: RaftGroup) -> bool:
 
 
 def _deposed_leaders(members: Members) -> list[Node]:
-    """Leaders that know what was committed, while a later one has committed more."""
+    """Return leaders that have committed in their term, if a later leader has committed in its
+    own.
+    """
     leaders = _leaders(members)
     if len(leaders) < 2:
         return []
@@ -200,7 +204,7 @@ def _deposed_leaders(members: Members) -> list[Node]:
 
 
 def _has_a_rival(group: RaftGroup, role: Role) -> bool:
-    """Whether a leader could still be asked for a read while somebody is in a later term."""
+    """Return whether reads remain and a leader that can serve them has a rival in a later term."""
     return group.used.get("reads", 0) < group.config.reads and any(
         other.role is role and other.term > node.term
         for node in _leaders(group.members)
@@ -211,25 +215,27 @@ def _has_a_rival(group: RaftGroup, role: Role) -> bool:
 
 @sometimes("raft", source="dissertation 6.4", needs=_allows_reads, when=members_of)
 def somebody_stands_against_a_leader_that_serves_reads(group: RaftGroup) -> bool:
-    """A leader has committed in its term, and does not know that another stands in a later one."""
+    """A leader has committed in its term and is unaware of a candidate in a later term."""
     return _has_a_rival(group, Role.CANDIDATE)
 
 
 @sometimes("raft", source="dissertation 6.4", needs=_allows_reads, when=members_of)
 def a_leader_that_serves_reads_was_replaced(group: RaftGroup) -> bool:
-    """A leader has committed in its term, and does not know that another leads a later one."""
+    """A leader has committed in its term and is unaware of a leader in a later term."""
     return _has_a_rival(group, Role.LEADER)
 
 
 @sometimes("raft", source="dissertation 6.4, step 3", needs=_allows_reads, reads=members_of)
 def a_deposed_leader_does_not_know_what_is_committed(members: Members) -> bool:
-    """A leader has committed in its term, another has in a later one, and both still lead."""
+    """Two members are leaders of different terms, and each has committed an entry of its own
+    term.
+    """
     return bool(_deposed_leaders(members))
 
 
 @sometimes("raft", source="etcd issue 20418", needs=_allows_reads)
 def an_old_answer_is_on_its_way_to_a_deposed_leader(group: RaftGroup) -> bool:
-    """An answer to a heartbeat that was to confirm a read arrives after another leads."""
+    """A heartbeat response that confirms a read is in flight to a deposed leader."""
     return any(
         message.type is MessageType.HEARTBEAT_RESP and message.context
         for node in _deposed_leaders(group.members)
@@ -241,9 +247,9 @@ def an_old_answer_is_on_its_way_to_a_deposed_leader(group: RaftGroup) -> bool:
 
 
 def _has_retry_and_stale_response(group: RaftGroup, leader: Node) -> bool:
-    """Whether a leader next receives a read that was asked before, and an answer to a heartbeat.
+    """Return whether a retried read and a heartbeat response are next in a leader's queues.
 
-    And another read can be asked in between.
+    The run must also allow one more read, which can be requested between the two.
     """
     if group.used.get("reads", 0) >= group.config.reads:
         return False
@@ -266,7 +272,7 @@ def _has_retry_and_stale_response(group: RaftGroup, leader: Node) -> bool:
 
 @sometimes("raft", source="etcd issue 20418", needs=_allows_reads)
 def a_read_is_confirmed_before_all_have_answered(group: RaftGroup) -> bool:
-    """The answer to a read is on its way, and so is another answer to the heartbeat for it."""
+    """A ReadIndex response is in flight, and so is another heartbeat response for a read."""
     flying = [m for queue in group.network.queues.values() for m in queue if m.context]
     answered = {m.source for m in flying if m.type is MessageType.READ_INDEX_RESP}
     return any(m.type is MessageType.HEARTBEAT_RESP and m.target in answered for m in flying)
@@ -274,7 +280,9 @@ def a_read_is_confirmed_before_all_have_answered(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd issue 20418", needs=lambda group: group.config.reads > 2)
 def a_read_could_be_asked_again_before_a_late_answer(group: RaftGroup) -> bool:
-    """A leader has confirmed all reads and next hears a late answer; who asked does not know."""
+    """A late heartbeat response awaits a leader whose last ReadIndex response is still in
+    flight.
+    """
     if group.used.get("reads", 0) + 2 > group.config.reads:
         return False
     waiting = group.network.waiting
@@ -292,13 +300,15 @@ def a_read_could_be_asked_again_before_a_late_answer(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd issue 20418", needs=_allows_reads)
 def a_read_is_asked_again_while_an_answer_is_on_its_way(group: RaftGroup) -> bool:
-    """A leader next receives a read that was asked before, and an answer to a heartbeat."""
+    """A leader is about to receive a retried read and a heartbeat response."""
     return any(_has_retry_and_stale_response(group, node) for node in _leaders(group.members))
 
 
 @sometimes("raft", source="etcd issue 20418", needs=_allows_reads)
 def a_read_is_asked_again_of_a_leader_that_was_replaced(group: RaftGroup) -> bool:
-    """The same, while another leads in a later term already."""
+    """A leader is about to receive a retried read and a heartbeat response, and a later leader
+    exists.
+    """
     leaders = _leaders(group.members)
     return len(leaders) > 1 and any(
         _has_retry_and_stale_response(group, node)
@@ -309,7 +319,7 @@ def a_read_is_asked_again_of_a_leader_that_was_replaced(group: RaftGroup) -> boo
 
 @sometimes("raft", source="etcd issue 20418", needs=_allows_reads)
 def a_read_is_asked_again_of_a_deposed_leader(group: RaftGroup) -> bool:
-    """A deposed leader next receives a read that was asked before, and an old answer."""
+    """A deposed leader is about to receive a retried read and a stale heartbeat response."""
     return any(
         _has_retry_and_stale_response(group, node) for node in _deposed_leaders(group.members)
     )
@@ -321,7 +331,9 @@ def _has_async_writes(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft append ABA", needs=_has_async_writes, each=members_of)
 def a_node_has_not_heard_what_it_has_overwritten(member_id: MemberId, member: Member) -> bool:
-    """A disk has told of an entry that the node's log has replaced by another since."""
+    """A storage acknowledgement is pending for an entry that the node has since replaced in its
+    log.
+    """
     return any(
         message.index and node.log.term_at(message.index) != message.log_term
         for node, message in _pending_storage_acks_of(member)
@@ -330,7 +342,9 @@ def a_node_has_not_heard_what_it_has_overwritten(member_id: MemberId, member: Me
 
 @sometimes("raft", source="etcd-io/raft append ABA", needs=_has_async_writes, each=members_of)
 def a_node_has_not_heard_what_it_has_put_back(member_id: MemberId, member: Member) -> bool:
-    """A disk has told of an entry in an earlier term, which it has overwritten by now."""
+    """An old storage acknowledgement is pending for an entry that is back in the log but not on
+    disk.
+    """
     return any(
         message.index
         and message.term < node.term
@@ -342,13 +356,13 @@ def a_node_has_not_heard_what_it_has_put_back(member_id: MemberId, member: Membe
 
 @sometimes("raft", source="etcd-io/raft append ABA", needs=_has_async_writes, reads=members_of)
 def somebody_stands_with_what_a_node_has_overwritten_unheard(members: Members) -> bool:
-    """A candidate has the entry that a disk has told of and its node has overwritten since."""
+    """A candidate has an entry that another node replaced while its acknowledgement is pending."""
     return _can_restore_overwritten_entry(members, Role.CANDIDATE)
 
 
 @sometimes("raft", source="etcd-io/raft append ABA", needs=_has_async_writes, reads=members_of)
 def somebody_leads_with_what_a_node_has_overwritten_unheard(members: Members) -> bool:
-    """A leader has the entry that a disk has told of and its node has overwritten since."""
+    """A leader has an entry that another node replaced while its acknowledgement is pending."""
     return _can_restore_overwritten_entry(members, Role.LEADER)
 
 
@@ -366,7 +380,7 @@ def _can_restore_overwritten_entry(members: Members, role: Role) -> bool:
 
 
 def _pending_storage_acks(members: Members) -> Iterator[tuple[Node, Message]]:
-    """What each running member's disk has told, and its node has not heard."""
+    """Return the storage acknowledgements that running nodes have not yet processed."""
     return chain.from_iterable(_pending_storage_acks_of(member) for member in members.values())
 
 
@@ -379,7 +393,7 @@ def _pending_storage_acks_of(member: Member) -> Iterator[tuple[Node, Message]]:
 
 @sometimes("raft", source="Raft paper, section 5.1")
 def a_vote_of_an_older_term_is_in_flight(group: RaftGroup) -> bool:
-    """A vote is on its way to a candidate that stands in a later term by now."""
+    """A vote response is in flight to a candidate that has moved on to a later term."""
     for (_, target), queue in group.network.queues.items():
         node = group.node(target)
         if node is not None and node.role is Role.CANDIDATE:

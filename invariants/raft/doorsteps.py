@@ -1,4 +1,4 @@
-"""Situations just before the inputs that a node seldom gets; sought where Raft runs alone."""
+"""Coverage targets that lead up to rare node inputs, for runs of Raft without etcd."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from wavetank.model.raft.node import NONE, Node, Role
 from wavetank.model.sorts import Index, MemberId
 
 HIGH_FAULT_LIMIT = 4
-"""A run that may compact or reorder so many times is one for the long stories about that."""
+"""Minimum limit on compactions or reorderings for a run to pursue the long scenarios about them."""
 
 
 def _raft_alone_with(*bounds: str) -> Callable[[RaftGroup], bool]:
-    """Whether Raft runs alone, and may use some of each."""
+    """Return a predicate: Raft runs without etcd, and each of these configuration fields is set."""
     return lambda group: (
         all(getattr(group.config, name) for name in bounds)
         and isinstance(group.members[group.ids[0]].application, ValueList)
@@ -27,7 +27,7 @@ def _raft_alone_with(*bounds: str) -> Callable[[RaftGroup], bool]:
 
 
 def _in_flight(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, Node]]:
-    """Messages of a kind, each with the node that will heed it."""
+    """Yield in-flight messages of a type with their receivers, omitting those of a stale term."""
     for queue in group.network.queues.values():
         for message in queue:
             if message.type is kind:
@@ -44,7 +44,7 @@ def _has_unapplied_change(node: Node, index: int) -> bool:
     "raft", source="Raft paper, figure 2: AppendEntries", needs=_raft_alone_with("proposals")
 )
 def an_append_is_late(group: RaftGroup) -> bool:
-    """An append is on its way to a member that has more already, and not all of it committed."""
+    """An append is in flight to a member whose log is already longer and not fully committed."""
     return any(
         node.log.last_index > max(node.commit, message.index + len(message.entries))
         for message, node in _in_flight(group, MessageType.APP)
@@ -55,7 +55,7 @@ def an_append_is_late(group: RaftGroup) -> bool:
     "raft", source="Raft paper, section 7", needs=_raft_alone_with("snapshots"), when=members_of
 )
 def a_leader_has_applied_what_a_follower_may_lack(group: RaftGroup) -> bool:
-    """Were the leader to compact its log now, it would have to send a snapshot."""
+    """A leader would have to send a follower a snapshot if it compacted its log now."""
     return any(
         progress.next <= node.applied
         for node in nodes_of(group.members)
@@ -66,7 +66,9 @@ def a_leader_has_applied_what_a_follower_may_lack(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 13, step 6", needs=_raft_alone_with("snapshots"))
 def a_snapshot_meets_a_log(group: RaftGroup) -> bool:
-    """A snapshot is on its way to a member that has an uncommitted entry at its index or beyond."""
+    """A snapshot is in flight to a member with an uncommitted entry at or beyond the snapshot's
+    index.
+    """
     return any(
         message.snapshot and node.log.last_index >= max(message.snapshot.index, node.commit + 1)
         for message, node in _in_flight(group, MessageType.SNAP)
@@ -80,7 +82,7 @@ def a_snapshot_meets_a_log(group: RaftGroup) -> bool:
     when=members_of,
 )
 def a_follower_lags_in_log_and_application(group: RaftGroup) -> bool:
-    """A member has entries to apply, and another has applied beyond the end of its log."""
+    """A member has unapplied committed entries, and another has applied past the end of its log."""
     nodes = nodes_of(group.members)
     return any(
         node.log.last_index < other.applied
@@ -97,13 +99,13 @@ def a_follower_lags_in_log_and_application(group: RaftGroup) -> bool:
     each=members_of,
 )
 def a_snapshot_waits_for_the_disk(member_id: MemberId, member: Member) -> bool:
-    """A node has taken a snapshot for its log, and has not heard that it is written."""
+    """A node has accepted a snapshot that storage has not yet acknowledged."""
     return member.memory is not None and member.memory.node.unstable.snapshot is not None
 
 
 @sometimes("raft", source="dissertation 4.1", needs=_raft_alone_with("changes"), each=members_of)
 def a_follower_has_a_change_to_apply(member_id: MemberId, member: Member) -> bool:
-    """A follower knows that a change is committed, and does not act on it yet."""
+    """A follower has a committed configuration change that it has not yet applied."""
     node = None if member.memory is None else member.memory.node
     return (
         node is not None and node.role is Role.FOLLOWER and _has_unapplied_change(node, node.commit)
@@ -112,7 +114,7 @@ def a_follower_has_a_change_to_apply(member_id: MemberId, member: Member) -> boo
 
 @sometimes("raft", source="dissertation 4.3", needs=_raft_alone_with("changes"), each=members_of)
 def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Member) -> bool:
-    """A follower is on its way out, and may still have to lead."""
+    """A follower is a voter only in the outgoing half of a joint configuration."""
     node = None if member.memory is None else member.memory.node
     if node is None or node.role is not Role.FOLLOWER:
         return False
@@ -126,7 +128,7 @@ def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Memb
     each=members_of,
 )
 def a_leader_hands_over_during_a_change(member_id: MemberId, member: Member) -> bool:
-    """A leader hands over while it has a change of the configuration that is not applied."""
+    """A leader is transferring leadership while it has an unapplied configuration change."""
     node = None if member.memory is None else member.memory.node
     return (
         node is not None
@@ -147,13 +149,13 @@ def _reorders_often(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 13", needs=_compacts_often)
 def a_snapshot_is_on_its_way(group: RaftGroup) -> bool:
-    """A snapshot is on its way to a member that will heed it."""
+    """A snapshot is in flight to a running member that is not in a later term."""
     return any(_in_flight(group, MessageType.SNAP))
 
 
 @sometimes("raft", source="Raft paper, figure 13, step 6", needs=_compacts_often)
 def a_snapshot_is_late(group: RaftGroup) -> bool:
-    """A snapshot is on its way to a member that knows all of it committed."""
+    """A snapshot is in flight to a member whose commit index already covers it."""
     return any(
         message.snapshot and message.snapshot.index <= node.commit
         for message, node in _in_flight(group, MessageType.SNAP)
@@ -162,21 +164,23 @@ def a_snapshot_is_late(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft raft.go MsgSnapStatus", needs=_compacts_often)
 def an_append_follows_a_snapshot(group: RaftGroup) -> bool:
-    """Behind a snapshot that is on its way comes an append of what was committed after it."""
+    """An in-flight snapshot is followed by an append of entries that were committed after it."""
     return any(
-        one.snapshot and two.entries and one.snapshot.index == two.index < two.commit
+        first.snapshot and later.entries and first.snapshot.index == later.index < later.commit
         for queue in group.network.queues.values()
-        for one, two in combinations(queue, 2)
+        for first, later in combinations(queue, 2)
     )
 
 
 @sometimes("raft", source="etcd-io/raft raft.go MsgHeartbeatResp", needs=_compacts_often)
 def a_snapshot_is_outdated_on_its_way(group: RaftGroup) -> bool:
-    """A leader has committed more than its snapshot has, and is about to hear of the receiver."""
+    """A leader has committed past an in-flight snapshot, whose receiver has sent a heartbeat
+    response.
+    """
     return any(
-        one.snapshot and two.source == one.target and leader.commit > one.snapshot.index
-        for one, _ in _in_flight(group, MessageType.SNAP)
-        for two, leader in _in_flight(group, MessageType.HEARTBEAT_RESP)
+        snap.snapshot and response.source == snap.target and leader.commit > snap.snapshot.index
+        for snap, _ in _in_flight(group, MessageType.SNAP)
+        for response, leader in _in_flight(group, MessageType.HEARTBEAT_RESP)
     )
 
 
@@ -185,7 +189,7 @@ _HAS_LATE_REPORTS = _raft_alone_with("late_reports", "snapshots")
 
 @sometimes("raft", source="etcd issue 18055", needs=_HAS_LATE_REPORTS, when=members_of)
 def a_snapshot_is_outdated_before_it_is_written(group: RaftGroup) -> bool:
-    """A member still writes a snapshot, and its leader's log begins later by now."""
+    """A member is still persisting a snapshot, and the leader has already compacted past it."""
     nodes = nodes_of(group.members)
     begins = max((each.log.compacted for each in nodes if each.role is Role.LEADER), default=0)
     return any(node.unstable.snapshot and node.log.last_index < begins for node in nodes)
@@ -193,7 +197,7 @@ def a_snapshot_is_outdated_before_it_is_written(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd issue 18055", needs=_HAS_LATE_REPORTS)
 def two_snapshots_are_under_way(group: RaftGroup) -> bool:
-    """A snapshot is on its way to a member that has yet to write an older one."""
+    """A snapshot is in flight to a member that has not yet persisted an earlier one."""
     ends = {(node.id, node.unstable.snapshot) for node in nodes_of(group.members)}
     ends |= {(node.id, each.snapshot) for each, node in _in_flight(group, MessageType.SNAP)}
     receivers = [member for member, snapshot in ends if snapshot]
@@ -201,7 +205,9 @@ def two_snapshots_are_under_way(group: RaftGroup) -> bool:
 
 
 def _log_conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
-    """A leader, a member with an entry of an older term where the leader has another; the index."""
+    """Yield (leader, member, index) where the member's entry is of an older term than the
+    leader's.
+    """
     nodes = nodes_of(group.members)
     for leader in nodes:
         for node in nodes if leader.role is Role.LEADER else ():
@@ -213,7 +219,9 @@ def _log_conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
 
 @sometimes("raft", source="Raft paper, figure 13, step 7", needs=_compacts_often, when=members_of)
 def a_leader_has_applied_what_a_member_has_otherwise(group: RaftGroup) -> bool:
-    """Where a snapshot of the leader would end, a member has an entry that must give way."""
+    """A member has a conflicting entry at the leader's applied index, where a snapshot would
+    end.
+    """
     return any(
         at <= leader.applied <= node.log.last_index for leader, node, at in _log_conflicts(group)
     )
@@ -221,7 +229,9 @@ def a_leader_has_applied_what_a_member_has_otherwise(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 13, step 7", needs=_compacts_often, when=members_of)
 def a_leader_has_compacted_what_a_member_has_otherwise(group: RaftGroup) -> bool:
-    """Only a snapshot can tell a member that an entry of its log must give way."""
+    """A member has a conflicting entry that the leader has compacted, so only a snapshot can fix
+    it.
+    """
     return any(at == leader.log.compacted for leader, _, at in _log_conflicts(group))
 
 
@@ -230,7 +240,7 @@ _HAS_ASYNC_WRITES = _raft_alone_with("async_storage_writes", "proposals", "snaps
 
 @sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_HAS_ASYNC_WRITES, when=members_of)
 def a_member_has_a_part_of_what_another_still_writes(group: RaftGroup) -> bool:
-    """Of the entries that a member's disk has not confirmed, another one has the first alone."""
+    """One member's log ends within the unstable entries of another member."""
     nodes = nodes_of(group.members)
     return any(
         a.unstable.offset <= b.log.last_index < a.log.last_index for a in nodes for b in nodes
@@ -239,19 +249,23 @@ def a_member_has_a_part_of_what_another_still_writes(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_HAS_ASYNC_WRITES, when=members_of)
 def a_part_of_what_is_being_written_must_give_way(group: RaftGroup) -> bool:
-    """A leader has the first of the entries that a member still writes, and another for a later."""
+    """A leader's log matches the first of a member's unstable entries and conflicts with a later
+    one.
+    """
     return any(node.unstable.offset < at for _, node, at in _log_conflicts(group))
 
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
 def a_rejection_is_on_its_way(group: RaftGroup) -> bool:
-    """A follower has refused an append, and its leader has not heard of that."""
+    """A follower's rejection of an append is in flight to the leader."""
     return any(message.reject for message, _ in _in_flight(group, MessageType.APP_RESP))
 
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
 def a_rejection_is_outdated(group: RaftGroup) -> bool:
-    """A follower has the entry by now, for want of which it has refused an append."""
+    """A follower has received the missing entry while its rejection of an append is still in
+    flight.
+    """
     return any(
         message.reject and group.members[message.source].disk.synced.log.last_index >= message.index
         for message, _ in _in_flight(group, MessageType.APP_RESP)
@@ -260,7 +274,9 @@ def a_rejection_is_outdated(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
 def a_rejection_is_overtaken(group: RaftGroup) -> bool:
-    """A leader knows that a follower has the entry whose rejection is still on its way."""
+    """A leader's match index for a follower has reached the index of a rejection still in
+    flight.
+    """
     return any(
         message.source in node.progress and node.progress[message.source].match == message.index
         for message, node in _in_flight(group, MessageType.APP_RESP)
@@ -272,9 +288,11 @@ def a_rejection_is_overtaken(group: RaftGroup) -> bool:
     "raft", source="Raft paper, figure 8 (b)", needs=_raft_alone_with("transfers"), when=members_of
 )
 def an_overruled_member_could_lead_again(group: RaftGroup) -> bool:
-    """A leader alone has written its own entry where another has an older one; a term is left.
+    """Only the leader has written an entry that conflicts with an older one, and another term
+    remains.
 
-    It is sought in the wide worlds, those with transfers too, where many situations compete.
+    This target applies only to the large configurations, those with leadership transfers, where
+    many targets compete.
     """
     for leader, node, at in _log_conflicts(group):
         terms = [each.disk.written.log.term_at(at) for each in group.members.values()]

@@ -1,4 +1,4 @@
-"""What is on which disks (Raft paper, sections 5.3 and 5.4; etcd-io/raft ``doc.go``)."""
+"""Durability invariants of Raft (Raft paper, sections 5.3 and 5.4; etcd-io/raft ``doc.go``)."""
 
 from __future__ import annotations
 
@@ -34,13 +34,13 @@ from wavetank.model.world import Action
 def committed_is_durable_on_a_quorum(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
-    """What a leader commits is synced on a majority of voters then, of both halves when joint."""
+    """A leader commits an entry only once it is synced on a majority of voters (both, if joint)."""
     for member_id, old, new in changed_nodes(before, after):
         if new.role is not Role.LEADER or new.commit <= old.commit:
             continue
         memory = before[member_id].memory
         if memory is not None and sum(e.change is not None for e in memory.to_apply) > 1:
-            continue  # it may have committed between two changes, under a third configuration
+            continue  # the commit may fall between two changes, under a third configuration
         term = new.log.term_at(new.commit)
         if term is None:
             continue
@@ -58,7 +58,9 @@ def committed_is_durable_on_a_quorum(
     reads=members_of,
 )
 def every_quorum_has_what_is_applied(members: Members) -> Iterator[str]:
-    """Every quorum has a member whose disk holds all that any running member has applied."""
+    """Every quorum includes a member whose disk holds every entry that a running member has
+    applied.
+    """
     nodes = [node for node in nodes_of(members) if node.unstable.snapshot is None]
     furthest = max(nodes, key=attrgetter("applied"), default=None)
     if furthest is None or not furthest.applied:
@@ -82,7 +84,7 @@ def every_quorum_has_what_is_applied(members: Members) -> Iterator[str]:
     reads=members_of,
 )
 def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
-    """A member whose log is at least as up to date as a quorum's holds all that is committed."""
+    """A member whose log is at least as up to date as a quorum's has all committed entries."""
     nodes = nodes_of(members)
     furthest = max(nodes, key=attrgetter("commit"), default=None)
     if furthest is None or not furthest.commit:
@@ -106,7 +108,9 @@ def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
 
 @always("raft", source="etcd-io/raft tracker/progress.go", reads=members_of)
 def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
-    """A leader never believes that an entry is on a follower's disk that is not; match < next."""
+    """A leader's match index for a follower is persisted on that follower, and is below its next
+    index.
+    """
     for node in filter(is_voting_leader, nodes_of(members)):
         for peer, progress in node.progress.items():
             if progress.next <= progress.match:
@@ -132,7 +136,9 @@ def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
 
 @always("raft", source="etcd-io/raft tracker/inflights.go, raft.go", each=members_of)
 def what_a_leader_sends_is_within_limits(member_id: MemberId, member: Member) -> Iterator[str]:
-    """What is in flight to a follower, and what waits to be committed, is bounded."""
+    """A leader's in-flight messages per follower and its uncommitted bytes stay within their
+    limits.
+    """
     memory = member.memory
     if memory is None or memory.node.role is not Role.LEADER:
         return
@@ -148,7 +154,7 @@ def what_a_leader_sends_is_within_limits(member_id: MemberId, member: Member) ->
         return
     waiting = node.log.between(node.commit, node.log.last_index)
     sizes = [data_size(entry.data) for entry in waiting if entry.term == node.term]
-    # Applying an entry of an earlier term makes room too (raft.go ``reduceUncommittedSize``).
+    # Applying an earlier term's entry also frees capacity (raft.go ``reduceUncommittedSize``).
     older = sum(payload_size(e) for e in node.log.entries if e.term != node.term)
     if sum(sizes) > max(limit, *sizes, 0) + older:
         yield (
@@ -161,7 +167,7 @@ def what_a_leader_sends_is_within_limits(member_id: MemberId, member: Member) ->
 def what_a_node_takes_for_stable_is_on_its_disk(
     member_id: MemberId, member: Member
 ) -> Iterator[str]:
-    """The entry that a node takes for the last on its disk is the last of its index there."""
+    """The last entry that a node considers stable is on its disk, with the same index and term."""
     memory = member.memory
     if memory is None or memory.node.unstable.snapshot is not None:
         return
@@ -185,7 +191,7 @@ def what_a_node_takes_for_stable_is_on_its_disk(
 def promises_are_durable(
     before: Members, action: Action, after: Members, observed: tuple[Promised, ...]
 ) -> Iterator[str]:
-    """A member acknowledges entries and gives votes only when they are synced to its disk."""
+    """A member acknowledges entries and grants votes only after syncing them to its disk."""
     for seen in observed:
         message, synced = seen.message, after[seen.member].disk.synced
         if message.type is MessageType.VOTE_RESP:
@@ -203,7 +209,9 @@ def promises_are_durable(
 
 @always("raft", source="etcd-io/raft log.go nextCommittedEnts", each=members_of)
 def what_is_handed_out_can_be_applied(member_id: MemberId, member: Member) -> Iterator[str]:
-    """Nothing is applied while a snapshot waits, nor before an asynchronous disk has it."""
+    """No entry is applied while a snapshot is pending or, with asynchronous writes, before it is
+    synced.
+    """
     memory = member.memory
     if memory is None or not memory.to_apply:
         return
@@ -218,16 +226,18 @@ def what_is_handed_out_can_be_applied(member_id: MemberId, member: Member) -> It
 
 @always("raft", source="etcd-io/raft node.go Ready: Entries", each=members_of)
 def the_whole_log_is_written(member_id: MemberId, member: Member) -> Iterator[str]:
-    """Once its disk has done all that it was asked for, it ends where the node's log does."""
+    """After all pending writes complete, the log on disk ends at the same entry as the node's
+    log.
+    """
     memory = member.memory
     if memory is None:
         return
     log = memory.node.log
-    asked = (memory.writes[-1].stable if memory.writes else member.disk.written).log
-    if (asked.last_index, asked.last_term) != (log.last_index, log.last_term):
+    final = (memory.writes[-1].stable if memory.writes else member.disk.written).log
+    if (final.last_index, final.last_term) != (log.last_index, log.last_term):
         yield (
             f"the log of member {member_id} ends at {log.last_term}/{log.last_index}, what it "
-            f"writes at {asked.last_term}/{asked.last_index}"
+            f"writes at {final.last_term}/{final.last_index}"
         )
 
 
@@ -243,7 +253,7 @@ def the_whole_log_is_written(member_id: MemberId, member: Member) -> Iterator[st
 def a_candidate_asks_once_its_term_is_durable(
     before: Members, action: Action, after: Members, observed: tuple[Handled, ...]
 ) -> Iterator[str]:
-    """No request for votes is on its way for a term that a crash would make its sender forget."""
+    """A candidate sends vote requests only after its term is synced to disk."""
     for seen in observed:
         member = after[seen.after.id]
         memory = member.memory
@@ -257,9 +267,9 @@ def a_candidate_asks_once_its_term_is_durable(
 
 @always("raft", source="etcd-io/raft raft.go Step, MsgStorageAppendResp", each=members_of)
 def a_written_snapshot_is_not_waited_for(member_id: MemberId, member: Member) -> Iterator[str]:
-    """A node that waits for its disk to take a snapshot has a write or an answer still to come.
+    """A node with an unstable snapshot has a pending storage write or acknowledgement.
 
-    Until then it applies nothing, and does not stand.
+    Until the snapshot is stable, the node neither applies entries nor campaigns.
     """
     memory = member.memory
     if memory and memory.node.unstable.snapshot and not memory.writes and not memory.told:

@@ -1,4 +1,4 @@
-"""Who may lead: votes, elections, transfers (Raft paper, sections 5.2 and 5.4.1)."""
+"""Safety of elections, votes and leadership transfer (Raft paper, sections 5.2 and 5.4.1)."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from wavetank.model.world import Action, Observation
 
 @always("raft", source="Raft paper, figure 3 and section 5.2", reads=members_of)
 def one_leader_a_term(members: Members) -> Iterator[str]:
-    """No two members lead the same term at the same time."""
+    """No two members are leaders of the same term at the same time."""
     leaders: dict[int, int] = {}
     for member in members.values():
         memory = member.memory
@@ -42,7 +42,7 @@ def one_leader_a_term(members: Members) -> Iterator[str]:
 def election_safety(
     leaders: FrozenMap[Term, MemberId], seen: Observation
 ) -> Generator[str, None, FrozenMap[Term, MemberId]]:
-    """At most one leader is ever elected in a term, over the whole run."""
+    """At most one leader is elected in a given term, over the whole run."""
     if not isinstance(seen, BecameLeader):
         return leaders
     other = leaders.get(seen.term)
@@ -52,7 +52,7 @@ def election_safety(
 
 
 def _granted_vote(seen: Observation) -> tuple[MemberId, Term, MemberId] | None:
-    """(voter, term, candidate) when a vote was given."""
+    """Return (voter, term, candidate) if the observation is a granted vote, otherwise None."""
     if not isinstance(seen, Promised) or seen.message.type is not MessageType.VOTE_RESP:
         return None
     return seen.member, seen.message.term, seen.message.target
@@ -64,7 +64,7 @@ def _granted_vote(seen: Observation) -> tuple[MemberId, Term, MemberId] | None:
 def one_vote_a_term(
     votes: FrozenMap[tuple[MemberId, Term], MemberId], seen: Observation
 ) -> Generator[str, None, FrozenMap[tuple[MemberId, Term], MemberId]]:
-    """A member votes for at most one candidate a term, also across its restarts."""
+    """A member votes for at most one candidate per term, even across restarts."""
     vote = _granted_vote(seen)
     if vote is None:
         return votes
@@ -77,7 +77,7 @@ def one_vote_a_term(
 
 @frozen
 class GivenVotes:
-    """Who has voted for whom: (term, candidate) -> the voters."""
+    """The ``voters`` that have granted a vote, by (term, candidate)."""
 
     voters: FrozenMap[tuple[Term, MemberId], Ascending[MemberId]] = FrozenMap()
 
@@ -91,7 +91,9 @@ class GivenVotes:
 def elected_by_a_quorum_of_voters(
     given: GivenVotes, seen: Observation
 ) -> Generator[str, None, GivenVotes]:
-    """Who is elected was given the votes of a majority of voters in that term, of both halves."""
+    """A leader is elected by the votes of a majority of voters in its term (both majorities, if
+    joint).
+    """
     vote = _granted_vote(seen)
     if vote is not None:
         voter, term, candidate = vote
@@ -112,7 +114,7 @@ def elected_by_a_quorum_of_voters(
 def only_voters_stand_for_election(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
-    """Who becomes a candidate is a voter of the configuration that it has applied."""
+    """A member becomes a candidate only if it is a voter in its applied configuration."""
     standing = (Role.PRE_CANDIDATE, Role.CANDIDATE)
     for member_id, old, new in changed_nodes(before, after):
         if new.role in standing and old.role not in standing:
@@ -125,10 +127,10 @@ def only_voters_stand_for_election(
 def pre_candidates_keep_term_and_vote(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
-    """Asking whether it could win changes neither a member's term nor its vote."""
+    """Becoming a pre-candidate changes neither a member's term nor its vote."""
     for member_id, old, new in changed_nodes(before, after):
-        asks_first = new.role is Role.PRE_CANDIDATE and old.role is not Role.PRE_CANDIDATE
-        if asks_first and (new.term, new.vote) != (old.term, old.vote):
+        starts_pre_vote = new.role is Role.PRE_CANDIDATE and old.role is not Role.PRE_CANDIDATE
+        if starts_pre_vote and (new.term, new.vote) != (old.term, old.vote):
             yield (
                 f"member {member_id} became a pre-candidate and went from term {old.term}, "
                 f"vote {old.vote} to term {new.term}, vote {new.vote}"
@@ -139,7 +141,7 @@ def pre_candidates_keep_term_and_vote(
 def a_transferee_has_caught_up(
     before: RaftGroup, action: Action, after: RaftGroup
 ) -> Iterator[str]:
-    """Who is told to stand at once has all that is then in the log of the leader that says so."""
+    """A leader sends MsgTimeoutNow only to a transferee whose log has caught up with its own."""
     for source, _, leader in changed_nodes(before.members, after.members):
         target = leader.transferee
         if target == NONE:
@@ -162,10 +164,10 @@ def _is_timeout_now(term: int, message: Message) -> bool:
 def a_transferring_leader_takes_no_proposals(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
-    """While a leader hands over, its log does not grow."""
+    """A leader appends no entries while it is transferring leadership."""
     for member_id, old, new in changed_nodes(before, after):
-        hands_over = NONE != old.transferee == new.transferee and old.term == new.term
-        if hands_over and new.log.last_index > old.log.last_index:
+        is_transferring = NONE != old.transferee == new.transferee and old.term == new.term
+        if is_transferring and new.log.last_index > old.log.last_index:
             yield (
                 f"leader {member_id} hands over to {old.transferee} and appends "
                 f"{new.log.entries[-1].sentence()}"

@@ -1,7 +1,7 @@
-"""Where a leader goes on with a follower, and how it counts what is under way.
+"""Invariants of a leader's progress tracking and flow control.
 
-Source: etcd-io/raft, design.md ("Progress") and raftpb/raft.proto. Rules of this file: a size is
-the length of an encoding that is really made here.
+Source: etcd-io/raft, design.md ("Progress") and raftpb/raft.proto. Sizes are the lengths of
+protobuf encodings that this module builds independently of the model.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from wavetank.model.raft.progress import ProgressState as State
 
 
 def _encode_field(value: int | bytes) -> bytes:
-    """One field of a protocol buffer; its tag is one byte, whichever."""
+    """Return bytes of the same length as a protobuf field with this value and a one-byte tag."""
     number, content = (value, b"") if isinstance(value, int) else (len(value), value)
     digits = [number % 128]
     while number := number // 128:
@@ -26,7 +26,7 @@ def _encode_field(value: int | bytes) -> bytes:
 
 
 def payload_of(entry: Entry) -> bytes:
-    """What an entry carries, as long as it is on the wire."""
+    """Return bytes of the same length as the entry's payload on the wire."""
     change, data = entry.change, entry.data
     if change is None:
         if isinstance(data, Explicit):
@@ -40,7 +40,7 @@ def payload_of(entry: Entry) -> bytes:
 
 
 def encoded_size(entry: Entry) -> int:
-    """Bytes of an entry in a message."""
+    """Return the size of an entry in a message, in bytes."""
     has_type, payload = (
         entry.change is not None or isinstance(entry.data, Explicit),
         payload_of(entry),
@@ -51,7 +51,9 @@ def encoded_size(entry: Entry) -> int:
 
 @input_invariant(Type.PROP, source="etcd-io/raft raft.go MaxUncommittedEntriesSize")
 def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """What a leader appends is counted by its payload, and is just what fits the limit."""
+    """A leader counts appended payloads as uncommitted, and accepts exactly the proposals that
+    fit.
+    """
     if not remains_leader(old, new):
         return
     appended = new.log.entries[len(old.log.entries) :]
@@ -68,16 +70,20 @@ def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Itera
 
 @input_invariant(Type.SNAP_STATUS, Type.UNREACHABLE, source="etcd-io/raft design.md: Progress")
 def a_report_makes_a_leader_probe(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """After a snapshot that has arrived a leader probes behind it, else behind what is matched."""
+    """After a snapshot status or unreachable report, a leader probes the follower at the right
+    index.
+
+    That is after the snapshot if it was delivered, otherwise after the match index.
+    """
     if not remains_leader(old, new) or given.source not in old.progress:
         return
     was, now = old.progress[given.source], new.progress[given.source]
     is_of_snapshot = given.type is Type.SNAP_STATUS
-    owed: tuple[State, int, bool] = (was.state, was.next, was.paused)
+    expected: tuple[State, int, bool] = (was.state, was.next, was.paused)
     if was.state is (State.SNAPSHOT if is_of_snapshot else State.REPLICATE):
         arrived = 0 if given.reject else was.pending_snapshot
-        owed = (State.PROBE, max(was.match, arrived) + 1, is_of_snapshot)
-    if (now.state, now.next, now.paused) != owed:
+        expected = (State.PROBE, max(was.match, arrived) + 1, is_of_snapshot)
+    if (now.state, now.next, now.paused) != expected:
         yield f"has {given.source} in {now.state.value} at {now.next} after {given.sentence()}"
     elif now != was and now.sent_commit != min(was.sent_commit, now.next - 1):
         yield f"believes that {given.source} was told of commit index {now.sent_commit}"
@@ -85,7 +91,9 @@ def a_report_makes_a_leader_probe(old: Node, given: Message, new: Node) -> Itera
 
 @input_invariant(Type.APP_RESP, source="etcd-io/raft design.md: Progress; tracker/progress.go")
 def only_news_move_a_followers_progress(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """An outdated rejection does nothing; a follower needs no snapshot once the log reaches it."""
+    """A leader ignores stale rejections, and resumes replication once a follower needs no
+    snapshot.
+    """
     was = old.progress.get(given.source)
     if was is None or not (given.reject or was.state is State.SNAPSHOT):
         return
@@ -107,7 +115,9 @@ def only_news_move_a_followers_progress(old: Node, given: Message, new: Node) ->
 
 
 def _find_conflict_by_term(log: Log, index: int, term: int) -> tuple[int, int]:
-    """Index and term of the last entry that is later in neither; term 0 where it is compacted."""
+    """Return (index, term) of the last entry that exceeds neither. The term is 0 if it is
+    compacted.
+    """
     known = [(log.compacted, log.compacted and log.compacted_term)]
     known += [(entry.index, entry.term) for entry in log.entries]
     fitting = [(at, of) for at, of in known if at <= index and of <= term]
@@ -118,12 +128,14 @@ def _find_conflict_by_term(log: Log, index: int, term: int) -> tuple[int, int]:
     Type.APP, Type.APP_RESP, source="Raft paper, section 5.3; log.go findConflictByTerm"
 )
 def a_rejection_skips_whole_terms(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A follower names the last entry that may match, and its leader probes no later than that."""
+    """A rejection hints at the last entry that can match, and the leader probes no later than
+    that.
+    """
     if given.type is Type.APP:
         for answer in sent_messages(old, new, Type.APP_RESP) if new.log is old.log else ():
-            due = _find_conflict_by_term(old.log, given.index, given.log_term)
-            if answer.reject and (answer.reject_hint, answer.log_term) != due:
-                yield f"answers {answer.sentence()}; the last that may match is {due[1]}/{due[0]}"
+            hint = _find_conflict_by_term(old.log, given.index, given.log_term)
+            if answer.reject and (answer.reject_hint, answer.log_term) != hint:
+                yield f"answers {answer.sentence()}; the last that may match is {hint[1]}/{hint[0]}"
     elif given.reject and given.log_term:
         last, _ = _find_conflict_by_term(old.log, given.reject_hint, given.log_term)
         for probe in sent_messages(old, new, Type.APP):
@@ -133,7 +145,9 @@ def a_rejection_skips_whole_terms(old: Node, given: Message, new: Node) -> Itera
 
 @input_invariant(TICK, Type.PROP, Type.APP_RESP, Type.HEARTBEAT_RESP, source="tracker/progress.go")
 def a_leader_knows_what_it_has_sent(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """It notes the commit index that is on its way, and has one probe or a window in flight."""
+    """A leader records the commit index it sends, and has at most one probe or one window in
+    flight.
+    """
     if new.outbox is old.outbox or not remains_leader(old, new):
         return
     last = {
@@ -161,7 +175,9 @@ def _is_window_full(node: Node, inflights: tuple[tuple[int, int], ...]) -> bool:
 
 @input_invariant(Type.APP_RESP, Type.HEARTBEAT_RESP, source="etcd-io/raft design.md: Flow Control")
 def an_answer_sets_the_flow_going(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Who acknowledges is sent all that the window allows, and nothing that it cannot use."""
+    """After a follower's response, a leader sends all that the window allows, and no useless
+    append.
+    """
     peer = given.source
     if given.reject or given.term != old.term or peer == old.id or peer not in old.progress:
         return

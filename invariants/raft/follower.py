@@ -1,4 +1,4 @@
-"""What a follower takes from its leader, and what it says of that (Raft paper, figures 2, 13)."""
+"""Invariants of a follower's handling of appends and snapshots (Raft paper, figures 2, 13)."""
 
 from __future__ import annotations
 
@@ -18,21 +18,24 @@ from wavetank.model.world import Action
 def acknowledgements_are_of_the_leaders_entries(
     old: Node, given: Message, new: Node
 ) -> Iterator[str]:
-    """A follower acknowledges what it was sent and has, or knew committed; what agrees stays."""
+    """A follower acknowledges and commits only entries that match the leader's or are committed.
+
+    It does not change its log if it already has all the entries in the message.
+    """
     if given.snapshot is not None:
         named = [(given.snapshot.index, given.snapshot.term)]
     else:
         named = [(given.index, given.log_term), *((e.index, e.term) for e in given.entries)]
     matched = named[-1][0] if all(has_entry(new.log, *each) for each in named) else 0
-    sure = max(matched, old.commit)
+    safe = max(matched, old.commit)
     for answer in sent_messages(old, new, Type.APP_RESP):
         is_old = given.type is Type.APP and given.term >= old.term and given.index < old.commit
         if is_old and (answer.reject or answer.index != old.commit):
             yield f"does not answer {given.sentence()} with its commit index {old.commit}"
-        if not answer.reject and answer.index > sure:
-            yield f"acknowledges {answer.index} for {given.sentence()}, which shows {sure} to match"
-    if new.commit > sure:
-        yield f"commits {new.commit} for {given.sentence()}, which shows {sure} to match"
+        if not answer.reject and answer.index > safe:
+            yield f"acknowledges {answer.index} for {given.sentence()}, which shows {safe} to match"
+    if new.commit > safe:
+        yield f"commits {new.commit} for {given.sentence()}, which shows {safe} to match"
     if new.log != old.log and all(has_entry(old.log, *each) for each in named):
         yield f"changes its log for {given.sentence()}, all of which it has"
 
@@ -41,7 +44,9 @@ def acknowledgements_are_of_the_leaders_entries(
 def a_snapshot_is_taken_over(
     before: Members, action: Action, after: Members, observed: tuple[Restored, ...]
 ) -> Iterator[str]:
-    """A snapshot that was received is on the disk, and the state of the application is its own."""
+    """A restored snapshot is synced to disk, and the application's state equals the snapshot's
+    data.
+    """
     for seen in observed[-1:]:
         member, snapshot = after[seen.member], seen.snapshot
         if member.disk.synced.snapshot.index < snapshot.index:
@@ -55,6 +60,9 @@ def a_snapshot_is_taken_over(
 def a_write_of_an_older_term_makes_nothing_stable(
     old: Node, given: Message, new: Node
 ) -> Iterator[str]:
-    """What the disk has written in an older term may be overwritten by a write that still waits."""
+    """A storage acknowledgement from an older term makes no entries stable.
+
+    A pending write may still overwrite those entries.
+    """
     if given.term < old.term and new.unstable.offset > old.unstable.offset:
         yield f"is in term {old.term} and takes {given.index} for stable, as of term {given.term}"

@@ -1,7 +1,7 @@
-"""Invariants of what one node does with one input: how they are declared, and their words.
+"""Decorator and helpers for invariants on how one Raft node handles one input.
 
-They see a mistake in the step that makes it, long before it has cost a committed entry, and also
-those that only ever cost availability.
+These invariants detect a bug in the step where it occurs, long before a committed entry is lost.
+They also detect bugs that only affect availability.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from wavetank.model.world import Action
 InputCheck = Callable[[Node, Message, Node], Iterator[str]]
 
 TICK = MessageType.BEAT
-"""How a tick is told among the inputs; an election timer that fires is a MsgHup."""
+"""The message type that represents a tick. An election timeout is represented by MsgHup."""
 
 
 def input_invariant(*kinds: MessageType, source: str) -> Callable[[InputCheck], InputCheck]:
-    """Declare ``check(node before, input, node after)`` of inputs of these kinds; none: of all."""
+    """Declare ``check(node before, input, node after)`` for these input types, or all if none."""
 
     def declare(check: InputCheck) -> InputCheck:
         @wraps(check)
@@ -42,11 +42,13 @@ def input_invariant(*kinds: MessageType, source: str) -> Callable[[InputCheck], 
 
 
 def sent_messages(old: Node, new: Node, *kinds: MessageType) -> list[Message]:
-    """The messages of these kinds that the input has made the node send, now or after a sync."""
+    """Return the messages of these types that the input produced, including those awaiting a
+    sync.
+    """
     fresh = new.outbox[len(old.outbox) :] + new.after_append[len(old.after_append) :]
     return [message for message in fresh if message.type in kinds]
 
 
 def remains_leader(old: Node, new: Node) -> bool:
-    """Whether it leads before the input and after it."""
+    """Return whether the node is leader both before and after the input."""
     return old.role is Role.LEADER and new.role is Role.LEADER

@@ -1,4 +1,4 @@
-"""What a leader owes: heartbeats, a look at its quorum, proposals, transfers."""
+"""Invariants of a leader's duties: heartbeats, CheckQuorum, proposals and transfers."""
 
 from __future__ import annotations
 
@@ -19,11 +19,13 @@ def _is_election_timeout_due(node: Node) -> bool:
 
 @input_invariant(TICK, source="Raft paper, section 5.2")
 def a_leader_sends_heartbeats(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Every member is sent a heartbeat when it is due, and not before."""
+    """A leader sends a heartbeat to every member when the heartbeat timeout elapses, and not
+    before.
+    """
     if remains_leader(old, new) and old.heartbeat_elapsed + 1 >= old.config.heartbeat_timeout:
-        beaten = {message.target for message in sent_messages(old, new, Type.HEARTBEAT)}
-        if forgotten := members_in(new.configuration) - beaten - {new.id}:
-            yield f"leads and sends no heartbeat to {sorted(forgotten)}"
+        recipients = {message.target for message in sent_messages(old, new, Type.HEARTBEAT)}
+        if skipped := members_in(new.configuration) - recipients - {new.id}:
+            yield f"leads and sends no heartbeat to {sorted(skipped)}"
         if new.heartbeat_elapsed:
             yield "does not begin anew to count the ticks until its next heartbeat"
     elif sent_messages(old, new, Type.HEARTBEAT):
@@ -34,7 +36,9 @@ def a_leader_sends_heartbeats(old: Node, given: Message, new: Node) -> Iterator[
 
 @input_invariant(TICK, Type.APP_RESP, Type.HEARTBEAT_RESP, source="dissertation 6.2: CheckQuorum")
 def a_leader_without_a_quorum_steps_down(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """With CheckQuorum a leader stays just if it has heard a quorum within an election timeout."""
+    """With CheckQuorum, a leader steps down if and only if no quorum responded in an election
+    timeout.
+    """
     if old.role is not Role.LEADER or not old.config.check_quorum:
         return
     if given.type is not TICK:
@@ -56,7 +60,9 @@ def a_leader_without_a_quorum_steps_down(old: Node, given: Message, new: Node) -
 
 @input_invariant(Type.APP, Type.HEARTBEAT, source="etcd-io/raft raft.go Step, of a lower term")
 def a_deposed_leader_is_told(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Where candidates do not unseat leaders, a leader of an older term is told the newer one."""
+    """With CheckQuorum or PreVote, a node responds to a leader of an older term with the current
+    term.
+    """
     is_owed = given.term < old.term and (old.config.check_quorum or old.config.pre_vote)
     if is_owed and all(
         answer.term != old.term for answer in sent_messages(old, new, Type.APP_RESP)
@@ -66,7 +72,9 @@ def a_deposed_leader_is_told(old: Node, given: Message, new: Node) -> Iterator[s
 
 @input_invariant(Type.PROP, source="Raft paper, section 5.3; etcd-io/raft raft.go MsgProp")
 def proposals_are_taken(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A follower passes a proposal on; a leader appends it, unless it hands over or is full."""
+    """A follower forwards proposals, and a leader appends them unless it is transferring or
+    full.
+    """
     if old.role is Role.FOLLOWER and old.leader != NONE:
         passed = [
             (message.target, message.entries) for message in sent_messages(old, new, Type.PROP)
@@ -85,26 +93,28 @@ def proposals_are_taken(old: Node, given: Message, new: Node) -> Iterator[str]:
 
 @input_invariant(TICK, Type.TRANSFER_LEADER, Type.APP_RESP, source="dissertation 3.10")
 def transfers_go_ahead(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A voter that is to lead is told so once it has caught up; a timeout ends the transfer."""
+    """A leader sends MsgTimeoutNow once the transferee has caught up, or aborts after a timeout."""
     if not remains_leader(old, new):
         return
-    heir = new.transferee
-    is_asked = given.type is Type.TRANSFER_LEADER and given.term in (0, old.term)
-    if is_asked and given.source in voters_in(old.configuration) - {old.id, heir}:
+    transferee = new.transferee
+    is_requested = given.type is Type.TRANSFER_LEADER and given.term in (0, old.term)
+    if is_requested and given.source in voters_in(old.configuration) - {old.id, transferee}:
         yield f"does not hand over to {given.source}"
-    if heir not in new.progress:
+    if transferee not in new.progress:
         return
     if given.type is TICK and _is_election_timeout_due(old):
-        yield f"still hands over to {heir} after an election timeout"
-    match = new.progress[heir].match
-    is_news = heir != old.transferee or match != old.progress[heir].match
+        yield f"still hands over to {transferee} after an election timeout"
+    match = new.progress[transferee].match
+    is_news = transferee != old.transferee or match != old.progress[transferee].match
     if is_news and match == new.log.last_index and not sent_messages(old, new, Type.TIMEOUT_NOW):
-        yield f"does not tell {heir} to stand, which has caught up"
+        yield f"does not tell {transferee} to stand, which has caught up"
 
 
 @input_invariant(Type.HEARTBEAT_RESP, Type.APP_RESP, source="etcd-io/raft raft.go MaxSizePerMsg")
 def appends_are_as_large_as_allowed(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """An append has all the entries that fit into its bytes; more only if it has one alone."""
+    """An append holds as many entries as fit in MaxSizePerMsg, and exceeds it only with one
+    entry.
+    """
     limit, most = new.config.max_size_per_msg, new.config.entries_max
     for message in () if new.outbox is old.outbox else sent_messages(old, new, Type.APP):
         if most is not None and len(message.entries) > most:
@@ -127,7 +137,7 @@ def appends_are_as_large_as_allowed(old: Node, given: Message, new: Node) -> Ite
     Type.VOTE_RESP, Type.PROP, source="etcd-io/raft raft.go becomeLeader, pendingConfIndex"
 )
 def a_leader_knows_its_own_log(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A leader needs no probe of itself, and knows up to where its log may hold a change."""
+    """A leader tracks itself as replicating, and pendingConfIndex covers every possible change."""
     if new.role is not Role.LEADER or new.log is old.log:
         return
     changes = [each.index for each in new.log.entries[len(old.log.entries) :] if each.change]
@@ -145,7 +155,9 @@ def a_leader_knows_its_own_log(old: Node, given: Message, new: Node) -> Iterator
     source="Raft paper, figure 2: volatile state on leaders; etcd-io/raft raft.go reset"
 )
 def nothing_outlasts_an_office(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Who begins or ceases to lead has no bytes, reads, transfer or followers of before."""
+    """Gaining or losing leadership resets uncommitted size, pending reads, transferee and
+    progress.
+    """
     if old.role is new.role or Role.LEADER not in (old.role, new.role):
         return
     others = [each for peer, each in new.progress.items() if peer != new.id]

@@ -1,7 +1,7 @@
-"""What must come true once the faults have ended (Raft paper, sections 5.2, 5.3 and 6).
+"""Liveness of Raft after faults have stopped (Raft paper, sections 5.2, 5.3 and 6).
 
-Bounds are in rounds of the fair schedule; a round ticks each clock once. With an election timeout
-of 3 ticks, drawn up to 3 + voters, forty rounds are some six to thirteen election timeouts.
+Bounds are in rounds of the fair schedule, each of which ticks every clock once. With an election
+timeout of 3 ticks, randomised up to 3 + voters, 40 rounds are about 6 to 13 election timeouts.
 """
 
 from __future__ import annotations
@@ -26,17 +26,18 @@ from wavetank.model.sorts import MemberId
 BASE_ROUNDS = 40
 
 DEFAULT_MAX_ELECTION_TICKS = 7
-"""Ticks within which every election timer of the plain group fires."""
+"""Ticks within which every election timer fires in the default configuration."""
 
 STABLE_LEADER_ROUNDS = 16
-"""More than two election timeouts: a member that nobody leads stands within one."""
+"""Rounds for which a leader must remain: more than two election timeouts. A member without a leader
+campaigns within one.
+"""
 
 
 def rounds_to_settle(group: RaftGroup) -> int:
-    """``BASE_ROUNDS``; more in proportion where timeouts are longer, and for work that has piled
-    up.
+    """Return the liveness bound: the base rounds scaled by the election timeout, plus the backlog.
 
-    The narrowest window carries an entry a round; the slowest application applies one.
+    In the worst case, one entry is replicated and one is applied per round.
     """
     longest = max(group.config.election_timeout + len(group.ids), DEFAULT_MAX_ELECTION_TICKS)
     disks = [member.disk.written for member in group.members.values()]
@@ -46,21 +47,21 @@ def rounds_to_settle(group: RaftGroup) -> int:
 
 
 def _current_leader(group: RaftGroup) -> Node | None:
-    """Who leads the latest term, if anybody does."""
+    """Return the leader with the highest term, or None."""
     leaders = [node for node in nodes_of(group.members) if node.role is Role.LEADER]
     return max(leaders, key=lambda node: node.term, default=None)
 
 
 def _surviving_members(group: RaftGroup, leader: Node) -> list[MemberId]:
-    """The members, but for a minority that never comes back."""
+    """Return the leader's members, except for a minority that is permanently down."""
     return sorted(members_in(leader.configuration) - {*group.gone()})
 
 
 def _has_disruptive_server(group: RaftGroup) -> bool:
-    """Whether a server that is no member any more may unseat every leader there will be.
+    """Return whether a removed server can depose every future leader.
 
-    It does so where it does not know that it was removed, and PreVote and CheckQuorum are off
-    (dissertation 4.2.3): nothing can then be promised.
+    It can if it does not know of its removal, unless both PreVote and CheckQuorum are on
+    (dissertation 4.2.3). Liveness is then not guaranteed.
     """
     if group.config.pre_vote and group.config.check_quorum:
         return False
@@ -73,7 +74,7 @@ def _has_disruptive_server(group: RaftGroup) -> bool:
 
 
 def _has_connected_quorum(group: RaftGroup) -> bool:
-    """Whether there is a quorum of which every two members reach each other, both ways."""
+    """Return whether some quorum is fully connected in both directions."""
     if not group.broken:
         return True
     furthest = max(nodes_of(group.members), key=lambda node: node.applied, default=None)
@@ -89,12 +90,12 @@ def _has_connected_quorum(group: RaftGroup) -> bool:
 
 
 def _is_stuck_after_leader_removal(group: RaftGroup) -> bool:
-    """Whether the members that stay need, as far as they know, votes that they will never get.
+    """Return whether the remaining members need votes that they can never get.
 
-    A leader that removes itself, or gives up its vote, applies that first and steps down. Those
-    who do not know yet that it is committed still count it as a voter; with two voters (or half a
-    joint configuration of one) they cannot be elected without it, and its log is longer. One who
-    does know is of no help if its own log is shorter than theirs.
+    A leader that removes or demotes itself applies the change first and steps down. Members that do
+    not know the change is committed still count it as a voter. With two voters (or one in a half of
+    a joint configuration) they cannot be elected without it, and its log is longer. A member that
+    does know cannot help if its own log is shorter than theirs.
     """
     nodes = nodes_of(group.members)
     furthest = max(nodes, key=lambda node: node.applied, default=None)
@@ -111,10 +112,10 @@ def _last_entry_id(node: Node) -> tuple[int, int]:
 
 
 def _required_commit_index(leader: Node) -> int:
-    """How far a leader must commit its log.
+    """Return the index up to which a leader must commit its log.
 
-    One that stays without a vote does not count again what was acknowledged before it lost that
-    (raft.go ``switchToConfig``), and no further acknowledgement need come.
+    A leader that is no longer a voter does not recount earlier acknowledgements (raft.go
+    ``switchToConfig``), and may never receive another.
     """
     return leader.log.last_index if is_voting_leader(leader) else leader.commit
 
@@ -126,16 +127,19 @@ def _required_commit_index(leader: Node) -> int:
     anomaly="W3",
 )
 def a_group_outlives_its_leaders_leaving(group: RaftGroup) -> Iterator[str]:
-    """Who stays when a leader removes itself is led again. Not so with two voters in etcd."""
+    """After a leader removes itself, the remaining members elect a new leader.
+
+    etcd does not guarantee this with two voters.
+    """
     if not group.broken and _is_stuck_after_leader_removal(group):
         yield "nobody leads: who stays counts on votes of members that have left"
 
 
 @eventually("raft", source="Raft paper, section 5.2: a leader is elected", within=rounds_to_settle)
 def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
-    """One member leads, and all other members follow it.
+    """A leader is eventually elected, and all other members follow it.
 
-    Not asked of those whom a leader has left behind (W3), see ``docs/raft.md``.
+    Not checked if the group is stuck after a leader removed itself (W3). See ``docs/raft.md``.
     """
     if group.broken or _has_disruptive_server(group) or _is_stuck_after_leader_removal(group):
         return
@@ -156,9 +160,9 @@ def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
     lasting=STABLE_LEADER_ROUNDS,
 )
 def a_leader_stays(group: RaftGroup) -> Generator[str, None, Hashable]:
-    """With PreVote and CheckQuorum a leader is found that commits, and nobody unseats it.
+    """With PreVote and CheckQuorum, a leader eventually commits in its term and is not deposed.
 
-    Where links are broken for good: as long as the members of some quorum all reach each other.
+    With permanently broken links, this is checked only if some quorum is fully connected.
     """
     if not (group.config.pre_vote and group.config.check_quorum):
         return None
@@ -175,7 +179,7 @@ def a_leader_stays(group: RaftGroup) -> Generator[str, None, Hashable]:
 
 @eventually("raft", source="Raft paper, section 5.3: followers catch up", within=rounds_to_settle)
 def members_converge(group: RaftGroup) -> Iterator[str]:
-    """All members have the same log as their leader, all of it committed and applied."""
+    """All members eventually have the leader's log, fully committed and applied."""
     if group.broken or _has_disruptive_server(group) or _is_stuck_after_leader_removal(group):
         return
     leader = _current_leader(group)
@@ -200,10 +204,10 @@ def _format_entry_count(node: Node) -> str:
     "raft", source="Raft paper, section 6; etcd-io/raft raft.go AutoLeave", within=rounds_to_settle
 )
 def joint_configurations_are_left(group: RaftGroup) -> Iterator[str]:
-    """A joint configuration that is to be left without being told is left.
+    """A joint configuration with AutoLeave is eventually left.
 
-    Not asked once a transfer of the leadership was: a leader that hands over drops its own proposal
-    to leave, and makes it again only when it applies another entry (raft.go ``appliedTo``).
+    Not checked after a leadership transfer: a transferring leader drops its own proposal to leave,
+    and repeats it only when it applies another entry (raft.go ``appliedTo``).
     """
     leader = _current_leader(group)
     if (
@@ -220,10 +224,11 @@ def joint_configurations_are_left(group: RaftGroup) -> Iterator[str]:
 
 @eventually("raft", source="dissertation 3.10 and 6.4", within=rounds_to_settle)
 def nothing_waits_for_ever(group: RaftGroup) -> Iterator[str]:
-    """A leader confirms the reads that it was asked for, ends its transfer, and has room again.
+    """A leader eventually confirms pending reads, ends its transfer and clears its uncommitted
+    size.
 
-    Not asked of reads once the members have changed: etcd looks at them again only when an answer
-    comes, and nobody may be left to give one.
+    Reads are not checked after a membership change: etcd re-evaluates them only when a response
+    arrives, and no member may be left to send one.
     """
     leader = _current_leader(group)
     if leader is None or group.broken or _has_disruptive_server(group):

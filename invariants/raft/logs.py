@@ -1,4 +1,4 @@
-"""Logs and the indexes into them (Raft paper, figure 2 and section 5.3)."""
+"""Invariants of Raft logs and their indexes (Raft paper, figure 2 and section 5.3)."""
 
 from __future__ import annotations
 
@@ -21,21 +21,23 @@ from wavetank.model.world import Action
 
 
 def _first_mismatch(left: Log, right: Log) -> Index | None:
-    """The highest index where both logs have one (index, term), if they differ below it."""
+    """Return an index where both logs have the same term but differ at or below it, or None."""
     differs = matches = Index(0)
-    for one, two in zip(*shared_by(left, right), strict=True):
-        if one is two or one == two:
-            matches = one.index
-        elif one.term == two.term:
-            return one.index
+    for left_entry, right_entry in zip(*shared_by(left, right), strict=True):
+        if left_entry is right_entry or left_entry == right_entry:
+            matches = left_entry.index
+        elif left_entry.term == right_entry.term:
+            return left_entry.index
         elif not differs:
-            differs = one.index
+            differs = left_entry.index
     return matches if differs and matches > differs else None
 
 
 @always("raft", source="Raft paper, figure 3 and section 5.3", reads=members_of, when=disks_of)
 def log_matching(members: Members) -> Iterator[str]:
-    """Two logs with an entry of equal index and term are identical up to that entry."""
+    """If two logs have an entry with the same index and term, they are identical up to that
+    entry.
+    """
     for one, two in diverging_pairs(members):
         left, right = members[one].disk.written.log, members[two].disk.written.log
         index = _first_mismatch(left, right)
@@ -54,7 +56,9 @@ def log_matching(members: Members) -> Iterator[str]:
     each=members_of,
 )
 def commit_within_the_log(member_id: MemberId, member: Member) -> Iterator[str]:
-    """A member has applied no more than it knows committed, and has all of that in its log."""
+    """On every member, applied <= commit <= last index, and no unapplied entry is missing from the
+    log.
+    """
     memory = member.memory
     if memory is None:
         return
@@ -76,7 +80,7 @@ def commit_within_the_log(member_id: MemberId, member: Member) -> Iterator[str]:
 
 @always("raft", source="etcd-io/raft log.go commitTo", each=members_of)
 def no_member_panics(member_id: MemberId, member: Member) -> Iterator[str]:
-    """No member comes to where etcd's library ends the process."""
+    """No member reaches a state in which etcd-io/raft would panic."""
     if member.memory is not None and member.memory.node.panic:
         yield f"member {member_id} panics: {member.memory.node.panic}"
 
@@ -84,7 +88,7 @@ def no_member_panics(member_id: MemberId, member: Member) -> Iterator[str]:
 def _find_regressions(
     old: Node | Stable, new: Node | Stable, indexes: tuple[str, ...], where: str = ""
 ) -> Iterator[str]:
-    """What has decreased, and whether the vote of a term was changed."""
+    """Yield a message for each field that decreased, and for a vote that changed within a term."""
     for name in indexes:
         if getattr(new, name) < getattr(old, name):
             yield f"{name}{where} went from {getattr(old, name)} to {getattr(new, name)}"
@@ -96,7 +100,9 @@ def _find_regressions(
 def term_and_commit_never_decrease(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
-    """Term, commit and applied index never go back on a running member, nor a vote in a term."""
+    """A running member's term, commit and applied index never decrease, and its vote in a term is
+    final.
+    """
     for member_id, old, new in changed_nodes(before, after):
         for words in _find_regressions(old, new, ("term", "commit", "applied")):
             yield f"member {member_id}: {words}"
@@ -106,7 +112,11 @@ def term_and_commit_never_decrease(
     "raft", source="Raft paper, figure 2: persistent state", reads=members_of, when=disks_of
 )
 def the_disk_never_goes_back(before: Members, action: Action, after: Members) -> Iterator[str]:
-    """Term and commit on a disk never decrease, nor changes a vote in a term; restarts included."""
+    """The persisted term and commit index never decrease, and the persisted vote is fixed in a
+    term.
+
+    This holds across restarts.
+    """
     for member_id, was, now in changed_members(before, after):
         if was.disk.synced is not now.disk.synced:
             for words in _find_regressions(
@@ -117,13 +127,13 @@ def the_disk_never_goes_back(before: Members, action: Action, after: Members) ->
 
 @transition("raft", source="Raft paper, figure 3: leader append-only", reads=members_of)
 def leader_append_only(before: Members, action: Action, after: Members) -> Iterator[str]:
-    """A leader never overwrites or deletes entries of its own log, but by compaction."""
+    """A leader never overwrites or deletes entries in its own log, except by compaction."""
     for member_id, old, new in changed_nodes(before, after):
         leads = old.role is Role.LEADER and new.role is Role.LEADER and old.term == new.term
         if leads and new.log is not old.log:
             first = max(old.log.compacted, new.log.compacted)
-            had = old.log.entries_after(first)
-            if new.log.between(first, old.log.last_index) != had:
+            old_entries = old.log.entries_after(first)
+            if new.log.between(first, old.log.last_index) != old_entries:
                 yield f"leader {member_id} has changed its log from {old.log} to {new.log}"
 
 
@@ -131,7 +141,7 @@ def leader_append_only(before: Members, action: Action, after: Members) -> Itera
     "raft", source="Raft paper, section 5.3: a follower keeps what is committed", reads=members_of
 )
 def committed_entries_are_kept(before: Members, action: Action, after: Members) -> Iterator[str]:
-    """A running member never loses or changes an entry that it knows committed."""
+    """A running member never loses or changes an entry that it knows to be committed."""
     for member_id, old, new in changed_nodes(before, after):
         if new.log is old.log:
             continue

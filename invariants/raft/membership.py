@@ -1,4 +1,4 @@
-"""Who is a member (Raft paper, section 6; dissertation, chapter 4; etcd-io/raft)."""
+"""Membership invariants (Raft paper, section 6; dissertation, chapter 4; etcd-io/raft)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,9 @@ from wavetank.model.world import Action
 
 @always("raft", source="etcd-io/raft confchange/confchange.go checkInvariants", each=members_of)
 def a_configuration_is_well_formed(member_id: MemberId, member: Member) -> Iterator[str]:
-    """Nobody both votes and learns; who is to learn later still votes; somebody votes."""
+    """Voters and learners are disjoint, every pending learner is still a voter, and a voter
+    exists.
+    """
     if member.memory is None:
         return
     now = member.memory.node.configuration
@@ -41,7 +43,7 @@ def a_configuration_is_well_formed(member_id: MemberId, member: Member) -> Itera
     each=members_of,
 )
 def one_change_at_a_time(member_id: MemberId, member: Member) -> Iterator[str]:
-    """A leader appends no change of the configuration while it has not applied an earlier one."""
+    """A leader appends no configuration change while an earlier one is unapplied."""
     memory = member.memory
     if memory is None or memory.node.role is not Role.LEADER:
         return
@@ -58,7 +60,10 @@ def one_change_at_a_time(member_id: MemberId, member: Member) -> Iterator[str]:
 
 @always("raft", source="etcd issue 7625; etcd-io/raft issue 234", each=members_of, anomaly="W5")
 def at_most_one_change_is_in_doubt(member_id: MemberId, member: Member) -> Iterator[str]:
-    """A member knows all changes in its log committed but the last. Not so after a torn write."""
+    """A member's log has at most one configuration change beyond its commit index.
+
+    A torn write can violate this.
+    """
     if member.memory is None:
         return
     node = member.memory.node
@@ -74,7 +79,7 @@ def at_most_one_change_is_in_doubt(member_id: MemberId, member: Member) -> Itera
     reads=members_of,
 )
 def configurations_agree(members: Members) -> Iterator[str]:
-    """Two members that have applied the same entries are in the same configuration."""
+    """Members with the same applied index have the same configuration."""
     known: dict[int, tuple[int, Configuration]] = {}
     for member_id, member in members.items():
         if member.memory is None:
@@ -90,14 +95,15 @@ def configurations_agree(members: Members) -> Iterator[str]:
 
 
 def _apply_conf_change(now: Configuration, change: ConfChange) -> Configuration:
-    """The specification: everybody has a part, and a change gives some another one, or none.
+    """Return the configuration after a change, by an independent specification.
 
-    What has no meaning where it is applied changes nothing.
+    Each member is a voter or a learner, and a change reassigns or removes some of them. A change
+    that is invalid in the current configuration has no effect.
     """
     vote, learn = ChangeType.ADD_NODE, ChangeType.ADD_LEARNER_NODE
-    parts = dict.fromkeys(now.voters, vote) | dict.fromkeys(now.learners + now.learners_next, learn)
-    parts |= {c.node: c.type for c in change.changes if c.type is not ChangeType.UPDATE_NODE}
-    voters, learners = (sorted(i for i in parts if parts[i] is part) for part in (vote, learn))
+    roles = dict.fromkeys(now.voters, vote) | dict.fromkeys(now.learners + now.learners_next, learn)
+    roles |= {c.node: c.type for c in change.changes if c.type is not ChangeType.UPDATE_NODE}
+    voters, learners = (sorted(i for i in roles if roles[i] is part) for part in (vote, learn))
     is_joint = len(change.changes) > 1 or change.transition is not Transition.AUTO
     if not voters or (now.outgoing and (change.changes or is_joint)):
         return now
@@ -113,22 +119,24 @@ def _apply_conf_change(now: Configuration, change: ConfChange) -> Configuration:
 
 @transition("raft", source="dissertation 4.1 to 4.3; etcd-io/raft ConfChangeV2", reads=members_of)
 def changes_do_what_they_say(before: Members, action: Action, after: Members) -> Iterator[str]:
-    """A configuration is what the applied changes make of it, and its leader acts on that."""
+    """A member's configuration is the result of its applied changes, and a leader acts on it."""
     for member_id, old, new in changed_nodes(before, after):
         is_same = new.applied == old.applied and new.configuration is old.configuration
-        if is_same or new.log.compacted > old.applied:  # a snapshot brings its own
+        if is_same or new.log.compacted > old.applied:  # a snapshot has its own configuration
             continue
-        due = old.configuration
+        expected = old.configuration
         for entry in old.log.between(old.applied, new.applied):
-            due = due if entry.change is None else _apply_conf_change(due, entry.change)
-        if new.configuration != due:
+            expected = (
+                expected if entry.change is None else _apply_conf_change(expected, entry.change)
+            )
+        if new.configuration != expected:
             yield (
                 f"member {member_id} has applied up to {new.applied} and is in "
-                f"{new.configuration.sentence()}; the changes make {due.sentence()}"
+                f"{new.configuration.sentence()}; the changes make {expected.sentence()}"
             )
-        elif new.role is Role.LEADER and due != old.configuration:
-            if new.config.step_down_on_removal and member_id not in voters_in(due):
-                yield f"member {member_id} goes on leading {due.sentence()}"
+        elif new.role is Role.LEADER and expected != old.configuration:
+            if new.config.step_down_on_removal and member_id not in voters_in(expected):
+                yield f"member {member_id} goes on leading {expected.sentence()}"
             for peer, progress in new.progress.items():
                 if peer not in old.progress and not progress.active:
                     yield f"leader {member_id} counts {peer} as silent, which has just joined"
@@ -136,7 +144,9 @@ def changes_do_what_they_say(before: Members, action: Action, after: Members) ->
 
 @always("raft", source="etcd-io/raft confchange/confchange.go; raft.go reset", each=members_of)
 def progress_matches_the_configuration(member_id: MemberId, member: Member) -> Iterator[str]:
-    """A node tracks just the members, learners as such; only a leader hands over, to a voter."""
+    """A node tracks progress for exactly its members and learners; only a leader transfers, to a
+    voter.
+    """
     if member.memory is None:
         return
     node = member.memory.node

@@ -1,4 +1,7 @@
-"""Quorums by their definition, for invariants to hold the model's arithmetic against."""
+"""Shared helpers of the Raft invariants, including quorums computed from their definition.
+
+They are independent of the model's quorum arithmetic, so that a bug there can be detected.
+"""
 
 from __future__ import annotations
 
@@ -19,23 +22,23 @@ Members = FrozenMap[MemberId, Member]
 
 
 def members_of(group: RaftGroup) -> Members:
-    """What most of the invariants read."""
+    """Return the group's members, the view that most Raft invariants read."""
     return group.members
 
 
 def disks_of(group: RaftGroup) -> tuple[Disk, ...]:
-    """What is on the members' disks, for what asks of nothing else."""
+    """Return the members' disks, for invariants that depend on nothing else."""
     return tuple([member.disk for member in group.members.values()])
 
 
 @once
 def nodes_of(members: Members) -> tuple[Node, ...]:
-    """The running nodes, ascending by id."""
+    """Return the running nodes in order of ID."""
     return tuple([m.memory.node for m in members.values() if m.memory is not None])
 
 
 def changed_members(before: Members, after: Members) -> Iterator[tuple[MemberId, Member, Member]]:
-    """(id, before, after) of each member that the step has changed."""
+    """Yield (id, before, after) for each member that the step changed."""
     for member_id, now in after.items():
         was = before[member_id]
         if was is not now:
@@ -44,7 +47,9 @@ def changed_members(before: Members, after: Members) -> Iterator[tuple[MemberId,
 
 @once
 def changed_nodes(before: Members, after: Members) -> tuple[tuple[MemberId, Node, Node], ...]:
-    """(id, before, after) of each node that ran before the step, and that the step has changed."""
+    """Return (id, before, after) for each changed node that was running before and after the
+    step.
+    """
     return tuple(
         (member_id, was.memory.node, now.memory.node)
         for member_id, was, now in changed_members(before, after)
@@ -54,7 +59,7 @@ def changed_nodes(before: Members, after: Members) -> tuple[tuple[MemberId, Node
 
 @once
 def diverging_pairs(members: Members) -> tuple[tuple[MemberId, MemberId], ...]:
-    """The pairs of members whose logs differ at an index that both have, ascending."""
+    """Return the pairs of members whose logs differ at an index that both have, in order of ID."""
     logs = [(i, m.disk.written.log) for i, m in members.items()]
     pairs = combinations(logs, 2)
     return tuple(
@@ -62,25 +67,27 @@ def diverging_pairs(members: Members) -> tuple[tuple[MemberId, MemberId], ...]:
     )
 
 
-def _logs_differ(one: Log, two: Log) -> bool:
-    if one.compacted == two.compacted:
-        return one.entries[: len(two.entries)] != two.entries[: len(one.entries)]
-    ours, theirs = shared_by(one, two)
+def _logs_differ(left: Log, right: Log) -> bool:
+    if left.compacted == right.compacted:
+        return left.entries[: len(right.entries)] != right.entries[: len(left.entries)]
+    ours, theirs = shared_by(left, right)
     return ours != theirs
 
 
 def voters_in(configuration: Configuration) -> set[MemberId]:
-    """Who votes in either half."""
+    """Return the voters of both halves of the configuration."""
     return {*configuration.voters, *configuration.outgoing}
 
 
 def members_in(configuration: Configuration) -> set[MemberId]:
-    """Who votes or learns."""
+    """Return all voters and learners of the configuration."""
     return {*configuration.voters, *configuration.outgoing, *configuration.learners}
 
 
 def can_campaign(node: Node) -> bool:
-    """Whether the node is to campaign if its timer fires (etcd-io/raft ``hup``)."""
+    """Return whether the node should campaign when its election timer fires (etcd-io/raft
+    ``hup``).
+    """
     return (
         node.id in voters_in(node.configuration)
         and node.unstable.snapshot is None
@@ -93,23 +100,25 @@ def _is_majority(voters: Collection[int], among: Collection[int]) -> bool:
 
 
 def is_quorum(configuration: Configuration, among: Collection[int]) -> bool:
-    """Whether ``among`` holds more than half of the voters, of both halves when joint."""
+    """Return whether ``among`` contains a majority of the voters, in both halves if joint."""
     return _is_majority(configuration.voters, among) and (
         not configuration.outgoing or _is_majority(configuration.outgoing, among)
     )
 
 
 def intersects_every_quorum(configuration: Configuration, holders: Collection[int]) -> bool:
-    """Whether no quorum can be found that has none of ``holders``."""
+    """Return whether every quorum contains at least one of ``holders``."""
     others = voters_in(configuration).difference(holders)
     return not others or not is_quorum(configuration, others)
 
 
 def has_entry(log: Log, index: Index, term: Term) -> bool:
-    """Whether the log has the entry of that index and term, or a snapshot in the place of it."""
+    """Return whether the log has the entry with this index and term, or has compacted that
+    index.
+    """
     return index < log.compacted or log.term_at(index) == term
 
 
 def is_voting_leader(node: Node) -> bool:
-    """Whether the node leads and is a voter of its own configuration (not removed)."""
+    """Return whether the node is leader and still a voter in its own configuration."""
     return node.role is Role.LEADER and node.id in voters_in(node.configuration)

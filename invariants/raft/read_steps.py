@@ -1,4 +1,4 @@
-"""The steps of a linearizable read, each by itself (dissertation, section 6.4)."""
+"""Invariants for the individual steps of a ReadIndex request (dissertation, section 6.4)."""
 
 from __future__ import annotations
 
@@ -14,20 +14,22 @@ READ_INPUT_TYPES = (Type.READ_INDEX, Type.READ_INDEX_RESP, Type.HEARTBEAT_RESP, 
 
 
 def _released_reads(old: Node, new: Node) -> list[tuple[str, int]]:
-    """The reads that may be served now, here or by who has asked, each with its index."""
+    """Return (context, index) for each read that the input released, locally or to a follower."""
     here = [(read.context, read.index) for read in new.ready_reads[len(old.ready_reads) :]]
     return [*here, *((m.context, m.index) for m in sent_messages(old, new, Type.READ_INDEX_RESP))]
 
 
 @input_invariant(*READ_INPUT_TYPES, source="dissertation, section 6.4, steps 1 to 3")
 def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A read has the commit index of its arrival, and is answered when a quorum was heard since."""
+    """A read gets the commit index at its arrival, and is released once a quorum has responded
+    since.
+    """
     answered = _released_reads(old, new)
     if any(each.target == old.id for each in sent_messages(old, new, Type.READ_INDEX_RESP)):
         yield "sends itself the answer to a read, which a leader ignores"
     if old.role is not Role.LEADER:
-        told = [(given.context, given.index)] if given.type is Type.READ_INDEX_RESP else []
-        if answered and answered != told:
+        from_leader = [(given.context, given.index)] if given.type is Type.READ_INDEX_RESP else []
+        if answered and answered != from_leader:
             yield f"serves {answered[0][0]} at {answered[0][1]}, which no leader has said"
         return
     for read in new.pending_reads[len(old.pending_reads) :]:
@@ -46,30 +48,32 @@ def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[st
     for number, read in enumerate(old.pending_reads, start=1):
         if is_quorum(old.configuration, (*read.acks, given.source if number <= heard else NONE)):
             confirmed = number
-    due = [(read.context, read.index) for read in old.pending_reads[:confirmed]]
+    expected = [(read.context, read.index) for read in old.pending_reads[:confirmed]]
     if (
         given.context.isdigit()
         and given.term == old.term
-        and len(answered) < len(due)
+        and len(answered) < len(expected)
         and given.source in old.progress
     ):
-        yield f"does not answer {due[-1][0]}, which a quorum has confirmed"
+        yield f"does not answer {expected[-1][0]}, which a quorum has confirmed"
     for context, index in answered:
-        if (context, index) not in due:
+        if (context, index) not in expected:
             yield f"answers {context} with index {index}, which no quorum has confirmed"
 
 
 @input_invariant(*READ_INPUT_TYPES, source="etcd-io/raft raft.go MsgReadIndex")
 def no_read_is_lost(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A follower passes a read on; with a leader that stays, each waits or is answered."""
-    is_asked = given.type is Type.READ_INDEX
+    """A follower forwards each read, and a stable leader keeps each read pending until it
+    responds.
+    """
+    is_request = given.type is Type.READ_INDEX
     if remains_leader(old, new):
-        had = len(old.pending_reads) + len(old.postponed_reads) + is_asked
+        had = len(old.pending_reads) + len(old.postponed_reads) + is_request
         has = len(new.pending_reads) + len(new.postponed_reads) + len(_released_reads(old, new))
         if has != had:
             yield f"was asked for {had} reads; {has} wait or are answered"
     elif old.role is Role.FOLLOWER and old.leader != NONE:
-        if is_asked and [m.target for m in sent_messages(old, new, Type.READ_INDEX)] != [
+        if is_request and [m.target for m in sent_messages(old, new, Type.READ_INDEX)] != [
             old.leader
         ]:
             yield f"does not pass {given.context} on to {old.leader}"

@@ -1,4 +1,4 @@
-"""Linearizable reads without a log entry (dissertation, section 6.4)."""
+"""Linearizability of ReadIndex and lease-based reads (dissertation, section 6.4)."""
 
 from __future__ import annotations
 
@@ -26,12 +26,14 @@ READ_REQUEST_TYPE = MessageType.READ_INDEX
 
 @frozen
 class ReadFloors:
-    """How far anything was known committed, in all and by term, and how far when a read was asked.
+    """The highest known commit index, now and at the time of each read request.
 
-    ``floors``: by read; ``floors_by_term``: by read, how far was committed in which term.
-    ``lone``: the terms that began with a leader that was the only voter.
-    ``own``: by term, the first commit index that took in an entry of that term.
-    ``usurped``: the reads that came to a leader without a vote, while another was the only voter.
+    - ``committed``, ``by_term``: the highest known commit index, overall and by term.
+    - ``floors``, ``floors_by_term``: their values when each read was requested, by read context.
+    - ``lone``: the terms whose leader was the only voter when it was elected.
+    - ``own``: for each term, the first commit index that included an entry of that term.
+    - ``usurped``: the reads received by a non-voting leader while another member was the only
+      voter.
     """
 
     committed: int = 0
@@ -43,24 +45,24 @@ class ReadFloors:
     usurped: frozenset[str] = frozenset()
 
     def is_answered_unasked(self, seen: ReadConfirmed) -> bool:
-        """Whether a leader has asked nobody though it should, because there is one voter (W4).
+        """Return whether the leader skipped a necessary check because there is one voter (W4).
 
-        etcd-io/raft does not look whether that voter is the leader itself.
+        etcd-io/raft does not check whether that voter is the leader itself.
         """
         return seen.context in self.usurped or self.is_of_a_lone_beginner(seen)
 
     def is_of_a_lone_beginner(self, seen: ReadConfirmed) -> bool:
-        """Whether a lone voter may have answered that had yet to commit anything of its term.
+        """Return whether a single voter may have responded before committing in its term.
 
-        It asks nobody, so it does not wait for that either (etcd-io/raft raft.go, IsSingleton);
-        the commit index that it has read from its disk may be behind (W4).
+        It needs no quorum, so it does not wait for that commit either (etcd-io/raft raft.go,
+        IsSingleton). The commit index that it loaded from disk may be stale (W4).
         """
         committed = self.floors_by_term.get(seen.context, FrozenMap())
         return seen.term in self.lone and committed.get(seen.term, 0) < self.own.get(seen.term, inf)
 
 
 def _update_floors(floors: ReadFloors, seen: Observation) -> ReadFloors:
-    """The floors after an observation. A read that is asked again keeps its first floor."""
+    """Return the floors updated with an observation. A retried read keeps its first floor."""
     if isinstance(seen, BecameLeader):
         alone = len(seen.configuration.voters) == 1 and not seen.configuration.outgoing
         return evolve(floors, lone=floors.lone | {seen.term}) if alone else floors
@@ -107,10 +109,10 @@ def _describe_stale_read(floors: ReadFloors, seen: ReadConfirmed) -> str:
     of=(READ_REQUEST_TYPE.value,),
 )
 def read_index_is_fresh(floors: ReadFloors, seen: Observation) -> Generator[str, None, ReadFloors]:
-    """A read that a quorum confirms includes all that was committed when it was asked.
+    """A read confirmed by a quorum reflects every entry committed before it was requested.
 
-    Not asked of a lone voter whose term has just begun, nor of a leader that has left its vote to a
-    lone voter (W4), see ``docs/raft.md``.
+    Not checked for a single voter at the start of its term, or for a non-voting leader of a single
+    voter (W4). See ``docs/raft.md``.
     """
     if (
         isinstance(seen, ReadConfirmed)
@@ -134,7 +136,10 @@ def read_index_is_fresh(floors: ReadFloors, seen: Observation) -> Generator[str,
 def reads_of_a_lone_voter_are_fresh(
     floors: ReadFloors, seen: Observation
 ) -> Generator[str, None, ReadFloors]:
-    """A read of a lone voter includes all that was committed when it was asked. Not so in etcd."""
+    """A read in a single-voter group reflects every entry committed before it was requested.
+
+    etcd does not guarantee this.
+    """
     if isinstance(seen, ReadConfirmed) and floors.is_answered_unasked(seen):
         stale = _describe_stale_read(floors, seen)
         if stale:
@@ -152,7 +157,7 @@ def reads_of_a_lone_voter_are_fresh(
 def lease_reads_are_fresh(
     floors: ReadFloors, seen: Observation
 ) -> Generator[str, None, ReadFloors]:
-    """A read that is served on a lease includes all that was committed when it was asked."""
+    """A lease-based read reflects every entry committed before it was requested."""
     if isinstance(seen, ReadConfirmed) and seen.on_lease:
         stale = _describe_stale_read(floors, seen)
         if stale:
@@ -169,7 +174,7 @@ def lease_reads_are_fresh(
 def lease_reads_include_their_own_term(
     floors: ReadFloors, seen: Observation
 ) -> Generator[str, None, ReadFloors]:
-    """A read on a lease misses nothing of its own term, at most what a later leader committed."""
+    """A lease-based read can miss only entries that were committed in a later term."""
     if isinstance(seen, ReadConfirmed) and seen.on_lease and not floors.is_of_a_lone_beginner(seen):
         by_term = floors.floors_by_term.get(seen.context, FrozenMap())
         floor = max((index for term, index in by_term.items() if term <= seen.term), default=0)

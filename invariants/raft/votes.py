@@ -1,4 +1,4 @@
-"""Who stands, and who is given a vote (Raft paper, section 5.2; dissertation 4.2.3 and 9.6)."""
+"""Invariants of campaigning and voting (Raft paper, section 5.2; dissertation 4.2.3 and 9.6)."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ VOTE_RESPONSES = (Type.VOTE_RESP, Type.PRE_VOTE_RESP)
 LEADER_MESSAGES = (Type.APP, Type.HEARTBEAT, Type.SNAP)
 
 
-def _has_older_log(asked: Message, node: Node) -> bool:
-    return (asked.log_term, asked.index) < (node.log.last_term, node.log.last_index)
+def _has_older_log(request: Message, node: Node) -> bool:
+    return (request.log_term, request.index) < (node.log.last_term, node.log.last_index)
 
 
-def _is_within_leader_lease(asked: Message, node: Node) -> bool:
+def _is_within_leader_lease(request: Message, node: Node) -> bool:
     heard = node.leader != NONE and node.election_elapsed < node.config.election_timeout
-    unseats = asked.term > node.term and asked.context != TRANSFER
+    unseats = request.term > node.term and request.context != TRANSFER
     return node.config.check_quorum and heard and unseats
 
 
 def _campaigns(old: Node, new: Node) -> bool:
-    """Whether it asks for votes, if only for its own."""
+    """Return whether the input made the node request votes, even if only its own."""
     return bool(sent_messages(old, new, *VOTE_REQUESTS)) or any(
         m.target == new.id for m in sent_messages(old, new, *VOTE_RESPONSES)
     )
@@ -34,7 +34,9 @@ def _campaigns(old: Node, new: Node) -> bool:
 
 @input_invariant(*VOTE_REQUESTS, source="Raft paper, section 5.4.1; dissertation 9.6")
 def no_vote_for_an_older_log(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Neither a vote nor a pre-vote is granted to a log that is older than the voter's."""
+    """A node grants no vote or pre-vote to a candidate whose log is less up to date than its
+    own.
+    """
     if _has_older_log(given, old) and any(
         not answer.reject for answer in sent_messages(old, new, *VOTE_RESPONSES)
     ):
@@ -44,7 +46,10 @@ def no_vote_for_an_older_log(old: Node, given: Message, new: Node) -> Iterator[s
 
 @input_invariant(*VOTE_REQUESTS, source="dissertation 4.2.3 and 9.6")
 def nobody_helps_to_unseat_a_leader(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """With CheckQuorum, who has just heard its leader ignores rivals; a pre-vote moves nobody."""
+    """With CheckQuorum, a node ignores vote requests within its leader's lease.
+
+    A pre-vote request never changes a node's term, vote or leader.
+    """
     moved = (old.term, old.vote, old.leader) != (new.term, new.vote, new.leader)
     if _is_within_leader_lease(given, old) and (moved or sent_messages(old, new, *VOTE_RESPONSES)):
         yield f"heeds {given.sentence()} within the lease of {old.leader}"
@@ -56,7 +61,11 @@ def nobody_helps_to_unseat_a_leader(old: Node, given: Message, new: Node) -> Ite
     *VOTE_REQUESTS, source="Raft paper, figure 2: RequestVote; etcd-io/raft raft.go Step"
 )
 def a_candidate_is_answered(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Outside a lease a good log gets the vote of a new term; a refusal tells the voter's term."""
+    """Outside a leader's lease, a node responds to vote requests and grants those that qualify.
+
+    A request qualifies if its term is new and its log is up to date. A rejection carries the
+    voter's term.
+    """
     if _is_within_leader_lease(given, old) or (given.type is Type.VOTE and given.term < old.term):
         return
     answers = sent_messages(old, new, VOTE_RESPONSES[VOTE_REQUESTS.index(given.type)])
@@ -72,7 +81,7 @@ def a_candidate_is_answered(old: Node, given: Message, new: Node) -> Iterator[st
 
 @input_invariant(TICK, *LEADER_MESSAGES, source="Raft paper, section 5.2")
 def nobody_stands_against_a_leader_it_hears(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Who hears its leader follows it, and lets a whole election timeout pass before it stands."""
+    """A node that hears from a leader follows it, and waits a full election timeout to campaign."""
     if given.type is not TICK:
         follows = (new.role, new.leader) == (Role.FOLLOWER, given.source)
         if given.term >= old.term and (not follows or new.election_elapsed):
@@ -86,9 +95,12 @@ def nobody_stands_against_a_leader_it_hears(old: Node, given: Message, new: Node
 
 @input_invariant(Type.HUP, Type.TIMEOUT_NOW, source="dissertation 3.10 and 4.1; etcd-io/raft hup")
 def who_may_stand_does(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A voter of either half stands when it is time, unless it has yet to apply a change."""
-    told = old.role is Role.FOLLOWER and given.term == old.term
-    if (given.type is Type.HUP or told) and _campaigns(old, new) != can_campaign(old):
+    """A voter campaigns on a timeout or MsgTimeoutNow, unless it has a change or snapshot to apply.
+
+    This includes the voters of both halves of a joint configuration.
+    """
+    is_valid_order = old.role is Role.FOLLOWER and given.term == old.term
+    if (given.type is Type.HUP or is_valid_order) and _campaigns(old, new) != can_campaign(old):
         yield (
             f"{'does not stand' if can_campaign(old) else 'stands'} "
             f"in {old.configuration.sentence()} "
@@ -104,10 +116,12 @@ def who_may_stand_does(old: Node, given: Message, new: Node) -> Iterator[str]:
     source="Raft paper, figure 2; dissertation 9.6",
 )
 def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Who stands tells every voter its log and term, and counts the answers to that alone."""
+    """A candidate sends its term and last entry to every voter, and counts only matching
+    responses.
+    """
     if given.type in VOTE_RESPONSES and given.term <= old.term:
-        asked_as = Role.CANDIDATE if given.type is Type.VOTE_RESP else Role.PRE_CANDIDATE
-        if old.role is not asked_as and (old.role, old.votes) != (new.role, new.votes):
+        expected_role = Role.CANDIDATE if given.type is Type.VOTE_RESP else Role.PRE_CANDIDATE
+        if old.role is not expected_role and (old.role, old.votes) != (new.role, new.votes):
             yield f"counts {given.sentence()} as a {old.role.value}"
     if not _campaigns(old, new):
         return
@@ -116,20 +130,24 @@ def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
     if not new.log.last_index and new.log.last_term:
         yield f"stands with an empty log, and calls it one of term {new.log.last_term}"
     context = TRANSFER if given.type is Type.TIMEOUT_NOW else ""
-    asks_first = new.config.pre_vote and given.type in (TICK, Type.HUP)
-    kind, term = (Type.PRE_VOTE, new.term + 1) if asks_first else (Type.VOTE, new.term)
-    asked, log = sent_messages(old, new, *VOTE_REQUESTS), new.log
+    is_pre_vote = new.config.pre_vote and given.type in (TICK, Type.HUP)
+    kind, term = (Type.PRE_VOTE, new.term + 1) if is_pre_vote else (Type.VOTE, new.term)
+    requests, log = sent_messages(old, new, *VOTE_REQUESTS), new.log
     for voter in sorted(voters_in(new.configuration) - {new.id}):
-        due = Message(kind, new.id, voter, term, log.last_term, log.last_index, context=context)
-        if due not in asked:
-            yield f"stands, and does not send {due.sentence()}"
+        expected = Message(
+            kind, new.id, voter, term, log.last_term, log.last_index, context=context
+        )
+        if expected not in requests:
+            yield f"stands, and does not send {expected.sentence()}"
 
 
 @input_invariant(
     Type.VOTE, Type.VOTE_RESP, source="Raft paper, figure 2; etcd-io/raft raft.go poll"
 )
 def votes_are_heeded(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Who gives a vote waits a whole timeout; a candidate that cannot win any more gives up."""
+    """Granting a vote resets the election timer, and a candidate that can no longer win steps
+    down.
+    """
     if (
         any(not each.reject for each in sent_messages(old, new, Type.VOTE_RESP))
         and new.election_elapsed

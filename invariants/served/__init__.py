@@ -1,1 +1,1 @@
-"""What must hold of the clients of a served cluster."""
+"""Invariants for external clients of a simulated cluster that is served over the API."""

@@ -1,8 +1,8 @@
-"""What must hold of an operator, whatever it is for.
+"""Generic invariants for an external operator, independent of its purpose.
 
-Rules of this file: nothing is known of the operator but its requests. What it has made is told from
-who created it; what it should have made, from runs in which nothing went wrong (the idea is that of
-Sieve, OSDI 2022: the end must not depend on faults that are over).
+The operator is known only by its requests. Its objects are those that it created, and the expected
+objects come from runs without faults. The idea is that of Sieve (OSDI 2022): the final state must
+not depend on faults that have ended.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
 CreatedByUid = FrozenMap[str, str]
-"""By uid, the key of what the operator has made."""
+"""The kind and key of each object that the operator has created, by UID."""
 
 IGNORED_KINDS = ("Event", "IPAddress", "Lease", "RangeAllocation")
-"""Kinds that say how the operator is doing, or the cluster: they are not what it is for."""
+"""Bookkeeping kinds of the operator or the cluster, which are not compared."""
 
 
 def _no_created_objects(plane: ControlPlane) -> CreatedByUid:
@@ -39,21 +39,22 @@ def _no_created_objects(plane: ControlPlane) -> CreatedByUid:
 def made_by_the_operator(
     made: CreatedByUid, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> CreatedByUid:
-    """Every object that the operator has ever created."""
+    """All objects that the operator has ever created."""
     return record_creation(made, seen)
 
 
 def record_creation(made: CreatedByUid, seen: ApiEvent) -> CreatedByUid:
-    """What the operator has made, after one more write."""
+    """Return the operator's created objects, updated with one API event."""
     is_new = seen.by == OPERATOR and seen.verb == "created"
     return made.set(seen.uid, f"{seen.kind} {seen.key}") if is_new else made
 
 
 def summarize_operator_objects(plane: ControlPlane, made: CreatedByUid) -> dict[str, Any]:
-    """What there is of the operator's, by kind and key, and the custom resources that it is for.
+    """Summarise the operator's existing objects and the custom resources, by kind and key.
 
-    Of a custom resource only whether it is there, and whether it is being deleted. What has lost
-    its owner is left out: the garbage collector takes it. A uid is told as whose it is.
+    For a custom resource, only its existence and whether it is being deleted are recorded. Objects
+    whose owners are gone are omitted, because the garbage collector deletes them. UIDs are replaced
+    by the names of their objects.
     """
     objects = [kv.value for kv in plane.store.keys.values()]
     uids = {obj.metadata.uid: f"<uid of {_display_name(obj)}>" for obj in objects}
@@ -63,20 +64,20 @@ def summarize_operator_objects(plane: ControlPlane, made: CreatedByUid) -> dict[
             data = encode_object(obj)
             if _is_orphan(data, uids):
                 continue
-            said = _replace_uids(
+            summary = _replace_uids(
                 {"labels": data["metadata"].get("labels", {}), **desired_state(data)}, uids
             )
         elif isinstance(obj, CustomResource):
             data = encode_object(obj)
-            said = {"being deleted": True} if "deletionTimestamp" in data["metadata"] else {}
+            summary = {"being deleted": True} if "deletionTimestamp" in data["metadata"] else {}
         else:
             continue
         stem = data["metadata"].get("generateName")
         key = _replace_uids(_display_name(obj), uids)
         if stem:
-            alike = f"{key[: -len(obj.metadata.name)]}{stem}"
-            key = f"{alike}*{sum(each.startswith(f'{alike}*') for each in found)}"
-        found[key] = said
+            prefix = f"{key[: -len(obj.metadata.name)]}{stem}"
+            key = f"{prefix}*{sum(each.startswith(f'{prefix}*') for each in found)}"
+        found[key] = summary
     return found
 
 
@@ -85,11 +86,13 @@ def _display_name(obj: Any) -> str:
 
 
 UID_PATTERN = re.compile(r"uid-\d+")
-"""As the model's API servers make them."""
+"""The format of the UIDs that the model's API servers assign."""
 
 
 def _replace_uids(data: Any, uids: Mapping[str, str]) -> Any:
-    """The data with uids, which depend on what else was made before, told as whose they are."""
+    """Return the data with each UID replaced by its object's name. UIDs depend on creation
+    order.
+    """
     if isinstance(data, dict):
         return {_replace_uids(key, uids): _replace_uids(value, uids) for key, value in data.items()}
     if isinstance(data, list):
@@ -105,12 +108,12 @@ def _is_orphan(data: Mapping[str, Any], uids: Collection[str]) -> bool:
 
 
 @transition(
-    "served", source="controllers are level-triggered: they come to an end", sees=(LeftAlone,)
+    "served", source="general rule: level-triggered controllers converge", sees=(LeftAlone,)
 )
 def the_operator_comes_to_rest(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
 ) -> Iterator[str]:
-    """Left alone, an operator stops changing things."""
+    """Without external changes, an operator eventually stops writing."""
     for seen in observed:
         if seen.writes:
             times = "once" if seen.writes == 1 else f"{seen.writes} times"
@@ -130,7 +133,7 @@ def the_end_is_as_if_nothing_had_gone_wrong(
     observed: tuple[LeftAlone, ...],
     made: CreatedByUid,
 ) -> Iterator[str]:
-    """Once faults are over, there is what there would be without them."""
+    """After the faults stop, the cluster converges to the same state as in a fault-free run."""
     for seen in observed:
         if seen.undisturbed:
             yield from _describe_differences(
@@ -151,7 +154,7 @@ def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> It
 
 @transition(
     "served",
-    source="an operator cleans up after itself",
+    source="general rule: an operator cleans up the objects it created",
     sees=(LeftAlone,),
     ghosts=(made_by_the_operator,),
 )
@@ -162,7 +165,9 @@ def the_operator_leaves_nothing_behind(
     observed: tuple[LeftAlone, ...],
     made: CreatedByUid,
 ) -> Iterator[str]:
-    """Where no custom resource is left, nothing is that the operator has made for them."""
+    """After all custom resources are deleted, none of the objects that the operator created
+    remain.
+    """
     if not any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
         for key in summarize_operator_objects(after, made):
             yield f"{key} is left, and nothing that it was made for"
@@ -170,7 +175,7 @@ def the_operator_leaves_nothing_behind(
 
 @transition(
     "served",
-    source="an operator is not alone in its cluster",
+    source="general rule: an operator shares its cluster with other clients",
     sees=(ApiEvent,),
     ghosts=(made_by_the_operator,),
 )
@@ -181,7 +186,7 @@ def the_operator_deletes_only_its_own(
     observed: tuple[ApiEvent, ...],
     made: CreatedByUid,
 ) -> Iterator[str]:
-    """An operator deletes what it has made itself, and its own custom resources."""
+    """An operator deletes only objects that it has created, and its own custom resources."""
     for seen in observed:
         if seen.by != OPERATOR or seen.verb != "deleted" or seen.uid in made:
             continue

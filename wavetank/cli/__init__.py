@@ -262,9 +262,8 @@ def _report_crash(error: Exception) -> int:
     frames = extract_tb(error.__traceback__)
     location = f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else "?"
     return _print_error(
-        f"failed at {location}: {description}; this is a fault of "
-        f"wavetank {__version__}, please report it with "
-        "the command and what it prints when WAVETANK_TRACEBACK=1 is set",
+        f"failed at {location}: {description}; this is a fault of wavetank {__version__}, please "
+        "report it with the command and what it prints when WAVETANK_TRACEBACK=1 is set",
         EXIT_INTERNAL_ERROR,
     )
 

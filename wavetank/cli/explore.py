@@ -194,15 +194,15 @@ def _read_trace_prefix(text: str) -> Trace:
 
 @contextmanager
 def _progress(question: SearchProblem) -> Iterator[ProgressCallback]:
-    name, kinds, told = question.layer.name, len(question.rules), monotonic()
+    name, kinds, last_printed = question.layer.name, len(question.rules), monotonic()
     with status(f"{name}: exploring") as show:
 
         def on_progress(now: SearchResult) -> None:
-            nonlocal told
+            nonlocal last_printed
             line = f"{name}: {format_search_stats(now, kinds)}"
             show(line)
-            if monotonic() - told > PROGRESS_INTERVAL and not sys.stderr.isatty():
-                told = monotonic()
+            if monotonic() - last_printed > PROGRESS_INTERVAL and not sys.stderr.isatty():
+                last_printed = monotonic()
                 print(line, file=sys.stderr, flush=True)
 
         yield on_progress

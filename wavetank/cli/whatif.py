@@ -171,8 +171,8 @@ def _evaluate(
             answer.undecided = f"the run cannot go on (--plan-only needs none): {error}"
         except NoProgram as error:
             raise BadInput(str(error)) from None
-        except (KeyboardInterrupt, TooSlow) as end_of_it:
-            is_late = limit.passed or isinstance(end_of_it, TooSlow)
+        except (KeyboardInterrupt, TooSlow) as interruption:
+            is_late = limit.passed or isinstance(interruption, TooSlow)
             if not (is_late or size):
                 raise
             if answer.verdict == "undecided":

@@ -22,6 +22,7 @@ from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.plugin.trace_files import is_trace_file
 
 if TYPE_CHECKING:
+    from wavetank.hunts.request import HuntRequest
     from wavetank.plugin.items import TraceFile
     from wavetank.serve import Cluster
 

@@ -1,6 +1,6 @@
-"""The problem in numbers, and the chain of those who decide it.
+"""Numeric encoding of the placement problem, and the chain of deciders that solve it.
 
-Rules of this folder: numpy, z3 and HiGHS are imported here alone, and the folder only when first
-fit has failed. No placement is believed before the checker has taken it, and no refutation rests on
+Only this package imports numpy, z3 and HiGHS, and it is imported only after first fit has failed.
+Every placement is verified by the placement checker, and no proof of infeasibility relies on
 floating point.
 """

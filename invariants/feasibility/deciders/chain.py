@@ -1,6 +1,6 @@
-"""The deciders in their order, the cheap ones first; and from a refutation to minimal reasons.
+"""Decider chain: runs the deciders, cheapest first, and minimises the reasons of a refutation.
 
-Each decider answers yes with a plan, no with a refutation, or nothing.
+Each decider returns a plan, a refutation, or None if it cannot decide.
 """
 
 from __future__ import annotations
@@ -38,18 +38,19 @@ from wavetank.invariants.feasibility.problem import MAX_PLACED_PODS, PlacementPr
 from wavetank.invariants.feasibility.results import Infeasible
 
 MAX_REASON_SETS = 8
-"""So many independent sets of reasons are looked for at most."""
+"""Maximum number of independent sets of reasons to report."""
 
 MAX_READABLE_GROUPS = 12
-"""Reasons about more groups than this get a second at most to be made minimal."""
+"""A set of reasons with more groups than this gets at most one second of minimisation."""
 
 
 @frozen
 class Decider:
-    """It gets a ``part`` of the time that is left, and at most so many ``seconds``.
+    """One stage of the chain.
 
-    ``pairs``: it is asked where there are from so many to so many pairs of a kind and a node.
-    ``is_for_rules``: and only where some rule is more than a sum on each node.
+    - ``part``, ``seconds``: it gets this fraction of the remaining time, up to this many seconds.
+    - ``pairs``: it runs only if the number of (pod kind, node) pairs is in this inclusive range.
+    - ``is_for_rules``: it runs only if some constraint is more than a sum on each node.
     """
 
     name: str
@@ -78,16 +79,16 @@ DECIDER_CHAIN = (
 )
 
 Placements = Iterator[tuple[int, str, int]]
-"""In order: the number of a group, a node, and how many of its pods go there."""
+"""Placements in order, as (group index, node name, number of pods)."""
 
 Reason = int | str
-"""That the group of this number must be placed, or the words of a rule."""
+"""The index of a group that must be placed, or the description of a constraint."""
 
 
 def run_deciders(
     instance: ProblemInstance, left: TimeLeft
 ) -> tuple[PlacementPlan | Refutation | None, str]:
-    """The first answer, and who gave it."""
+    """Return the first verdict of any decider, and that decider's name."""
     pairs, has_rules = count_pairs(instance), not all(map(is_per_node_limit, instance.rules))
     for each in DECIDER_CHAIN if sum(instance.counts) <= MAX_PLACED_PODS else DECIDER_CHAIN[:1]:
         if (
@@ -105,11 +106,14 @@ def run_deciders(
 def solve_placement(
     problem: PlacementProblem, left: TimeLeft, explain: bool
 ) -> tuple[Placements, str] | Infeasible:
-    """As many pods as were placed, and by whom; or why not all can be. Raises ``OutOfTime``."""
+    """Return the best placement found and the decider's name, or the reasons for infeasibility.
+
+    The placement can be partial. Raises ``OutOfTime`` at the deadline.
+    """
     filters = FilterConstraints(problem, left)
     instance = ProblemInstance(filters, filters.groups, filters.reasons, left)
-    for_the_checker = 0.05 + 0.2 * min(problem.pods / 100_000, 1)
-    found, by = run_deciders(instance, share_of_deadline(left, 1 - for_the_checker))
+    checker_share = 0.05 + 0.2 * min(problem.pods / 100_000, 1)
+    found, by = run_deciders(instance, share_of_deadline(left, 1 - checker_share))
     if not isinstance(found, Refutation):
         return decode_plan(instance, instance.best if found is None else found), by
     summary, out = found.summary, _min_unplaced_pods(instance, found)
@@ -141,7 +145,7 @@ def solve_placement(
 
 
 def decode_plan(instance: ProblemInstance, plan: PlacementPlan) -> Placements:
-    """The plan in groups and names of nodes again."""
+    """Convert a plan over pod kinds and node indexes to groups and node names."""
     names = [room.name for room in instance.problem.nodes]
     waiting = [group.count for group in instance.problem.groups]
     groups = [own[::-1] for own in instance.groups]
@@ -157,44 +161,49 @@ def decode_plan(instance: ProblemInstance, plan: PlacementPlan) -> Placements:
 
 
 def _min_unplaced_pods(instance: ProblemInstance, refuted: Refutation) -> int:
-    """So many pods have to go, the heaviest first, before the rest is within the bound."""
+    """Return how many pods must be dropped, heaviest first, for the rest to fit the bound."""
     if refuted.bound is None:
         return 1
-    room, out = refuted.bound, 0
+    capacity, dropped = refuted.bound, 0
     for kind, weight in sorted(refuted.weights.items(), key=lambda each: each[1]):
-        inside = min(instance.needed[kind], room // weight)
-        room, out = room - inside * weight, out + instance.needed[kind] - inside
-    return out
+        inside = min(instance.needed[kind], capacity // weight)
+        capacity, dropped = capacity - inside * weight, dropped + instance.needed[kind] - inside
+    return dropped
 
 
 def _extract_core(
     filters: FilterConstraints, instance: ProblemInstance, refuted: Refutation
 ) -> list[Reason]:
-    """The fewest groups that break the bound, and the rules that bear on them."""
+    """Return the fewest groups that exceed the bound, and the constraints that apply to them."""
     weights = {
         g: weight * filters.groups[g].count
         for kind, weight in refuted.weights.items()
         for g in instance.groups[kind]
     }
-    groups, together = [], 0
+    groups, total = [], 0
     for g in sorted(weights, key=lambda g: (-weights[g], g)):
-        if refuted.bound is None or together <= refuted.bound:
+        if refuted.bound is None or total <= refuted.bound:
             groups.append(g)
-            together += weights[g]
+            total += weights[g]
     if refuted.reason:
         return [*sorted(groups), refuted.reason]
     present, rules = add_enabling_groups(filters, groups, instance.reasons)
-    said = {rule.reason for rule in rules} | {b.reason for g in present for b in filters.bars[g]}
-    return [*sorted(groups), *sorted(said & instance.reasons, key=filters.reasons.__getitem__)]
+    applicable = {rule.reason for rule in rules} | {
+        b.reason for g in present for b in filters.bars[g]
+    }
+    return [
+        *sorted(groups),
+        *sorted(applicable & instance.reasons, key=filters.reasons.__getitem__),
+    ]
 
 
 def _minimize_core(
     filters: FilterConstraints, core: Sequence[Reason], left: TimeLeft
 ) -> tuple[list[Reason], bool]:
-    """Without each reason that can be left out; and whether all others were shown to be needed.
+    """Remove redundant reasons. Return the rest, and whether all of them are proved necessary.
 
-    A reason is needed when there is a placement without it. One whose check ends without an answer
-    stays, is tried again when the others have had their turn, and proves nothing.
+    A reason is necessary if a placement exists without it. A reason whose check is undecided is
+    kept, but not counted as proved, and is retried after the others.
     """
     kept, needed = list(core), set[Reason]()
     with suppress(OutOfTime):

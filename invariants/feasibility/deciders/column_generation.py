@@ -1,9 +1,9 @@
-"""Filling patterns: how many nodes of each kind are filled in which way (column generation).
+"""Column generation: chooses how many nodes of each class to fill with each pattern.
 
-Source: Gilmore and Gomory, "A linear programming approach to the cutting-stock problem" (1961).
-A linear program chooses among the patterns that are known, and its prices say which others would
-help. It uses as few nodes as it can, so that the spare room is left for the end: nodes are filled
-for good as far as it has whole numbers, and the rest is solved again.
+Source: Gilmore and Gomory, "A linear programming approach to the cutting-stock problem" (1961). A
+linear program chooses among the known patterns, and its dual prices indicate which new patterns
+would help. It minimises the nodes used, to leave spare capacity for the last pods. The integer part
+of its solution is fixed, and the remainder is solved again.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ from wavetank.invariants.feasibility.deciders.knapsack import (
 from wavetank.invariants.feasibility.deciders.linear_program import LinearProgram
 
 UNPLACED_PENALTY = 100.0
-"""A pod that is left out costs so many times the room that it takes."""
+"""Cost of an unplaced pod, as a multiple of its size."""
 
 MAX_PRICING_CELLS = 150_000
-"""Patterns that are tried in a round, times kinds."""
+"""Limit on the number of patterns tried per round, times the number of kinds."""
 
 MAX_ROUNDS = 200
 EPSILON = 1e-6
@@ -37,9 +37,13 @@ EPSILON = 1e-6
 
 @frozen(eq=False)
 class Packing:
-    """``pods`` by kind, their ``weights`` by resource; by node ``room``, and ``most`` by kind.
+    """A vector bin packing problem.
 
-    ``scarcity``: what a unit of each resource counts when sizes are compared.
+    - ``pods``: the number of pods of each kind.
+    - ``weights``: the requests of one pod, by kind and resource.
+    - ``room``: the free capacity, by node and resource.
+    - ``most``: the maximum number of pods, by node and kind.
+    - ``scarcity``: the weight of one unit of each resource when sizes are compared.
     """
 
     pods: Array
@@ -50,31 +54,31 @@ class Packing:
 
     @property
     def sizes(self) -> Array:
-        """Of a pod of each kind, in average nodes."""
+        """The size of one pod of each kind, as a fraction of an average node."""
         return np.asarray(self.weights @ self.scarcity + 1e-4)
 
     def part(self, nodes: Array, pods: Array) -> Packing:
-        """These pods on these nodes; kinds without pods are left out."""
+        """Return the subproblem of these pods on these nodes, omitting kinds without pods."""
         kinds = pods > 0
         most = np.minimum(self.most[nodes][:, kinds], pods[kinds])
         return Packing(pods[kinds], self.weights[kinds], self.room[nodes], most, self.scarcity)
 
     def classes(self) -> Array:
-        """For each node the number of its kind."""
+        """Return the class index of each node."""
         numbers: dict[bytes, int] = {}
         keys = (a.tobytes() + b.tobytes() for a, b in zip(self.room, self.most, strict=True))
         return np.array([numbers.setdefault(key, len(numbers)) for key in keys])
 
     def out(self, placed: Array) -> Array:
-        """By kind, the pods that are not among those ``placed`` by node and kind."""
+        """Return the number of unplaced pods by kind. ``placed`` is indexed by node and kind."""
         return np.asarray(self.pods - placed.sum(axis=0))
 
     def lack(self, placed: Array) -> float:
-        """The size of what is left out."""
+        """Return the total size of the unplaced pods."""
         return float(self.out(placed) @ self.sizes)
 
     def topped_up(self, placed: Array) -> Array:
-        """With what is left out put wherever it still fits, the largest first."""
+        """Return ``placed`` with the unplaced pods added wherever they fit, largest first."""
         found, out, free = placed.copy(), self.out(placed), self.room - placed @ self.weights
         for kind in np.argsort(-self.sizes, kind="stable"):
             if out[kind]:
@@ -88,9 +92,11 @@ class Packing:
 def pack_by_patterns(
     packing: Packing, start: Array, dice: np.random.Generator, left: TimeLeft, refutes: bool = False
 ) -> Array | Refutation:
-    """Pods by node and kind, as many as were placed in the time, and no less than at the ``start``.
+    """Return the best placement found by the deadline, by node and kind, never worse than
+    ``start``.
 
-    ``refutes``: it also looks for prices at which the pods are worth more than all nodes can hold.
+    With ``refutes``, also search for prices at which the pods are worth more than all nodes can
+    hold, which proves infeasibility.
     """
     best, placed = start, np.zeros_like(start)
     nodes = np.arange(len(start))
@@ -123,7 +129,7 @@ def pack_by_patterns(
 
 
 class _MasterProblem:
-    """The linear program: a row for each kind of pod and of node, a column for each pattern."""
+    """The master problem: a row per pod kind and per node class, and a column per pattern."""
 
     def __init__(
         self, packing: Packing, classes: Array, dice: np.random.Generator, left: TimeLeft
@@ -146,10 +152,10 @@ class _MasterProblem:
         self.prices, self.rents = packing.sizes, self.costs
 
     def add(self, patterns: Array, names: Array) -> int:
-        """Patterns for the kinds of node of these names; how many of them are new."""
-        there = np.isin(names, self.names)
-        homes = np.searchsorted(self.names, names[there])
-        patterns = np.minimum(patterns[there], self.most[homes])
+        """Add patterns for the node classes ``names``, and return how many were new."""
+        is_known = np.isin(names, self.names)
+        homes = np.searchsorted(self.names, names[is_known])
+        patterns = np.minimum(patterns[is_known], self.most[homes])
         new: list[int] = []
         for row, key in enumerate(
             zip(homes.tolist(), map(np.ndarray.tobytes, patterns), strict=True)
@@ -170,7 +176,7 @@ class _MasterProblem:
         return len(new)
 
     def improve(self, is_first: bool, refutes: bool) -> Refutation | None:
-        """Adds patterns until all pods are covered with room to spare, or it gets no better."""
+        """Add patterns until all pods are covered with spare capacity, or progress stops."""
         costs: list[float] = []
         for _ in range(MAX_ROUNDS):
             lack = self._solve()
@@ -194,7 +200,7 @@ class _MasterProblem:
         return None
 
     def _solve(self) -> float:
-        """The size of what the known patterns leave out."""
+        """Solve the program and return the total size of the pods left unplaced."""
         values, prices = self.program.solve(self.left)
         self.used = values[self.kinds :]
         self.prices = np.where(prices[: self.kinds] > 1e-9, prices[: self.kinds], 0)
@@ -205,7 +211,10 @@ class _MasterProblem:
         return np.asarray(patterns @ self.prices - self.rents[homes])
 
     def _add_good(self) -> None:
-        """A pattern in use just pays its rent: whatever betters it, helps."""
+        """Add heuristic variations of the patterns in use.
+
+        Those have zero reduced cost, so any improvement on them helps.
+        """
         used, every = np.flatnonzero(self.used > EPSILON), np.arange(len(self.names))
         tries = max(min(MAX_PRICING_CELLS // self.kinds, 12 * len(used) + 200), len(used))
         used = np.resize(used, tries if len(used) else 0)
@@ -221,7 +230,7 @@ class _MasterProblem:
         self.add(found[order], self.names[homes[order]])
 
     def _add_best(self) -> Refutation | int:
-        """The best pattern of each kind of node: they help, or show in integers that none can."""
+        """Add each node class's optimal pattern, or prove in integers that no pattern suffices."""
         prices = (self.prices / self.prices.max() * 2**24).astype(np.int64)
         best = self.most * 0
         order = np.argsort(self.patterns @ prices, kind="stable")
@@ -238,9 +247,10 @@ class _MasterProblem:
         return self.add(best[helps], self.names[helps])
 
     def rounded(self) -> tuple[Array, Array]:
-        """The nodes that are filled for good; and pods by node and kind, for the others too.
+        """Round the solution. Return the mask of fixed nodes, and the pods by node and kind.
 
-        For good are the whole numbers, and the largest fractions up to a fifth of the nodes in use.
+        The integer parts are fixed, followed by the largest fractions, up to a fifth of the nodes
+        in use.
         """
         whole = np.floor(self.used + EPSILON).astype(np.int64)
         rest = self.used - whole
@@ -263,6 +273,6 @@ class _MasterProblem:
         return done, placed
 
     def promising(self) -> Array:
-        """All patterns, those in use first, then those that nearly pay."""
+        """Return the pattern indexes: those in use first, then the rest by reduced cost."""
         gains = self._gains(self.patterns, self.homes) + (self.used > EPSILON)
         return np.argsort(-gains, kind="stable")

@@ -1,7 +1,8 @@
-"""The five forms that every filter takes: a bar, a limit, apart, near, spread.
+"""The five constraint forms: node restriction, capacity, anti-affinity, affinity and spread.
 
-Rules of this file: pods and nodes are numbers. A rule knows its ``reason`` in the user's words, the
-``roles`` of the pods that it is about, and what it counts while they come.
+Every scheduler filter is translated into these, with pods and nodes as indexes. A rule has a
+``reason`` for the user, the ``roles`` of the pod kinds that it applies to, and counters that are
+updated as pods are placed.
 """
 
 from __future__ import annotations
@@ -17,26 +18,29 @@ from numpy.typing import NDArray
 Array = NDArray[Any]
 
 OWNS, COUNTS = 1, 2
-"""Roles, as bits: the pod has the rule; the rule's selector selects it."""
+"""Role bits: the pod declares the rule (``OWNS``), or matches its selector (``COUNTS``)."""
 
 UNLIMITED_PODS = 2**40
-"""More pods than anybody places, and few enough to be summed over all nodes in 64 bits."""
+"""A pod count that stands for unlimited, small enough to sum over all nodes in 64 bits."""
 
 
 @frozen(eq=False)
 class Topology:
-    """The domain ``of`` each node, from 0; ``size``, their number, for a node that is in none."""
+    """A partition of the nodes into ``size`` domains.
+
+    ``of`` holds each node's domain index, from 0. A node in no domain has the index ``size``.
+    """
 
     of: Array
     size: int
 
     @cached_property
     def is_fine(self) -> bool:
-        """Whether no two nodes share a domain."""
+        """Whether every domain has at most one node."""
         return bool((self.of < self.size).sum() <= self.size)
 
     def sums(self, by_node: Array) -> Array:
-        """By domain, and last for the nodes that are in none."""
+        """Sum per-node values by domain. The last element is for the nodes in no domain."""
         found = np.zeros(self.size + 1, np.int64)
         np.add.at(found, self.of, by_node)
         return found
@@ -44,7 +48,7 @@ class Topology:
 
 @frozen(eq=False)
 class NodeRestriction:
-    """Pods of the ``group`` go to ``allowed`` nodes only."""
+    """A restriction of the pods of ``group`` to the ``allowed`` nodes."""
 
     reason: str
     group: int
@@ -53,10 +57,12 @@ class NodeRestriction:
 
 @frozen(eq=False)
 class CapacityLimit:
-    """Each pod takes as much as its role says of the ``room`` of its domain.
+    """A capacity limit: each pod uses ``roles[kind]`` units of the ``room`` of its domain.
 
-    ``topology``: None where the room is by node. ``resource``: its name, if it is one. ``shared``:
-    pods that take 1 together, and the domains in which that is paid for already.
+    - ``topology``: the domains, or None if the capacity is per node.
+    - ``resource``: the resource name, if the limit is a resource.
+    - ``shared``: sets of kinds that use one unit together, each with the domains in which that unit
+      is already in use.
     """
 
     reason: str
@@ -68,25 +74,25 @@ class CapacityLimit:
 
     @property
     def topologies(self) -> tuple[Topology, ...]:
-        """Over which it counts, besides the nodes."""
+        """The topologies that the limit counts over; empty for a per-node limit."""
         return () if self.topology is None else (self.topology,)
 
     def at(self, nodes: Any) -> Any:
-        """Where in ``room`` these nodes are."""
+        """Return the indexes in ``room`` for these nodes."""
         return nodes if self.topology is None else self.topology.of[nodes]
 
     def start(self) -> list[Array]:
-        """The room that is left; then, for what is shared, its users."""
+        """Return the initial state: the free capacity, then the users of each shared unit."""
         return [self.room.copy(), *(paid.astype(np.int64) for _, paid in self.shared)]
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
-        """Whether one more pod has room."""
+        """Return whether one more pod of the kind fits on the node."""
         at = self.at(node)
         first = (kind in who and not state[i][at] for i, (who, _) in enumerate(self.shared, 1))
         return bool(self.roles[kind] + sum(first) <= state[0][at])
 
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
-        """So many pods come to each of the nodes."""
+        """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
         at = self.at(nodes)
         np.subtract.at(state[0], at, np.asarray(counts, self.room.dtype) * self.roles[kind])
         for i, (who, _) in enumerate(self.shared, 1):
@@ -98,24 +104,24 @@ class CapacityLimit:
 
 @frozen(eq=False)
 class AntiAffinityRule:
-    """No pod that owns it shares a domain with another pod that counts."""
+    """Anti-affinity: no owner of the rule shares a domain with another pod that matches it."""
 
     reason: str
     roles: Mapping[int, int]
     topologies: tuple[Topology]
 
     def start(self) -> list[Array]:
-        """By domain the owners, and those that count."""
+        """Return the initial state: the number of owners and of matching pods, by domain."""
         return [np.zeros(self.topologies[0].size + 1, np.int64) for _ in (OWNS, COUNTS)]
 
     def admits(self, state: list[Array], kind: int, nodes: Any) -> Any:
-        """Whether a pod may come, for one node or for many."""
+        """Return whether a pod of the kind may be placed, for one node or an array of nodes."""
         at, role = self.topologies[0].of[nodes], self.roles[kind]
         against = state[1][at] * (role & OWNS) + state[0][at] * (role & COUNTS)
         return (against == 0) | (at == self.topologies[0].size)
 
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
-        """So many pods come to each of the nodes."""
+        """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
         for number, role in zip(state, (OWNS, COUNTS), strict=True):
             if self.roles[kind] & role:
                 np.add.at(number, self.topologies[0].of[nodes], counts)
@@ -123,7 +129,7 @@ class AntiAffinityRule:
 
 @frozen(eq=False)
 class OrderDependentRule:
-    """A rule for which it matters who comes first. ``running``: pods that count, by domain."""
+    """A rule that depends on placement order. ``running`` counts the matching pods by domain."""
 
     reason: str
     roles: Mapping[int, int]
@@ -131,11 +137,11 @@ class OrderDependentRule:
     running: tuple[Array, ...]
 
     def start(self) -> list[Array]:
-        """For each topology the pods that count, by domain."""
+        """Return the initial state: for each topology, the number of matching pods by domain."""
         return [each.copy() for each in self.running]
 
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
-        """So many pods come to each of the nodes."""
+        """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
         if self.roles[kind] & COUNTS:
             for number, topology in zip(state, self.topologies, strict=True):
                 np.add.at(number, topology.of[nodes], counts)
@@ -143,10 +149,12 @@ class OrderDependentRule:
 
 @frozen(eq=False)
 class AffinityRule(OrderDependentRule):
-    """An owner finds a pod that counts in each of its domains, or is the first such anywhere."""
+    """Affinity: an owner needs a matching pod in each of its domains, or is the first match
+    itself.
+    """
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
-        """Whether one more pod may come now."""
+        """Return whether one more pod of the kind may be placed on the node now."""
         role, pairs = self.roles[kind], zip(state, self.topologies, strict=True)
         if not role & OWNS or all(number[topology.of[node]] for number, topology in pairs):
             return True
@@ -155,16 +163,17 @@ class AffinityRule(OrderDependentRule):
 
 @frozen(eq=False)
 class SpreadRule(OrderDependentRule):
-    """With an owner, its domain has at most ``skew`` more than the emptiest.
+    """Topology spread: placing an owner leaves its domain at most ``skew`` above the emptiest.
 
-    ``few``: there are too few domains, and so the emptiest is taken to have none.
+    ``few`` is true if there are fewer than minDomains domains, in which case the minimum counts as
+    zero.
     """
 
     skew: int
     few: bool
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
-        """Whether one more pod may come now."""
+        """Return whether one more pod of the kind may be placed on the node now."""
         role, at = self.roles[kind], self.topologies[0].of[node]
         if not role & OWNS or at == self.topologies[0].size:
             return True
@@ -176,10 +185,10 @@ PlacementRule = CapacityLimit | AntiAffinityRule | AffinityRule | SpreadRule
 
 
 def kinds_with_role(rule: PlacementRule, role: int) -> list[int]:
-    """The pods that have all bits of the role."""
+    """Return the kinds whose role includes all bits of ``role``."""
     return [kind for kind, bits in rule.roles.items() if bits & role == role]
 
 
 def kinds_with_exact_role(rule: PlacementRule, role: int) -> list[int]:
-    """The pods that have this role and no other."""
+    """Return the kinds whose role is exactly ``role``."""
     return [kind for kind, bits in rule.roles.items() if bits == role]

@@ -1,7 +1,8 @@
-"""What counting refutes, at any size and in one sentence.
+"""Counting decider: proves infeasibility at any problem size, with a one-sentence argument.
 
-One kind against its places; all that is asked against all that is free; pods of at least some size
-against places of that size. That it finds nothing proves nothing.
+It compares the pods of one kind with their available slots, total requests with total free
+capacity, and pods of at least some size with slots of that size. Finding no refutation does not
+prove feasibility.
 """
 
 from __future__ import annotations
@@ -31,11 +32,13 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.api.quantity import format_amount
 
 MAX_NODE_POOLS = 32
-"""So many sets of nodes that pods are confined to are counted apart, those with most pods."""
+"""Maximum number of node pools (sets of nodes that pods are confined to) counted separately. The
+pools with the most pods are chosen.
+"""
 
 
 def refute_by_counting(instance: ProblemInstance, left: TimeLeft) -> Refutation | None:
-    """The first count that does not come out."""
+    """Return the first refutation that counting finds, or None."""
     counts = chain(
         _refute_single_kinds(instance, left),
         _refute_by_totals(instance, left),
@@ -51,15 +54,17 @@ def _refute_single_kinds(instance: ProblemInstance, left: TimeLeft) -> Iterator[
         places = min(_slot_bounds(instance, kind))
         if places < min(needed, UNLIMITED_PODS):
             names = dict.fromkeys(instance.problem.groups[g].name for g in instance.groups[kind])
-            said = (
+            summary = (
                 f"{format_count(needed, 'pod')} of {format_names(list(names))}, "
                 f"and places for {places:,}"
             )
-            yield Refutation({kind: 1}, places, summary=said)
+            yield Refutation({kind: 1}, places, summary=summary)
 
 
 def _slot_bounds(instance: ProblemInstance, kind: int) -> Iterator[int]:
-    """Bounds on how many pods of the kind can be placed: by node, and by each of its rules."""
+    """Yield upper bounds on the pods of this kind: one from node capacity, and one per
+    constraint.
+    """
     fits = instance.fits(kind)
     yield int(fits.sum())
     for rule in instance.rules_of[kind]:
@@ -85,7 +90,9 @@ def _slot_bounds(instance: ProblemInstance, kind: int) -> Iterator[int]:
 
 
 def _refute_by_totals(instance: ProblemInstance, left: TimeLeft) -> Iterator[Refutation]:
-    """Each limit, over all nodes and over each set of nodes that some pods cannot leave."""
+    """Check each limit over all nodes, and over each pool of nodes that some pods are confined
+    to.
+    """
     masks = {id(mask): mask for mask in instance.allowed}
     pods: Counter[int] = Counter()
     for mask, needed in zip(instance.allowed, instance.needed, strict=True):
@@ -108,30 +115,32 @@ def _refute_by_totals(instance: ProblemInstance, left: TimeLeft) -> Iterator[Ref
 def _refute_limit(
     instance: ProblemInstance, limit: CapacityLimit, weights: Mapping[int, int], pool: Array
 ) -> Iterator[Refutation]:
-    room = limit.room[pool if limit.topology is None else np.unique(limit.at(pool))]
+    capacity = limit.room[pool if limit.topology is None else np.unique(limit.at(pool))]
     name, reason = limit.resource, limit.reason if pool.all() else ""
     where = "" if reason else f" on the {format_count(int(pool.sum()), 'node')} open to these pods"
     pods: Counter[int] = Counter()
     for kind, weight in weights.items():
         pods[weight] += instance.needed[kind]
-    asked, free = sum(size * number for size, number in pods.items()), int(room.sum())
-    if asked > free and (name or free < UNLIMITED_PODS // 2):
-        said = f"{format_amount(name, asked)} asked, {format_amount(name, free)} free{where}"
-        yield Refutation(weights, free, reason, f"{name or 'places'}: {said}")
+    requested, free = sum(size * number for size, number in pods.items()), int(capacity.sum())
+    if requested > free and (name or free < UNLIMITED_PODS // 2):
+        summary = f"{format_amount(name, requested)} asked, {format_amount(name, free)} free{where}"
+        yield Refutation(weights, free, reason, f"{name or 'places'}: {summary}")
     larger = 0
     for size in sorted(pods, reverse=True) if name else ():
         larger += pods[size]
-        if (larger + len(room)) * size > free and larger > (places := int((room // size).sum())):
-            said = (
+        if (larger + len(capacity)) * size > free and larger > (
+            places := int((capacity // size).sum())
+        ):
+            summary = (
                 f"{format_count(larger, 'pod')} of at least "
                 f"{name} {format_amount(name, size)}, and "
                 f"{format_count(places, 'place')} of that size{where}"
             )
-            yield Refutation({k: 1 for k in weights if weights[k] >= size}, places, reason, said)
+            yield Refutation({k: 1 for k in weights if weights[k] >= size}, places, reason, summary)
 
 
 def _refute_by_anti_affinity(instance: ProblemInstance, left: TimeLeft) -> Iterator[Refutation]:
-    """Kinds of which no two share a domain need more domains together than are open to them."""
+    """Refute mutually anti-affine kinds that together need more domains than they can use."""
     enemies: dict[Topology, dict[int, set[int]]] = defaultdict(lambda: defaultdict(set))
     for rule in instance.rules:
         if isinstance(rule, AntiAffinityRule):
@@ -142,9 +151,9 @@ def _refute_by_anti_affinity(instance: ProblemInstance, left: TimeLeft) -> Itera
                 if one != other:
                     enemies[rule.topologies[0]][one].add(other)
                     enemies[rule.topologies[0]][other].add(one)
-    for topology, of in enemies.items():
+    for topology, conflicts in enemies.items():
         needs, open_to = {}, {}
-        for kind in of:
+        for kind in conflicts:
             check_deadline(left)
             fits = topology.sums(instance.fits(kind))
             for rule in instance.rules_of[kind]:
@@ -157,20 +166,20 @@ def _refute_by_anti_affinity(instance: ProblemInstance, left: TimeLeft) -> Itera
             held = np.cumsum(np.append(fits[-1], -np.sort(-fits[:-1])))
             needs[kind] = int((held < min(instance.needed[kind], UNLIMITED_PODS)).sum())
             open_to[kind] = fits[:-1] > 0
-        for first in filter(needs.get, of):
+        for first in filter(needs.get, conflicts):
             check_deadline(left)
             clique, domains = {first}, open_to[first]
-            for kind in sorted(filter(needs.get, of[first]), key=lambda k: (-needs[k], k)):
-                if clique <= of[kind]:
+            for kind in sorted(filter(needs.get, conflicts[first]), key=lambda k: (-needs[k], k)):
+                if clique <= conflicts[kind]:
                     clique, domains = clique | {kind}, domains | open_to[kind]
-                    if (asked := sum(needs[each] for each in clique)) > domains.sum():
-                        places = format_count(asked, "node" if topology.is_fine else "domain")
-                        said = f"to keep apart they need {places}, and have {domains.sum():,}"
-                        yield Refutation(dict.fromkeys(sorted(clique), 1), summary=said)
+                    if (required := sum(needs[each] for each in clique)) > domains.sum():
+                        places = format_count(required, "node" if topology.is_fine else "domain")
+                        summary = f"to keep apart they need {places}, and have {domains.sum():,}"
+                        yield Refutation(dict.fromkeys(sorted(clique), 1), summary=summary)
 
 
 def _refute_affinity_cycles(instance: ProblemInstance) -> Iterator[Refutation]:
-    """Pods that wait for each other: each must be near one that cannot come before it."""
+    """Refute pods whose required affinity can be met only by pods that wait for them in turn."""
     waits = [
         (kind, set(kinds_with_role(rule, COUNTS)))
         for rule in instance.rules

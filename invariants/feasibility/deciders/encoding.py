@@ -1,9 +1,9 @@
-"""The rules as z3 constraints: one number for each kind of pod and class of nodes.
+"""z3 encoding of the placement constraints, with one variable per pod kind and node class.
 
-With real numbers over classes it is a relaxation; with integers and a class for each node it is
-exact but for the order. What a scheduler asks when a pod comes is put as what must hold of any
-state that it can come to. Rules of this file: constraints are SMT-LIB text, which z3 reads far
-sooner than its Python terms are made.
+With real variables over node classes it is a relaxation. With integer variables and one class per
+node it is exact, except for the order of placement. The scheduler's checks at binding time are
+expressed as conditions on every reachable final state. Constraints are written as SMT-LIB text,
+which z3 parses much faster than its Python API builds terms.
 """
 
 from __future__ import annotations
@@ -32,29 +32,31 @@ from wavetank.invariants.feasibility.deciders.constraints import (
 from wavetank.invariants.feasibility.deciders.instance import ProblemInstance, Refutation
 
 Pair = tuple[int, int]
-"""A kind of pod and a class of nodes."""
+"""A pod kind and a node class."""
 
 ConstraintRow = tuple[list[tuple[int, Pair]], int]
-"""Pairs, each with its weight, and what they may weigh together."""
+"""A linear constraint: (weight, pair) terms and an upper bound on their sum."""
 
 
 def smt_sum(terms: Iterable[str]) -> str:
-    """Their sum."""
+    """Return the SMT-LIB sum of the terms."""
     return f"(+ 0 0 {' '.join(terms)})"
 
 
 def variable_name(pair: Pair) -> str:
-    """The variable that says how many pods of the kind go to the class."""
+    """Return the name of the variable for the number of pods of the kind on the node class."""
     return f"x_{pair[0]}_{pair[1]}"
 
 
 def smt_weighted_sum(terms: Iterable[tuple[int, Pair]]) -> str:
-    """The sum of the pairs, each at its weight."""
+    """Return the SMT-LIB weighted sum of the pairs' variables."""
     return smt_sum(f"(* {weight} {variable_name(pair)})" for weight, pair in terms)
 
 
 class Z3Solver:
-    """z3, with a number of a ``sort`` (Int, Real) for each pair, from 0 to its ``most``."""
+    """A z3 solver with one variable of ``sort`` (Int or Real) per pair, from 0 to
+    ``most[pair]``.
+    """
 
     def __init__(self, most: Mapping[Pair, int], sort: str) -> None:
         import z3
@@ -67,16 +69,19 @@ class Z3Solver:
             self.add(f"(<= 0 {self.declare(variable_name(pair))} {bound})")
 
     def declare(self, name: str, sort: str = "") -> str:
-        """A new variable."""
+        """Declare a variable and return its name."""
         self.text.append(f"(declare-const {name} {sort or self.sort})")
         return name
 
     def add(self, formula: str) -> None:
-        """One more constraint."""
+        """Assert a formula."""
         self.text.append(f"(assert {formula})")
 
     def holds(self, left: TimeLeft, *switches: str) -> bool:
-        """Whether all can hold with these switches on. Raises ``OutOfTime`` where z3 gives up."""
+        """Return whether the constraints are satisfiable with the assumptions ``switches``.
+
+        Raises ``OutOfTime`` if z3 returns unknown.
+        """
         check_deadline(left)
         self.solver.from_string("\n".join(self.text))
         self.text = []
@@ -90,7 +95,7 @@ class Z3Solver:
         return bool(answer == self.z3.sat)
 
     def numbers(self) -> dict[Pair, int]:
-        """The integers that were found, where they are not 0."""
+        """Return the non-zero values of the pair variables in z3's model."""
         model, found = self.solver.model(), {}
         for variable in model:
             letter, *pair = variable.name().split("_")
@@ -100,7 +105,7 @@ class Z3Solver:
 
 
 class PairVariables:
-    """An instance over ``classes`` of nodes: the ``most`` pods of each pair, and sums of pairs."""
+    """The pairs of an instance over ``classes`` of nodes, with the upper bound ``most`` of each."""
 
     def __init__(self, instance: ProblemInstance, classes: Array, left: TimeLeft) -> None:
         self.instance = instance
@@ -116,11 +121,11 @@ class PairVariables:
             self.of_kind.append(list(own))
 
     def knows(self, topologies: Iterable[Topology]) -> bool:
-        """Whether each class lies within one domain of each."""
+        """Return whether every node class lies within a single domain of each topology."""
         return all((t.of == t.of[self.first][self.classes.of]).all() for t in topologies)
 
     def by_domain(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, list[Pair]]:
-        """The pairs of these kinds by domain; without a topology by class."""
+        """Group the pairs of these kinds by domain, or by node class if ``topology`` is None."""
         of = (topology or self.classes).of[self.first].tolist()
         found = defaultdict(list)
         for kind in kinds:
@@ -129,13 +134,15 @@ class PairVariables:
         return found
 
     def in_domains(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, list[Pair]]:
-        """The same without the nodes that are in no domain."""
+        """Like :meth:`by_domain`, but omit the nodes that are in no domain."""
         found = self.by_domain(kinds, topology)
         found.pop(-1 if topology is None else topology.size, None)
         return found
 
     def rows(self, limit: CapacityLimit) -> Iterator[tuple[int, ConstraintRow]]:
-        """The limit in each domain or class in which it might be broken, in lowest terms."""
+        """Yield the limit's row, in lowest terms, for each domain or class where it can be
+        exceeded.
+        """
         if not self.knows(limit.topologies):
             return
         unit = 1 if limit.shared else gcd(*limit.roles.values()) or 1
@@ -150,7 +157,7 @@ class PairVariables:
 
 
 class Z3Encoding(Z3Solver):
-    """A solver that knows an instance. That a kind must be placed stands under a switch."""
+    """A solver loaded with an instance. Each kind's demand is guarded by an assumption literal."""
 
     def __init__(self, pairs: PairVariables, sort: str, left: TimeLeft) -> None:
         super().__init__(pairs.most, sort)
@@ -174,7 +181,7 @@ class Z3Encoding(Z3Solver):
                 self._spread(rule, self.declare(f"least_{number}"))
 
     def refuted(self, left: TimeLeft) -> Refutation | None:
-        """The kinds that cannot all be placed, None when there is a model. Raises ``OutOfTime``."""
+        """Return the kinds in the unsat core, or None if satisfiable. Raises ``OutOfTime``."""
         if self.holds(left, *self.switches):
             return None
         return Refutation(
@@ -182,7 +189,7 @@ class Z3Encoding(Z3Solver):
         )
 
     def _pods(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, str]:
-        """How many pods of these kinds there are in each domain."""
+        """Return, for each domain, the SMT-LIB term for its number of pods of these kinds."""
         found = self.pairs.in_domains(kinds, topology).items()
         return {at: smt_sum(map(variable_name, pairs)) for at, pairs in found}
 
@@ -196,7 +203,10 @@ class Z3Encoding(Z3Solver):
             self.add(f"(<= {smt_sum((smt_weighted_sum(terms), *once))} {room})")
 
     def _apart(self, rule: AntiAffinityRule) -> None:
-        """Of the three roles one alone is in a domain; a limit sees to those that have both."""
+        """Allow pods of only one of the three roles in each domain.
+
+        A separate limit handles pods that both own and match the rule.
+        """
         roles = [
             self._pods(kinds_with_exact_role(rule, role), rule.topologies[0])
             for role in (OWNS, COUNTS, OWNS | COUNTS)
@@ -206,7 +216,9 @@ class Z3Encoding(Z3Solver):
                 self.add(f"(or (<= {one[at]} 0) (<= {other[at]} 0))")
 
     def _near(self, rule: AffinityRule) -> None:
-        """Where there are owners, one that counts came without the rule; but for the very first."""
+        """Require a matching non-owner in each domain with owners, except for the very first
+        pod.
+        """
         may_begin = not any(each[:-1].any() for each in rule.running)
         for topology, running in zip(rule.topologies, rule.running, strict=True):
             others = self._pods(kinds_with_exact_role(rule, COUNTS), topology)
@@ -221,7 +233,11 @@ class Z3Encoding(Z3Solver):
                 self.add(f"((_ at-most 1) {' '.join(begun)})")
 
     def _spread(self, rule: SpreadRule, least: str) -> None:
-        """Pods that count and do not own it may come first or last: they count where they help."""
+        """Encode a topology spread constraint.
+
+        Pods that match it without owning it can be placed first or last, so they are counted only
+        where they help.
+        """
         (topology,), (running,) = rule.topologies, rule.running
         every = self._pods(kinds_with_role(rule, COUNTS), topology)
         both = self._pods(kinds_with_role(rule, OWNS | COUNTS), topology)

@@ -1,4 +1,7 @@
-"""z3 with an integer for each kind and node, and a search for the order: it decides, given time."""
+"""Exact decider: z3 with one integer per pod kind and node, plus a search for a valid order.
+
+It always reaches a verdict, given enough time.
+"""
 
 from __future__ import annotations
 
@@ -22,11 +25,11 @@ from wavetank.invariants.feasibility.deciders.instance import (
 from wavetank.invariants.feasibility.search import find_order
 
 MAX_Z3_PAIRS = 6_000
-"""So many pairs of a kind and a node are given to z3 at most; with more it overruns its limit."""
+"""Maximum number of (kind, node) pairs for z3. With more, it overruns its timeout."""
 
 
 def solve_exactly(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | Refutation | None:
-    """A model that no order leads to is forbidden, and z3 is asked again."""
+    """Solve with z3. If a model has no valid placement order, exclude it and solve again."""
     if count_pairs(instance) > MAX_Z3_PAIRS:
         return None
     pairs = PairVariables(instance, np.arange(instance.nodes), left)
@@ -37,33 +40,34 @@ def solve_exactly(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | 
         if isinstance(rule, OrderDependentRule)
         for kind in rule.roles
     }
-    is_sure = True
+    is_exhaustive = True
     while (refuted := encoding.refuted(left)) is None:
         numbers = encoding.numbers()
         try:
             plan = order_placements(instance, numbers, share_of_deadline(left, 0.25))
         except OutOfTime:
-            plan, is_sure = None, False
+            plan, is_exhaustive = None, False
         if plan is not None:
             return plan
-        same = (
+        equalities = (
             f"(= {variable_name(p)} {numbers.get(p, 0)})" for p in pairs.most if p[0] in ordered
         )
-        encoding.add(f"(not (and true {' '.join(same)}))")
-    return refuted if is_sure else None
+        encoding.add(f"(not (and true {' '.join(equalities)}))")
+    return refuted if is_exhaustive else None
 
 
 def count_pairs(instance: ProblemInstance) -> int:
-    """How many pairs of a kind and a node there are to choose from."""
+    """Return the number of allowed (kind, node) pairs."""
     return sum(int(np.count_nonzero(allowed)) for allowed in instance.allowed)
 
 
 def order_placements(
     instance: ProblemInstance, numbers: Mapping[Pair, int], left: TimeLeft
 ) -> PlacementPlan | None:
-    """The pods, by kind and node, in an order in which affinity and spread let each in.
+    """Order the placements so that each satisfies affinity and topology spread when it is made.
 
-    None where there is none. Kinds that no rule joins are ordered apart. Raises ``OutOfTime``.
+    Returns None if there is no such order. Kinds that share no rule are ordered independently.
+    Raises ``OutOfTime`` at the deadline.
     """
     joined = {kind: frozenset((kind,)) for kind in instance.kinds}
     for rule in instance.rules:

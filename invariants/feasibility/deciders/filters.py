@@ -1,7 +1,7 @@
-"""Each filter of the scheduler as bars and rules over groups of pods, with its reason.
+"""Translation of each scheduler filter into constraints on pod groups, each with a reason.
 
-Rules of this file: what runs already is folded in, as less room, as a bar, or as a count. Groups
-with the same term share one rule, so that what they need together can be counted.
+Running pods are folded in as reduced capacity, excluded nodes or initial counts. Groups with the
+same term share one rule, so that their combined demand can be counted.
 """
 
 from __future__ import annotations
@@ -47,9 +47,10 @@ Constraints = Iterator[NodeRestriction | PlacementRule]
 
 
 class FilterConstraints:
-    """The ``bars`` and ``rules`` of each group, and all ``reasons`` in the order of telling.
+    """The node restrictions (``bars``) and ``rules`` of each group, and all ``reasons`` in report
+    order.
 
-    Raises ``OutOfTime`` when it is made.
+    The constructor raises ``OutOfTime`` at the deadline.
     """
 
     def __init__(self, problem: PlacementProblem, left: TimeLeft) -> None:
@@ -70,14 +71,14 @@ class FilterConstraints:
             *(self._access, self._resources, self._ports, self._claims, self._attach_limits),
             *(self._anti_affinity, self._repelled, self._affinity, self._spread),
         ):
-            for made in plugin():
+            for constraint in plugin():
                 check_deadline(left)
-                self.reasons.setdefault(made.reason, len(self.reasons))
-                if not isinstance(made, NodeRestriction):
-                    for member in made.roles:
-                        self.rules[member].append(made)
-                elif not made.allowed.all():
-                    self.bars[made.group].append(made)
+                self.reasons.setdefault(constraint.reason, len(self.reasons))
+                if not isinstance(constraint, NodeRestriction):
+                    for member in constraint.roles:
+                        self.rules[member].append(constraint)
+                elif not constraint.allowed.all():
+                    self.bars[constraint.group].append(constraint)
 
     def _names(self, groups: Iterable[int]) -> str:
         return format_names(list(dict.fromkeys(self.groups[g].name for g in groups)))
@@ -85,7 +86,7 @@ class FilterConstraints:
     def _selected(
         self, selector: LabelSelector | None, counts: Callable[[PodGroup], bool]
     ) -> tuple[list[int], Array]:
-        """The groups to be placed that count, and by node the pods that run and count."""
+        """Return the matching pending groups, and the number of matching running pods per node."""
         check_deadline(self.left)
         found = [
             each for key in index_labels(selector) for each in self._with[key] if counts(each[1])
@@ -101,17 +102,19 @@ class FilterConstraints:
         )
 
     def _access(self) -> Constraints:
-        """NodeUnschedulable, TaintToleration, NodeAffinity, NodeName."""
+        """Translate NodeUnschedulable, TaintToleration, NodeAffinity and NodeName."""
         nodes = self.nodes
         for g, group in self.groups.items():
             for taint, allowed in nodes.untolerated(group.spec):
-                said = f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
-                reason = f"{group.name} does not tolerate the taint {said} of {nodes.but(allowed)}"
+                taint_text = f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
+                reason = (
+                    f"{group.name} does not tolerate the taint {taint_text} of {nodes.but(allowed)}"
+                )
                 yield NodeRestriction(reason, g, allowed)
             allowed = nodes.wanted(group.spec)
             if allowed is not nodes.all:
-                whose = f"the node selector or affinity of {group.name}"
-                yield NodeRestriction(f"{whose} does not match {nodes.but(allowed)}", g, allowed)
+                subject = f"the node selector or affinity of {group.name}"
+                yield NodeRestriction(f"{subject} does not match {nodes.but(allowed)}", g, allowed)
             if name := group.spec.node_name:
                 yield NodeRestriction(
                     f"{group.name} names the node {name}",
@@ -120,19 +123,19 @@ class FilterConstraints:
                 )
 
     def _resources(self) -> Constraints:
-        """NodeResourcesFit; with Python's own integers where 64 bits might not do."""
-        asked: dict[str, dict[int, int]] = defaultdict(dict)
+        """Translate NodeResourcesFit, using Python integers where 64 bits might overflow."""
+        requests: dict[str, dict[int, int]] = defaultdict(dict)
         for g, group in self.groups.items():
             for resource, amount in group.requests.items():
-                asked[resource][g] = amount
-        for resource, roles in sorted(asked.items()):
+                requests[resource][g] = amount
+        for resource, roles in sorted(requests.items()):
             free = [max(room.free.get(resource, 0), 0) for room in self.problem.nodes]
             is_huge = max(sum(free), *roles.values()) >= 2**62
             room = np.array(free, object if is_huge else np.int64)
             yield CapacityLimit(format_capacity(resource, free), roles, room, resource=resource)
 
     def _ports(self) -> Constraints:
-        """NodePorts: each address of a port is had once; who has all addresses has each."""
+        """Translate NodePorts: one pod per port and address. A wildcard address uses them all."""
         users: dict[HostPort, list[int]] = defaultdict(list)
         for g, group in self.groups.items():
             for port in self.problem.ports(group):
@@ -159,16 +162,16 @@ class FilterConstraints:
         return not claim.each and sum(self.groups[g].count for g in users) > 1
 
     def _claims(self) -> Constraints:
-        """VolumeBinding, VolumeZone, VolumeRestrictions."""
+        """Translate VolumeBinding, VolumeZone and VolumeRestrictions."""
         nodes, users = self.nodes, self._users()
         held = {claim for group in self.running for claim in group.claims if not claim.each}
         for claim, own in users.items():
-            whose = f"claim {claim.key.removeprefix('default/')} of {self._names(own)}"
+            subject = f"claim {claim.key.removeprefix('default/')} of {self._names(own)}"
             allowed = ~nodes.all if claim.refusal else nodes.reached(claim.reach)
             why = claim.refusal or f"cannot have its volume on {nodes.but(allowed)}"
-            yield from (NodeRestriction(f"{whose} {why}", g, allowed) for g in own)
+            yield from (NodeRestriction(f"{subject} {why}", g, allowed) for g in own)
             if claim.one_pod and (claim in held or self._is_shared(claim, own)):
-                reason = f"{whose} is for one pod (ReadWriteOncePod)"
+                reason = f"{subject} is for one pod (ReadWriteOncePod)"
                 reason += ", and one that runs has it" if claim in held else ""
                 cluster = Topology(np.zeros(len(nodes.all), np.int64), 1)
                 room = np.array([claim not in held, 0], np.int64)
@@ -182,10 +185,11 @@ class FilterConstraints:
     def _free_volumes(
         self, volumes: Sequence[Volume], users: Mapping[Claim, list[int]]
     ) -> Constraints:
-        """Claims that only these volumes suit are no more than they, wherever they can be had.
+        """Limit the claims that only these volumes satisfy to the number of volumes in each domain.
 
-        Nodes that a volume joins are one domain. That is exact where volumes are by node or by zone
-        and differ in size alone; elsewhere it lets too much pass, and the checker says so.
+        Nodes that can reach a common volume form one domain. This is exact if volumes are per node
+        or per zone and differ only in size. Otherwise it is too permissive, and the placement
+        checker rejects invalid results.
         """
         of = np.full(len(self.nodes.all), len(volumes))
         reached = [mask for v in volumes if (mask := self.nodes.reached(v.reach)).any()]
@@ -208,7 +212,7 @@ class FilterConstraints:
                 yield AffinityRule(reason, _build_roles(own, own), (topology,), (room * 0,))
 
     def _attach_limits(self) -> Constraints:
-        """NodeVolumeLimits: a volume counts once on a node, however many pods use it there."""
+        """Translate NodeVolumeLimits: a volume counts once per node, however many pods use it."""
         users = self._users()
         for driver in sorted({claim.driver for claim in users}):
             most = [room.attachable.get(driver, UNLIMITED_PODS) for room in self.problem.nodes]
@@ -243,7 +247,7 @@ class FilterConstraints:
                 shared.append((frozenset(own), np.isin(np.arange(len(room)), paid.get(claim, []))))
         return CapacityLimit(reason, roles, room, topology, shared=tuple(shared))
 
-    # -- pods about pods --------------------------------------------------------------------------
+    # -- inter-pod affinity and topology spread ---------------------------------------------------
 
     def _anti_affinity(self) -> Constraints:
         owners: dict[tuple[PodAffinityTerm, str], list[int]] = defaultdict(list)
@@ -272,7 +276,7 @@ class FilterConstraints:
                 yield AntiAffinityRule(reason, roles, (topology,))
 
     def _repelled(self) -> Constraints:
-        """The anti-affinity of pods that run."""
+        """Translate the anti-affinity of running pods."""
         owners: dict[tuple[PodAffinityTerm, str], list[PodGroup]] = defaultdict(list)
         for group in self.running:
             for term in anti_affinity_of(group.spec):
@@ -307,7 +311,7 @@ class FilterConstraints:
             allowed = self.nodes.labelled(keys)
             has_begun = any(each[:-1].any() for each in running)
             if not selected or (has_begun and set(selected) <= set(own)):
-                for topology in topologies:  # nobody can open another domain
+                for topology in topologies:  # no pod can be the first in a new domain
                     allowed = allowed & ~_nodes_outside_domains(on, topology)
             else:
                 yield AffinityRule(reason, _build_roles(own, selected), topologies, running)
@@ -358,5 +362,7 @@ def _build_roles(owners: Iterable[int], selected: Iterable[int]) -> dict[int, in
 
 
 def _nodes_outside_domains(pods: Array, topology: Topology) -> Array:
-    """The nodes that share no domain with any of these pods, which are given by node."""
+    """Return the mask of nodes that share no domain with any of ``pods``, given as counts per
+    node.
+    """
     return np.asarray((topology.sums(pods)[topology.of] == 0) | (topology.of == topology.size))

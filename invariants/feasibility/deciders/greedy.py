@@ -1,7 +1,8 @@
-"""Placements made kind by kind, with no step taken back: a witness, or nothing.
+"""Greedy deciders: place pods kind by kind without backtracking. They never refute.
 
-*Levelling* gives each node its share of each kind, so that all resources run out together; it suits
-many small pods. *Packing* fills the fullest nodes first; it suits large ones.
+*Levelling* gives each node a proportional share of each kind, so that all resources run out
+together, which suits many small pods. *Packing* fills the fullest nodes first, which suits large
+pods.
 """
 
 from __future__ import annotations
@@ -32,53 +33,58 @@ MAX_ATTEMPTS = 60
 
 
 def place_greedily(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
-    """The first of a few ways that places all. The best of the others is kept to go on from."""
+    """Try a few orders and strategies, and return the first plan that places all pods.
+
+    The best partial plan is stored in the instance as a starting point for later deciders.
+    """
     sizes, least = dominant_shares(instance), np.inf
     for order in _candidate_orders(instance, sizes):
         for levels in (True, False):
             filling = _GreedyPlacer(instance, np.full(len(order), levels), left)
             filling.fill(order)
-            out = [kind for kind in order if filling.waiting[kind] and instance.needed[kind]]
-            if not out:
+            unplaced = [kind for kind in order if filling.waiting[kind] and instance.needed[kind]]
+            if not unplaced:
                 return filling.plan
             instance.keep(filling.plan)
-            size = sum(sizes[kind] * filling.waiting[kind] for kind in out)
+            size = sum(sizes[kind] * filling.waiting[kind] for kind in unplaced)
             if size < least and all(
-                is_per_node_limit(r) for k in out for r in instance.rules_of[k]
+                is_per_node_limit(r) for k in unplaced for r in instance.rules_of[k]
             ):
                 instance.start, least = filling.plan, size
     return None
 
 
 def place_by_squeaky_wheel(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
-    """Again and again, with the kinds that were left out moved ahead, each filled in a way by lot.
+    """Retry repeatedly, moving unplaced kinds forward and choosing each kind's strategy at random.
 
     Source: Joslin and Clements, "Squeaky wheel optimization" (1999).
     """
-    dice, kinds = np.random.default_rng(0), len(instance.kinds)
+    rng, kinds = np.random.default_rng(0), len(instance.kinds)
     ranks = np.argsort(next(_candidate_orders(instance, dominant_shares(instance)))) / kinds
     for _ in range(MAX_ATTEMPTS):
-        filling = _GreedyPlacer(instance, dice.random(kinds) < dice.random(), left, dice)
+        filling = _GreedyPlacer(instance, rng.random(kinds) < rng.random(), left, rng)
         filling.fill(np.argsort(ranks, kind="stable").tolist())
-        out = np.minimum(filling.waiting, instance.needed) > 0
-        if not out.any():
+        unplaced = np.minimum(filling.waiting, instance.needed) > 0
+        if not unplaced.any():
             return filling.plan
         instance.keep(filling.plan)
         if all(
-            is_per_node_limit(rule) for k in np.flatnonzero(out) for rule in instance.rules_of[k]
+            is_per_node_limit(rule)
+            for k in np.flatnonzero(unplaced)
+            for rule in instance.rules_of[k]
         ):
             instance.start = max(instance.start or [], filling.plan, key=count_placed_pods)
-        ranks = 0.8 * ranks - dice.random(kinds) * (out + 0.2)
+        ranks = 0.8 * ranks - rng.random(kinds) * (unplaced + 0.2)
     return None
 
 
 def is_per_node_limit(rule: PlacementRule) -> bool:
-    """Whether it is a sum on each node, and no more."""
+    """Return whether the rule is a simple capacity limit on each node."""
     return isinstance(rule, CapacityLimit) and rule.topology is None and not rule.shared
 
 
 def dominant_shares(instance: ProblemInstance) -> list[float]:
-    """By kind, the largest share of the cluster that a pod takes; what is scarce counts more."""
+    """Return each kind's largest share of any cluster resource per pod, weighted by scarcity."""
     sizes = [0.0 for _ in instance.kinds]
     for limit in instance.limits:
         if limit.resource:
@@ -90,11 +96,11 @@ def dominant_shares(instance: ProblemInstance) -> list[float]:
 
 
 def _candidate_orders(instance: ProblemInstance, sizes: Sequence[float]) -> Iterator[list[int]]:
-    """Those with little choice first, or the largest; who follows others tries again after them."""
+    """Yield orders of the kinds: most constrained or largest first, and affinity targets early."""
     rules = instance.rules_of
-    large = sorted(instance.kinds, key=lambda k: (not instance.needed[k], -sizes[k]))
-    choosy = sorted(
-        large,
+    largest_first = sorted(instance.kinds, key=lambda k: (not instance.needed[k], -sizes[k]))
+    constrained_first = sorted(
+        largest_first,
         key=lambda k: (
             not instance.needed[k],
             not any(isinstance(rule, AffinityRule) for rule in rules[k]),
@@ -102,16 +108,22 @@ def _candidate_orders(instance: ProblemInstance, sizes: Sequence[float]) -> Iter
             round(float(np.log2(instance.allowed[k].sum() + 1))),
         ),
     )
-    ruled = sorted(
-        choosy, key=lambda k: (not instance.needed[k], all(map(is_per_node_limit, rules[k])))
+    rules_first = sorted(
+        constrained_first,
+        key=lambda k: (not instance.needed[k], all(map(is_per_node_limit, rules[k]))),
     )
-    together = _order_by_affinity(instance, large)
-    led = dict.fromkeys((*together, *ruled)) if together else choosy
-    yield from map(list, dict.fromkeys(map(tuple, (led, choosy, ruled, large))))
+    together = _order_by_affinity(instance, largest_first)
+    affinity_first = dict.fromkeys((*together, *rules_first)) if together else constrained_first
+    yield from map(
+        list,
+        dict.fromkeys(map(tuple, (affinity_first, constrained_first, rules_first, largest_first))),
+    )
 
 
 def _order_by_affinity(instance: ProblemInstance, kinds: Sequence[int]) -> list[int]:
-    """Each kind that must be near others right after them, while there is room beside them."""
+    """Order each kind with required affinity right after its targets, while their nodes have
+    room.
+    """
     near = {
         k: [r for r in instance.rules_of[k] if isinstance(r, AffinityRule) and r.roles[k] == OWNS]
         for k in kinds
@@ -129,7 +141,7 @@ def _order_by_affinity(instance: ProblemInstance, kinds: Sequence[int]) -> list[
 
 
 class _GreedyPlacer:
-    """Nodes that fill up, with the ``plan`` so far and the pods of each kind still ``waiting``."""
+    """One greedy pass, with the ``plan`` so far and the number of ``waiting`` pods of each kind."""
 
     def __init__(
         self,
@@ -156,32 +168,32 @@ class _GreedyPlacer:
     def _place(self, kind: int) -> None:
         rules, states = self.instance.rules_of[kind], self.states
         fits = self.instance.fits(kind, states)
-        roomy = np.full(len(fits), 1e18)
+        headroom = np.full(len(fits), 1e18)
         stepwise: list[PlacementRule] = []
-        levels, keeps_off = self.levels[kind], False
+        levels, has_anti_affinity = self.levels[kind], False
         for rule in rules:
             role = rule.roles[kind]
             if isinstance(rule, AntiAffinityRule):
                 fits = fits * rule.admits(states[rule], kind, slice(None))
-                keeps_off = True  # each domain that it enters is lost for the others
+                has_anti_affinity = True  # each domain it uses is closed to the other kinds
             elif isinstance(rule, OrderDependentRule):
                 stepwise += [rule] if role & OWNS else []
             elif rule.resource:
-                roomy = np.minimum(roomy, (states[rule][0] / role).astype(float, copy=False))
+                headroom = np.minimum(headroom, (states[rule][0] / role).astype(float, copy=False))
             elif rule.topology is not None or any(kind in who for who, _ in rule.shared):
                 stepwise.append(rule)
         nodes = np.flatnonzero(fits)
-        if stepwise or keeps_off or not levels:
-            liked = roomy * (1 if self.dice is None else 1 + self.dice.random(len(fits)))
-            nodes = nodes[np.argsort(-liked[nodes] if levels else liked[nodes], kind="stable")]
+        if stepwise or has_anti_affinity or not levels:
+            score = headroom * (1 if self.dice is None else 1 + self.dice.random(len(fits)))
+            nodes = nodes[np.argsort(-score[nodes] if levels else score[nodes], kind="stable")]
             for rule in rules:
                 if isinstance(rule, AntiAffinityRule):
                     nodes = _sort_by_domain(nodes, rule, np.add(*states[rule]))
         if stepwise:
             nodes = np.array(self._one_by_one(kind, nodes, fits, stepwise), np.int64)
             counts = np.ones_like(nodes)
-        elif levels and not keeps_off:
-            counts = _level_counts(self.waiting[kind], fits[nodes], roomy[nodes])
+        elif levels and not has_anti_affinity:
+            counts = _level_counts(self.waiting[kind], fits[nodes], headroom[nodes])
         else:
             counts = pack_counts(self.waiting[kind], fits[nodes])
         nodes, counts = nodes[counts > 0], counts[counts > 0]
@@ -195,7 +207,9 @@ class _GreedyPlacer:
     def _one_by_one(
         self, kind: int, nodes: Array, fits: Array, rules: list[PlacementRule]
     ) -> list[int]:
-        """A pod to each cell in turn: nodes to which the rules about zones all say the same."""
+        """Place one pod in each cell in turn. A cell is a set of nodes in the same zone-level
+        domains.
+        """
         coarse = [r for r in rules if r.topologies and not any(t.is_fine for t in r.topologies)]
         fine = [rule for rule in rules if rule not in coarse]
         keys = np.zeros_like(nodes)
@@ -236,7 +250,7 @@ class _GreedyPlacer:
 
 
 def _sort_by_domain(nodes: Array, rule: AntiAffinityRule, pods: Array) -> Array:
-    """One domain after the other; first those that cost nothing, since friends are there."""
+    """Sort the nodes by domain, starting with those that the rule's pods already occupy."""
     of = rule.topologies[0].of[nodes]
     _, first, inverse = np.unique(of, return_index=True, return_inverse=True)
     costs = (pods[of] == 0) & (of < rule.topologies[0].size)
@@ -244,12 +258,12 @@ def _sort_by_domain(nodes: Array, rule: AntiAffinityRule, pods: Array) -> Array:
 
 
 def pack_counts(pods: int, fits: Array) -> Array:
-    """How many of the pods each node gets when they are filled one after the other."""
+    """Return the number of pods on each node when the nodes are filled in order."""
     return np.asarray(np.clip(pods - (np.cumsum(fits) - fits), 0, fits))
 
 
 def _level_counts(pods: int, fits: Array, roomy: Array) -> Array:
-    """The same when each gets its share, and those with most room the rest."""
+    """Return proportional pod counts per node. The remainder goes to the nodes with most room."""
     places = int(fits.sum())
     if places <= pods:
         return fits

@@ -1,7 +1,7 @@
-"""What a decider is asked: kinds of pod with counts, under some of the reasons; and its answers.
+"""Input and output of the deciders: pod kinds with counts, under a subset of the constraints.
 
-Rules of this file: groups that the reasons at hand do not tell apart are one *kind*. Fewer reasons
-never make a problem harder: a group that need not be placed still may, where it helps another.
+Groups that the selected constraints do not distinguish form one *kind*. Dropping a reason never
+makes a problem harder: a group that need not be placed may still be placed, if that helps another.
 """
 
 from __future__ import annotations
@@ -26,15 +26,17 @@ from wavetank.invariants.feasibility.deciders.constraints import (
 from wavetank.invariants.feasibility.deciders.filters import FilterConstraints
 
 PlacementPlan = list[tuple[int, Array, Array]]
-"""Pods in the order in which they come: a kind, nodes, and how many go to each."""
+"""Placements in order, as (kind, nodes, number of pods on each node)."""
 
 
 @frozen
 class Refutation:
-    """No placement: pods of these kinds, at these ``weights``, weigh more than ``bound``.
+    """A proof of infeasibility: the total weight of the pods exceeds what can be placed.
 
-    ``bound``: the most that can be placed of that weight; None where only the kinds are known.
-    ``reason``: the one that suffices, if one does. ``summary``: the count in a sentence.
+    - ``weights``: the weight of one pod, by kind.
+    - ``bound``: the maximum weight that can be placed, or None if only the kinds are known.
+    - ``reason``: the single constraint that suffices, if there is one.
+    - ``summary``: the counting argument in one sentence.
     """
 
     weights: Mapping[int, int]
@@ -44,11 +46,16 @@ class Refutation:
 
 
 class ProblemInstance:
-    """The ``wanted`` groups under some ``reasons``. Raises ``OutOfTime`` when it is made.
+    """The problem of placing the ``wanted`` groups under the constraints named in ``reasons``.
 
-    By kind: its ``groups``, ``counts`` of pods, how many are ``needed`` (all or none), the nodes
-    that are ``allowed``, the ``rules_of`` it. ``reasons``: those that bear on it. ``best``: the
-    plan that has placed most so far; ``start``: the one to go on from.
+    - ``groups``, ``counts``: the groups and the number of pods of each kind.
+    - ``needed``: the number of pods of each kind that must be placed (all or none).
+    - ``allowed``, ``rules_of``: the mask of permitted nodes and the rules of each kind.
+    - ``reasons``: the reasons that apply to this instance.
+    - ``best``: the plan that has placed the most pods so far.
+    - ``start``: the plan that repacking starts from.
+
+    The constructor raises ``OutOfTime`` at the deadline.
     """
 
     def __init__(
@@ -64,7 +71,7 @@ class ProblemInstance:
         self.reasons: set[str] = set()
         self.best: PlacementPlan = []
         self.start: PlacementPlan | None = None
-        must = set(wanted)
+        required = set(wanted)
         present, rules = add_enabling_groups(filters, wanted, reasons)
         kinds: dict[Hashable, int] = {}
         masks: dict[bytes, Array] = {}
@@ -82,8 +89,13 @@ class ProblemInstance:
             shares = any(
                 g in who for r in own if isinstance(r, CapacityLimit) for who, _ in r.shared
             )
-            same = (g in must, id(allowed), g if shares else None, *((r, r.roles[g]) for r in own))
-            kind = kind_of[g] = kinds.setdefault(same, len(kinds))
+            signature = (
+                g in required,
+                id(allowed),
+                g if shares else None,
+                *((r, r.roles[g]) for r in own),
+            )
+            kind = kind_of[g] = kinds.setdefault(signature, len(kinds))
             if kind == len(self.groups):
                 self.groups.append([])
                 self.allowed.append(allowed)
@@ -92,7 +104,7 @@ class ProblemInstance:
             self.groups[kind].append(g)
         self.kinds = range(len(kinds))
         self.counts = [sum(self.problem.groups[g].count for g in own) for own in self.groups]
-        self.needed = [self.counts[k] * (self.groups[k][0] in must) for k in self.kinds]
+        self.needed = [self.counts[k] * (self.groups[k][0] in required) for k in self.kinds]
         self.rules = [_reindex_by_kind(rule, own, kind_of) for rule, own in roles.items()]
         self.limits = [rule for rule in self.rules if isinstance(rule, CapacityLimit)]
         self.rules_of: list[list[PlacementRule]] = [[] for _ in self.kinds]
@@ -102,7 +114,9 @@ class ProblemInstance:
                 self.rules_of[kind].append(rule)
 
     def fits(self, kind: int, states: Mapping[PlacementRule, list[Array]] | None = None) -> Array:
-        """By node, how many pods of the kind its limits have room for, at first or in a state."""
+        """Return how many pods of the kind fit on each node, initially or in the given
+        ``states``.
+        """
         found = self.allowed[kind] * min(self.counts[kind], UNLIMITED_PODS)
         for rule in self.rules_of[kind]:
             if isinstance(rule, CapacityLimit) and rule.roles[kind]:
@@ -111,17 +125,19 @@ class ProblemInstance:
         return found.astype(np.int64, copy=False)
 
     def keep(self, plan: PlacementPlan) -> None:
-        """Remembers a plan that leaves pods out, if none has placed more."""
+        """Store a partial plan if it places more pods than the best so far."""
         self.best = max(self.best, plan, key=count_placed_pods)
 
 
 def count_placed_pods(plan: PlacementPlan) -> int:
-    """How many pods it places."""
+    """Return the number of pods that the plan places."""
     return sum(int(counts.sum()) for _, _, counts in plan)
 
 
 def equivalence_classes(features: Iterable[Array], size: int) -> Array:
-    """For each of ``size`` things the number of its class: those that agree in every feature."""
+    """Return a class index for each of ``size`` items. Items that agree in all features share
+    one.
+    """
     found = np.zeros(size, np.int64)
     for feature in features:
         numbers = np.unique(feature, return_inverse=True)[1]
@@ -132,7 +148,7 @@ def equivalence_classes(features: Iterable[Array], size: int) -> Array:
 def add_enabling_groups(
     filters: FilterConstraints, wanted: Iterable[int], reasons: Container[str]
 ) -> tuple[list[int], set[PlacementRule]]:
-    """The wanted groups, those that might let them in by coming first, and the rules of all."""
+    """Return the wanted groups plus those that can enable them by going first, and their rules."""
     present = list(wanted)
     known, rules = set(present), set[PlacementRule]()
     for g in present:

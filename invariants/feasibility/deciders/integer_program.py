@@ -1,7 +1,7 @@
-"""All rules as one integer program that places as many pods as it can, some nodes at a time.
+"""Integer programming decider: maximises the placed pods, on a subset of the nodes at a time.
 
-For what patterns cannot move: pods whose affinity or spread is about single nodes. It asks of the
-end what the z3 encoding asks, and gives witnesses only.
+It handles pods that the pattern decider cannot move: those with node-level affinity or topology
+spread. It uses the same conditions on the final state as the z3 encoding, and never refutes.
 """
 
 from __future__ import annotations
@@ -37,17 +37,17 @@ from wavetank.invariants.feasibility.deciders.instance import PlacementPlan, Pro
 from wavetank.invariants.feasibility.deciders.linear_program import LinearProgram
 
 NEIGHBOURHOOD_SIZES = (150, 150, 400, 150, 400, 1500)
-"""About so many pairs of a kind and a node are open at a time, in turn."""
+"""Approximate number of (kind, node) pairs that are re-optimised in each iteration, cyclically."""
 
 Terms = list[tuple[int, int]]
-"""Columns, each with its weight."""
+"""Linear terms as (weight, column) pairs."""
 
 
 def solve_integer_program(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
-    """From the best plan so far, until all are placed."""
+    """Improve the best plan so far until all pods are placed."""
     if any(limit.room.dtype == object for limit in instance.limits):
         return None
-    rows, dice = (
+    rows, rng = (
         _IntegerProgram(PairVariables(instance, np.arange(instance.nodes), left), left),
         np.random.default_rng(0),
     )
@@ -57,26 +57,26 @@ def solve_integer_program(instance: ProblemInstance, left: TimeLeft) -> Placemen
         np.add.at(placed[kind], on, counts)
     now = placed[kinds, nodes]
     sizes = np.array(dominant_shares(instance)) + 1e-12
-    worth = (sizes / sizes.max() + 0.1) * np.sign(instance.needed)
+    value = (sizes / sizes.max() + 0.1) * np.sign(instance.needed)
     for size in cycle(NEIGHBOURHOOD_SIZES):
-        out = np.bincount(kinds, now, len(worth)) < instance.needed
-        if not out.any():
+        unplaced = np.bincount(kinds, now, len(value)) < instance.needed
+        if not unplaced.any():
             break
         check_deadline(left)
-        worth = worth * (1 + 0.2 * out) / worth.max()
-        is_open = (dice.random(instance.nodes) < size / len(kinds))[nodes]
-        if dice.random() < 0.3 and np.count_nonzero(out[kinds]) <= max(NEIGHBOURHOOD_SIZES):
-            is_open |= out[kinds]  # a spread rises on all nodes together
+        value = value * (1 + 0.2 * unplaced) / value.max()
+        is_open = (rng.random(instance.nodes) < size / len(kinds))[nodes]
+        if rng.random() < 0.3 and np.count_nonzero(unplaced[kinds]) <= max(NEIGHBOURHOOD_SIZES):
+            is_open |= unplaced[kinds]  # topology spread must rise on all nodes together
         with suppress(OutOfTime):
-            found = rows.solved(now, is_open, worth[kinds], share_of_deadline(left, 0.4))
-            if found is not None and found @ worth[kinds] >= now @ worth[kinds]:
+            found = rows.solved(now, is_open, value[kinds], share_of_deadline(left, 0.4))
+            if found is not None and found @ value[kinds] >= now @ value[kinds]:
                 now = found
     numbers = {pair: pods for pair, pods in zip(rows.column, now.tolist(), strict=True) if pods}
     return order_placements(instance, numbers, left)
 
 
 class _IntegerProgram:
-    """Rows "at most" in integers, over a ``column`` for each pair and then some that rules need."""
+    """Integer "at most" rows, with a ``column`` for each pair, then auxiliary columns for rules."""
 
     def __init__(self, pairs: PairVariables, left: TimeLeft) -> None:
         self.pairs, self.most = pairs, list(pairs.most.values())
@@ -99,7 +99,7 @@ class _IntegerProgram:
         self.bounds = np.array(self._bounds, np.int64)
 
     def solved(self, now: Array, is_open: Array, worth: Array, left: TimeLeft) -> Array | None:
-        """The pairs, with those that are open chosen anew; it is checked in integers."""
+        """Re-optimise the open pairs and return all values, verified in integers, or None."""
         more = (0, len(self.most) - len(now))
         values, is_open = np.pad(now * ~is_open, more), np.pad(is_open, more, constant_values=True)
         kept = is_open[self.columns]
@@ -130,7 +130,7 @@ class _IntegerProgram:
         return len(self.most) - 1
 
     def _any(self, pods: Terms) -> int:
-        """A column that is 1 where there are any of these pods."""
+        """Add a binary column that must be 1 if any of these pods is placed, and return it."""
         column = self._new(1)
         self._add([*pods, (-sum(self.most[each] for _, each in pods), column)], 0)
         return column
@@ -178,6 +178,6 @@ class _IntegerProgram:
         for at in range(over.size):
             self._add([(1, least), *every.get(at, ())], running[at])
         for at, owners in self._pods(kinds_with_role(rule, OWNS), over).items():
-            excess = max(running[at] - at_first - rule.skew, 0)  # stood while no owner comes
+            excess = max(running[at] - at_first - rule.skew, 0)  # allowed if no owner is placed
             comes = [(excess, self._any(owners))] if excess else []
             self._add([*both.get(at, ()), (-1, least), *comes], rule.skew + excess - running[at])

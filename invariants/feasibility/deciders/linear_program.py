@@ -1,4 +1,4 @@
-"""HiGHS, for linear programs. It computes in floating point: it proposes, and proves nothing."""
+"""Wrapper for the HiGHS solver. Its floating-point results are proposals, never proofs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from wavetank.invariants.feasibility.deciders.constraints import Array
 
 
 class LinearProgram:
-    """The least cost of columns from 0 up, with each row between ``lower`` and ``upper``."""
+    """A minimisation over non-negative columns, with each row between ``lower`` and ``upper``."""
 
     def __init__(self, lower: Array, upper: Array, **options: Any) -> None:
         import highspy
@@ -25,21 +25,23 @@ class LinearProgram:
     def add(
         self, costs: Array, columns: Array, rows: Array, values: Array, most: Any = np.inf
     ) -> None:
-        """More columns, numbered from 0, by their entries; each is at ``most`` so much."""
+        """Add columns, numbered from 0, from their sparse entries. ``most`` is their upper
+        bound.
+        """
         order, none = np.argsort(columns, kind="stable"), np.zeros(len(costs))
         starts = np.searchsorted(columns[order], np.arange(len(costs))).astype(np.int32)
         entries = rows[order].astype(np.int32), values[order] * 1.0
         self.highs.addCols(len(costs), costs * 1.0, none, none + most, len(rows), starts, *entries)
 
     def solve(self, left: TimeLeft) -> tuple[Array, Array]:
-        """The value of each column and the price of each row. Raises ``OutOfTime``."""
+        """Return the value of each column and the dual price of each row. Raises ``OutOfTime``."""
         solution = self._run(left)
         if left() <= 0 or not solution.dual_valid:
             raise OutOfTime
         return np.array(solution.col_value), np.array(solution.row_dual)
 
     def solve_whole(self, left: TimeLeft) -> Array | None:
-        """Whole values of the columns, None where none were found. Raises ``OutOfTime``."""
+        """Return integer column values, or None if none were found. Raises ``OutOfTime``."""
         size = self.highs.getNumCol()
         every = np.arange(size, dtype=np.int32)
         self.highs.changeColsIntegrality(size, every, np.ones(size, np.uint8))

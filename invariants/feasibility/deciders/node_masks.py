@@ -1,4 +1,4 @@
-"""All nodes at once: their domains, and which of them a selector or a toleration lets in."""
+"""Vectorised node queries: topology domains, and nodes that match selectors or tolerations."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Requir
 
 
 class NodeMasks:
-    """The nodes of a problem. A set of them is a mask, which nobody changes."""
+    """The nodes of a problem. A set of nodes is a boolean mask, which must not be mutated."""
 
     def __init__(self, problem: PlacementProblem) -> None:
         self.problem = problem
@@ -38,58 +38,58 @@ class NodeMasks:
         self._untainted = {taint: ~self.mask(nodes) for taint, nodes in tainted.items()}
 
     def mask(self, nodes: Iterable[int]) -> Array:
-        """The set of these."""
+        """Return the mask of these node indexes."""
         found = ~self.all
         found[list(nodes)] = True
         return found
 
     def but(self, allowed: Array) -> str:
-        """In words, those that are not in the set."""
+        """Format the names of the nodes that are not in ``allowed``."""
         return format_node_names(self.problem, np.flatnonzero(~allowed))
 
     def topology(self, key: str, among: Array | None = None) -> Topology:
-        """The domains of a label, of all nodes or of some."""
+        """Return the domains of a label, over all nodes or those in ``among``."""
         among = self.all if among is None else among
-        same = key, among.tobytes()
-        if same not in self._topologies:
+        cache_key = key, among.tobytes()
+        if cache_key not in self._topologies:
             pairs = zip(self.problem.nodes, among.tolist(), strict=True)
             values = [topology_domain(room.node, key) if counts else None for room, counts in pairs]
             known = dict.fromkeys(value for value in values if value is not None)
             number: dict[str | None, int] = {value: d for d, value in enumerate(known)}
             of = np.array([number.get(value, len(number)) for value in values], np.int64)
-            self._topologies[same] = Topology(of, len(number))
-        return self._topologies[same]
+            self._topologies[cache_key] = Topology(of, len(number))
+        return self._topologies[cache_key]
 
     def labelled(self, keys: Iterable[str]) -> Array:
-        """Those that have all of these labels."""
+        """Return the nodes that have all of these labels."""
         found = self.all
         for topology in map(self.topology, keys):
             found = found & (topology.of < topology.size)
         return found
 
     def untolerated(self, spec: PodSpec) -> list[tuple[Taint, Array]]:
-        """Each taint that keeps the pod off, with the nodes that do not have it."""
+        """Return each taint that the pod does not tolerate, with the nodes that lack it."""
         pairs = self._untainted.items()
         return [pair for pair in pairs if find_untolerated_taint(pair[:1], spec.tolerations)]
 
     def tolerated(self, spec: PodSpec) -> Array:
-        """Those whose own taints the pod stands; a cordon without its taint does not count."""
-        stood = spec.tolerations
-        if stood not in self._tolerated:
+        """Return the nodes whose taints the pod tolerates, ignoring ``spec.unschedulable``."""
+        tolerations = spec.tolerations
+        if tolerations not in self._tolerated:
             taints = (room.node.spec.taints for room in self.problem.nodes)
-            self._tolerated[stood] = np.array(
-                [not find_untolerated_taint(t, stood) for t in taints], bool
+            self._tolerated[tolerations] = np.array(
+                [not find_untolerated_taint(t, tolerations) for t in taints], bool
             )
-        return self._tolerated[stood]
+        return self._tolerated[tolerations]
 
     def wanted(self, spec: PodSpec) -> Array:
-        """Those that node selector and required node affinity let the pod onto."""
+        """Return the nodes that match the pod's nodeSelector and required node affinity."""
         labels = tuple(Requirement(k, "In", (v,)) for k, v in spec.node_selector.items())
         both = ((NodeSelectorTerm(labels),) if labels else None, node_terms_of(spec))
         return self.reached(tuple(each for each in both if each is not None))
 
     def reached(self, reach: VolumeAffinity) -> Array:
-        """Those that match a term of each."""
+        """Return the nodes that match at least one term of every tuple in ``reach``."""
         if reach not in self._reached:
             found = self.all
             for terms in reach:
@@ -103,7 +103,7 @@ class NodeMasks:
         return np.asarray(np.all(masks, axis=0)) if masks else ~self.all
 
     def _meeting(self, requirement: Requirement, key: str | None) -> Array:
-        """By the value of the label ``key``, or for None by name."""
+        """Return the nodes whose label ``key`` (or name, if it is None) meets the requirement."""
         if key not in self._by_value:
             self._by_value[key] = defaultdict(list)
             for n, room in enumerate(self.problem.nodes):

@@ -1,7 +1,7 @@
-"""Pods as a liquid, poured into kinds of node: where even that fails, there is no placement.
+"""Linear relaxation: if fractional pods cannot be placed on node classes, whole pods cannot.
 
-z3 decides it in real arithmetic, with the rules about zones. Where there are too many pairs for it,
-HiGHS proposes a price for each limit, and the bill is made up again in integers.
+z3 decides the relaxation in real arithmetic, including zone-level rules. If there are too many
+pairs for z3, HiGHS proposes a dual price for each limit, and the bound is recomputed in integers.
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ from wavetank.invariants.feasibility.deciders.instance import (
 from wavetank.invariants.feasibility.deciders.linear_program import LinearProgram
 
 MAX_Z3_ONLY_PAIRS = 600
-"""Pairs of a kind of pod and a kind of node up to which z3 alone is asked."""
+"""Number of (pod kind, node class) pairs up to which only z3 is used."""
 
 MAX_RELAXATION_PAIRS = 20_000
-"""Kinds of node are told apart as long as there are no more pairs than this."""
+"""Node classes are refined only while the number of pairs stays within this limit."""
 
 PRICE_SCALE = 2**100
-"""The price 1, as an integer."""
+"""Fixed-point representation of the price 1."""
 
 
 def refute_by_relaxation(instance: ProblemInstance, left: TimeLeft) -> Refutation | None:
-    """Kinds that cannot be placed even in fractions."""
+    """Return a refutation if the pods cannot be placed even fractionally, otherwise None."""
     pairs = PairVariables(instance, _node_classes(instance, left), left)
     if len(pairs.most) > MAX_Z3_ONLY_PAIRS:
         refuted = refute_by_dual_prices(pairs, left)
@@ -46,7 +46,7 @@ def refute_by_relaxation(instance: ProblemInstance, left: TimeLeft) -> Refutatio
 
 
 def _node_classes(instance: ProblemInstance, left: TimeLeft) -> Array:
-    """By who may go there, by zone, by what they have at all, by how much: while it is cheap."""
+    """Classify nodes by allowed kinds, zone, resource types and amounts, within the pair limit."""
     zones = (t.of for rule in instance.rules for t in rule.topologies if not t.is_fine)
     rooms = [limit.room for limit in instance.limits if limit.resource]
     features = (*instance.allowed, *zones, *(room > 0 for room in rooms), *rooms)
@@ -60,7 +60,7 @@ def _node_classes(instance: ProblemInstance, left: TimeLeft) -> Array:
 
 
 def _build_max_pods_program(pairs: PairVariables, rows: Sequence[ConstraintRow]) -> LinearProgram:
-    """A column for each pair; a row for each kind, then the ``rows``, each scaled to 1."""
+    """Build the program: a column per pair, a row per kind, then ``rows``, each scaled to 1."""
     kinds, column = len(pairs.of_kind), {pair: number for number, pair in enumerate(pairs.most)}
     entries = [(number, pair[0], 1.0) for pair, number in column.items()]
     for at, (terms, room) in enumerate(rows, kinds):
@@ -74,7 +74,11 @@ def _build_max_pods_program(pairs: PairVariables, rows: Sequence[ConstraintRow])
 
 
 def refute_by_dual_prices(pairs: PairVariables, left: TimeLeft) -> Refutation | None:
-    """At any prices, what is placed is worth no more than the room plus what it underpays."""
+    """Refute by weak duality, with prices from HiGHS and exact integer arithmetic.
+
+    At any prices, the value of the placed pods is at most the value of the capacity plus the part
+    of their value that the prices do not cover.
+    """
     instance = pairs.instance
     rows = [row for limit in instance.limits for _, row in pairs.rows(limit)]
     _, prices = _build_max_pods_program(pairs, rows).solve(left)
@@ -85,11 +89,11 @@ def refute_by_dual_prices(pairs: PairVariables, left: TimeLeft) -> Refutation | 
     }
     unpaid = {pair: worth.get(pair[0], 0) for pair in pairs.most}
     bound = 0
-    for (terms, room), of_all in zip(rows, prices[len(instance.kinds) :], strict=True):
-        price = int(max(-of_all, 0.0) * PRICE_SCALE) // max(room, 1)
+    for (terms, room), dual in zip(rows, prices[len(instance.kinds) :], strict=True):
+        price = int(max(-dual, 0.0) * PRICE_SCALE) // max(room, 1)
         bound += price * room
         for weight, pair in terms:
             unpaid[pair] -= price * weight
     bound += sum(max(rest, 0) * pairs.most[pair] for pair, rest in unpaid.items())
-    asked = sum(each * instance.needed[kind] for kind, each in worth.items())
-    return Refutation(worth, bound) if asked > bound else None
+    demand = sum(each * instance.needed[kind] for kind, each in worth.items())
+    return Refutation(worth, bound) if demand > bound else None

@@ -1,8 +1,8 @@
-"""Room for the pods that greed has left out, by moving the others: all at once, or part by part.
+"""Repacking deciders: move placed pods to make room for those that a greedy plan left out.
 
-Rules of this file: a pod moves only within its *cell*, the nodes that its rules about zones cannot
-tell apart; so what they said of the plan, and of its order, still holds. A pod with a rule about
-single nodes that is more than a sum stays where it is. What remains is vector bin packing.
+A pod moves only within its *cell*, the nodes that its zone-level rules do not distinguish, so those
+rules still hold for the plan and its order. A pod with a node-level rule other than a capacity
+limit is not moved. The remaining problem is vector bin packing.
 """
 
 from __future__ import annotations
@@ -33,19 +33,19 @@ from wavetank.invariants.feasibility.deciders.instance import (
 )
 
 MAX_TABLE_CELLS = 20_000_000
-"""Kinds times nodes that are held as a table at most."""
+"""Maximum size of the table of kinds by nodes."""
 
 MAX_PROGRAM_ROWS = 1_500
-"""Kinds of pod and of node together up to which one linear program is made of all."""
+"""Maximum number of pod kinds plus node classes for a single linear program over all nodes."""
 
 SUBSET_SIZES = (300, 24, 300, 4, 80, 10)
-"""Nodes that are packed anew together, in turn; the fewest by z3."""
+"""Number of nodes repacked together in each iteration, cyclically. The smallest size uses z3."""
 
 
 def repack_all_nodes(
     instance: ProblemInstance, left: TimeLeft
 ) -> PlacementPlan | Refutation | None:
-    """All nodes at once."""
+    """Repack all nodes at once by column generation."""
     moving = _Repacking.of(instance, left)
     if moving is None or moving.packing.classes().max() + len(moving.cells) > MAX_PROGRAM_ROWS:
         return None
@@ -57,7 +57,7 @@ def repack_all_nodes(
 
 
 def refute_by_node_limits(instance: ProblemInstance, left: TimeLeft) -> Refutation | None:
-    """Whether patterns refute it even without the rules that they do not know."""
+    """Try to refute the instance by column generation, using only the per-node limits."""
     plain = copy(instance)
     plain.rules = list(filter(is_per_node_limit, instance.rules))
     plain.rules_of = [list(filter(is_per_node_limit, own)) for own in instance.rules_of]
@@ -66,22 +66,24 @@ def refute_by_node_limits(instance: ProblemInstance, left: TimeLeft) -> Refutati
 
 
 def repack_node_subsets(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
-    """Some nodes at a time, those with room to spare more often, while there is time."""
+    """Repack random subsets of nodes until the deadline, favouring nodes with spare capacity."""
     moving = _Repacking.of(instance, left)
     if moving is None:
         return None
-    packing, placed, dice = moving.packing, moving.placed, np.random.default_rng(1)
-    out, free = packing.out(placed), packing.room - placed @ packing.weights
+    packing, placed, rng = moving.packing, moving.placed, np.random.default_rng(1)
+    unplaced, free = packing.out(placed), packing.room - placed @ packing.weights
     left = share_of_deadline(left, 0.97)
     for turn in count():
-        if not out.any() or left() <= 0:
+        if not unplaced.any() or left() <= 0:
             break
         size = SUBSET_SIZES[turn % len(SUBSET_SIZES)]
         spare = free @ packing.scarcity + 1e-9
-        helps = packing.most[:, dice.choice(np.flatnonzero(out))] > 0
+        helps = packing.most[:, rng.choice(np.flatnonzero(unplaced))] > 0
         odds = (spare / spare.mean() + 0.5) * (0.2 + helps / max(helps.mean(), 1e-9))
-        nodes = dice.choice(len(odds), min(size, len(odds)), replace=False, p=odds / odds.sum())
-        more = dice.binomial(out, min(2 * spare[nodes].sum() / spare.sum() + 2 / out.sum(), 1))
+        nodes = rng.choice(len(odds), min(size, len(odds)), replace=False, p=odds / odds.sum())
+        more = rng.binomial(
+            unplaced, min(2 * spare[nodes].sum() / spare.sum() + 2 / unplaced.sum(), 1)
+        )
         pods = placed[nodes].sum(axis=0) + more
         if not more.any():
             continue
@@ -91,22 +93,24 @@ def repack_node_subsets(instance: ProblemInstance, left: TimeLeft) -> PlacementP
                 part, placed[at], share_of_deadline(left, 1, 0.05)
             )
         else:
-            found = pack_by_patterns(part, placed[at], dice, left)
+            found = pack_by_patterns(part, placed[at], rng, left)
         assert not isinstance(found, Refutation)
-        out[pods > 0] += (placed[at] - found).sum(axis=0)
+        unplaced[pods > 0] += (placed[at] - found).sum(axis=0)
         placed[at], free[nodes] = found, part.room - found @ part.weights
     return moving.plan(placed)
 
 
 def _add_pod_with_z3(part: Packing, placed: Array, left: TimeLeft) -> Array:
-    """With one pod more, if z3 finds a way."""
+    """Return a placement with at least one more pod if z3 finds one, otherwise ``placed``."""
     pairs = {(k, n): int(part.most[n, k]) for n, k in np.argwhere(part.most).tolist()}
     solver = Z3Solver(pairs, "Int")
     for kind, (least, most) in enumerate(zip(placed.sum(axis=0), part.pods, strict=True)):
         solver.add(f"(<= {least} {smt_weighted_sum((1, p) for p in pairs if p[0] == kind)} {most})")
     for (node, resource), room in np.ndenumerate(part.room):
-        asked = smt_weighted_sum((part.weights[p[0], resource], p) for p in pairs if p[1] == node)
-        solver.add(f"(<= {asked} {room})")
+        requested = smt_weighted_sum(
+            (part.weights[p[0], resource], p) for p in pairs if p[1] == node
+        )
+        solver.add(f"(<= {requested} {room})")
     solver.add(f"(> {smt_weighted_sum((1, pair) for pair in pairs)} {placed.sum()})")
     with suppress(OutOfTime):
         if solver.holds(left):
@@ -117,7 +121,7 @@ def _add_pod_with_z3(part: Packing, placed: Array, left: TimeLeft) -> Array:
 
 
 class _Repacking:
-    """The plan to go on from, as a ``packing`` whose kinds are ``cells``: a kind, and its nodes."""
+    """The starting plan as a ``packing`` whose kinds are ``cells``: (pod kind, node mask) pairs."""
 
     @classmethod
     def of(cls, instance: ProblemInstance, left: TimeLeft) -> _Repacking | None:
@@ -176,9 +180,9 @@ class _Repacking:
         weights, rooms = [], []
         for limit in instance.limits:
             if is_per_node_limit(limit) and (limit.resource or len(limit.roles) > 1):
-                asked = np.array([limit.roles.get(kind, 0) for kind, _ in cells])
-                if unit := gcd(*asked.tolist()):
-                    weights.append(asked // unit)
+                requests = np.array([limit.roles.get(kind, 0) for kind, _ in cells])
+                if unit := gcd(*requests.tolist()):
+                    weights.append(requests // unit)
                     rooms.append(states[limit][0] // unit)
         by_kind = np.array(weights or [pods * 0]).T
         room = np.array(rooms or [most[:, 0] * 0]).T
@@ -187,7 +191,10 @@ class _Repacking:
         self.packing = Packing(pods, by_kind, room, most, full / full.sum() * len(room) / free)
 
     def plan(self, placed: Array) -> PlacementPlan | None:
-        """The plan, if all are placed. Else it is kept to go on from, where its order holds."""
+        """Return the plan if all pods are placed, otherwise None.
+
+        A partial plan whose order is still valid becomes the next starting point.
+        """
         out, plain = self.packing.out(placed), set(self.plain)
         if any(self.cells[column][0] not in plain for column in np.flatnonzero(out)):
             return None
