@@ -2,14 +2,18 @@
 
 Sources: Kubernetes documentation (Controllers), API conventions, controller-runtime's FAQ. A
 controller is level-triggered: its output depends on the current state, not on past events. A
-converged state is therefore compared with two trials that start from it. In one the controller
-restarts. In the other it restarts after everything that it created has been removed.
+converged state is therefore compared with trials that start from it. The controller restarts with
+everything in place, after everything that it created has been removed, or with its status cleared.
+A status may record facts that can no longer be observed, so only a few of its fields are compared.
+
+A controller may do nothing while it is paused, or while an object that it references is gone.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from wavetank.invariants.invariant import eventually, transition
@@ -19,7 +23,6 @@ from wavetank.invariants.kube.oracle.object_diff import (
     desired_state,
     mask_differences,
 )
-from wavetank.invariants.own.on_hold import is_paused, references_deleted_object
 from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE
 from wavetank.invariants.own.tracking import (
     ActivityByController,
@@ -35,6 +38,7 @@ from wavetank.invariants.own.tracking import (
     stir,
 )
 from wavetank.invariants.own.trial_restart import TrialResult, run_trial_restart
+from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import KubeObject, is_deleting, key_of
 from wavetank.model.api.objects import encode_object
@@ -47,6 +51,26 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
+
+_PAUSE_FIELD = re.compile("pause|suspend|unmanaged", re.IGNORECASE)
+
+
+def is_paused(obj: KubeObject) -> bool:
+    """Return whether a custom resource's spec has ``paused: true`` or an equivalent field."""
+    spec = obj.spec if isinstance(obj, CustomResource) and isinstance(obj.spec, Mapping) else {}
+    return any(
+        it == "Unmanaged" or (it is True and _PAUSE_FIELD.search(name)) for name, it in spec.items()
+    )
+
+
+def references_deleted_object(plane: ControlPlane, spec: Any) -> bool:
+    """Return whether a string in the spec names an initial object that no longer exists."""
+    if isinstance(spec, Mapping | tuple):
+        inside = spec.values() if isinstance(spec, Mapping) else spec
+        return any(references_deleted_object(plane, each) for each in inside)
+    named = (obj for obj in plane.config.objects if obj.metadata.name == spec)
+    return any(plane.object(obj.kind, key_of(obj)) is None for obj in named)
+
 
 MAX_CONSECUTIVE_WRITES = 8
 """Number of consecutive writes to one object, with no other change, that counts as a hot loop."""
@@ -382,3 +406,45 @@ def _group_generated_names(
             group = (obj.kind, meta.namespace, meta.generate_name, owner)
             found.setdefault(group, []).append(key_of(obj))
     return found
+
+
+CURRENT_STATE_FIELDS = re.compile(
+    "observedGeneration|replicas|(ready|available|updated)(Replicas)?"
+)
+"""Status fields that, by the API conventions, describe the current state."""
+
+RUN_ONCE_KINDS = ("Job", "Pod")
+"""Kinds that need not be recreated after deletion."""
+
+
+@eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))
+def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: CreatedObjects) -> Iterator[str]:
+    """A controller keeps the status current, and recreates deleted objects whatever the status
+    says.
+    """
+    for name, controller in registered_controllers().items():
+        runs = controller.reconciles and name in plane.processes
+        for obj in plane.objects(controller.reconciles) if runs else ():
+            if not isinstance(obj, CustomResource) or not obj.status or is_deleting(obj):
+                continue
+            key, store = key_of(obj), plane.store.put(store_key_of(obj), obj.with_status({}))
+            trial = run_trial_restart(controller, evolve(plane, store=store))
+            last = {(each.kind, each.key): each for each in made.values() if each.parent == key}
+            for at, each in last.items():
+                is_missing = (
+                    each.is_lost and each.kind not in RUN_ONCE_KINDS and not plane.object(*at)
+                )
+                if is_missing and trial.plane.object(*at):
+                    yield (
+                        f"{each.kind} {each.key} was deleted, and {name} does not make it again, "
+                        f"for the status of {obj.kind} {key} says that all is done"
+                    )
+            fresh = trial.plane.object(obj.kind, key)
+            if fresh is None or any(each.kind != obj.kind for each in trial.changes):
+                continue
+            for field in filter(CURRENT_STATE_FIELDS.fullmatch, obj.status):
+                if fresh.status.get(field) not in (None, obj.status[field]):
+                    yield (
+                        f"status.{field} of {obj.kind} {key} is {obj.status[field]!r}, and {name} "
+                        f"would write {fresh.status[field]!r} today"
+                    )

@@ -122,7 +122,7 @@ def the_operator_comes_to_rest(
 
 @transition(
     "served",
-    source="Sieve, OSDI 2022, section 4.3 [LVL-1, CRASH-1]",
+    source="Sieve, OSDI 2022, section 4.3",
     sees=(LeftAlone,),
     ghosts=(made_by_the_operator,),
 )
