@@ -95,17 +95,27 @@ def _expected(
     budget: Budget, pods: Sequence[Guarded], scales: Mapping[Uid, int]
 ) -> tuple[int, int] | None:
     """Return (expected pods, desired healthy), or None if a required scale is missing."""
+    controllers = {pod.controller for pod in pods}
+    is_known = all(controller in scales for controller in controllers)
+    scale = sum(scales[controller] for controller in controllers) if is_known else None
+    return expected_and_desired(budget, len(pods), scale)
+
+
+def expected_and_desired(budget: Budget, pods: int, scale: int | None) -> tuple[int, int] | None:
+    """Return (expected pods, desired healthy) for a budget that selects this many ``pods``.
+
+    ``scale`` is the sum of their controllers' replicas, or None if one is missing. Return None if
+    the budget needs that sum.
+    """
     limit = budget.min_available if budget.max_unavailable is None else budget.max_unavailable
     if limit is None:
         return 0, 0
     if isinstance(budget.min_available, int):
-        return len(pods), budget.min_available
-    controllers = sorted({pod.controller for pod in pods})
-    if any(controller not in scales for controller in controllers):
+        return pods, budget.min_available
+    if scale is None:
         return None
-    expected = sum(scales[controller] for controller in controllers)
-    count = resolve_int_or_percent(limit, expected, round_up=True)
-    return expected, count if budget.max_unavailable is None else max(0, expected - count)
+    count = resolve_int_or_percent(limit, scale, round_up=True)
+    return scale, count if budget.max_unavailable is None else max(0, scale - count)
 
 
 def disrupted_still_expected(
