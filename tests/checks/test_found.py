@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.paths import TESTS
+from tests.paths import ROOT, TESTS
 from wavetank.checks.causes import Weight
 from wavetank.checks.checks import check, static_causes
 from wavetank.checks.placement import place
@@ -171,7 +171,7 @@ def test_nothing_at_all_is_bad_input(command: str, name: str) -> None:
 
 def test_pods_that_only_a_statefulset_and_a_daemonset_ask_for_are_looked_at(capsys) -> None:
     path = str(FOUND / "58_only_statefulset_and_daemonset.yaml")
-    nodes = str(FOUND.parents[2] / "examples" / "port" / "ships.yaml")
+    nodes = str(ROOT / "examples" / "port" / "ships.yaml")
     assert main(["feasible", path, nodes]) == 1
     told = capsys.readouterr().out
     assert "pods of DaemonSet ds" in told

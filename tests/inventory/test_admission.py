@@ -113,6 +113,19 @@ def test_a_missing_class_is_an_assumption(run):
     assert code == 0 and "a PriorityClass that is not in the input" in output
 
 
+def test_a_helm_test_pod_uses_no_quota(run):
+    hook = {"annotations": {"helm.sh/hook": "test"}}
+    pod = thing("Pod", "test", metadata=hook, spec={"containers": [container()]})
+    items = pod, deployment(2), quota({"pods": "2"})
+    assert run("whatif scale {} web=2", *items)[0] == run("feasible {}", *items)[0] == 0
+
+
+def test_a_dump_without_its_limit_range_has_the_defaults_in_its_pods(run):
+    items = deployment(2), *running("n1 n2", container(limits="1")), quota({"limits.cpu": "3"})
+    assert run("feasible {} --rollout", *items)[0] == run("whatif scale {} web=3", *items)[0] == 0
+    assert run("whatif scale {} web=4", *items)[0] == 1
+
+
 def test_a_live_workload_keeps_the_pods_that_the_dump_omits():
     web = deployment(4, container(limits="1")) | {"status": {"replicas": 4}}
     web["metadata"]["uid"] = "web"

@@ -28,6 +28,7 @@ from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.preemption import possible_victims
 from wavetank.invariants.feasibility.transforms import cordon_nodes
 from wavetank.inventory.demand import Wanted
+from wavetank.inventory.installation import without_idle_hooks
 from wavetank.inventory.kinds import RUN, unseen_workloads
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import read_dump
@@ -80,7 +81,9 @@ class Placement:
 
 def read_wanted(paths: Sequence[str]) -> Wanted:
     """What the manifests want, on their own nodes. Raises ``BadInput``."""
-    manifests = read_dump(paths)
+    manifests, hooks = without_idle_hooks(read_dump(paths))
+    if hooks:
+        manifests = evolve(manifests, passed_over=(*manifests.passed_over, *hooks))
     nodes = manifests.of_kind("Node")
     if not nodes:
         raise BadInput(

@@ -96,7 +96,7 @@ def _check_pods(
     valid = []
     for workload, pod in demand:
         missing = [name for each in ledger.find_rejections([pod]) for name in each.unspecified]
-        if not missing:
+        if not missing or (workload.kind == Pod.kind and not is_unapplied(workload.template_of)):
             valid.append((workload, pod))
             continue
         yield Cause(

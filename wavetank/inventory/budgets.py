@@ -19,7 +19,6 @@ from wavetank.model.api.pod import READY, Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from wavetank.model.apiserver.eviction import may_go_unready
 from wavetank.model.controllers import budget as arithmetic
-from wavetank.model.sorts import Uid
 
 WITHOUT_SCALE = ("DaemonSet", "Node", "Job")
 
@@ -44,17 +43,14 @@ def needs(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> PodDisruptionB
         expected = budget.status.expected_pods or expected
         said = budget.status.rest.get("conditions") or ()
         has_scale &= all(each.get("reason") != "SyncFailed" for each in said)
-    counted = arithmetic.budget_status(
+    counts = arithmetic.expected_and_desired(
         arithmetic.Budget(budget.spec.min_available, budget.spec.max_unavailable),
-        [arithmetic.Guarded("")] * sum(each.pods for each in owned),
-        {Uid(""): expected} if has_scale else {},
-        {},
+        sum(each.pods for each in owned),
+        expected if has_scale else None,
     )
-    if counted is None:
+    if counts is None:
         return None
-    return PodDisruptionBudgetStatus(
-        expected_pods=counted.expected_pods, desired_healthy=counted.desired_healthy
-    )
+    return PodDisruptionBudgetStatus(expected_pods=counts[0], desired_healthy=counts[1])
 
 
 def blocks_drains(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> bool:

@@ -135,18 +135,16 @@ class PodCreator:
         if is_deployment and (rejections := self.create_replica_set(owner, bool(existing or done))):
             return Creation(count, rejections if count else ())
         self.quotas.charge((pod,), done)
-        if not (ordinals and self._restricts_claims_of(owner)):
-            rejections = self._create([pod], rejection, count - done)
-            return Creation(count, _shifted(rejections, done))
-        for ordinal in ordinals[:done]:
-            self._create_claims(self._missing_claims(owner, ordinal))
-        missing = (self._missing_claims(owner, ordinal) for ordinal in ordinals[done:count])
-        for _, alike in groupby(missing, key=lambda claims: [claim.spec for claim in claims]):
-            members = list(alike)
-            if rejections := self._create_members(members, pod, rejection):
-                return Creation(count, _shifted(rejections, done))
-            done += len(members)
-        return Creation(count)
+        if ordinals and self._restricts_claims_of(owner):
+            for ordinal in ordinals[:done]:
+                self._create_claims(self._missing_claims(owner, ordinal))
+            missing = (self._missing_claims(owner, ordinal) for ordinal in ordinals[done:count])
+            for _, alike in groupby(missing, key=lambda claims: [claim.spec for claim in claims]):
+                members = list(alike)
+                if rejections := self._create_members(members, pod, rejection):
+                    return Creation(count, _shifted(rejections, done))
+                done += len(members)
+        return Creation(count, _shifted(self._create([pod], rejection, count - done), done))
 
     def _create(self, objects: Sequence[Any], rejection: str, count: int) -> tuple[Rejection, ...]:
         """Charge as many copies of the objects as are admitted, and return what stops the rest."""

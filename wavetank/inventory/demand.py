@@ -128,10 +128,18 @@ class Wanted:
         )
 
     def new_pod(self, workload: Workload) -> tuple[Pod, str]:
-        """Return an admitted pod of the workload's template, and why it is rejected ("" if not)."""
+        """Return an admitted pod of the workload's template, and why it is rejected ("" if not).
+
+        If only its existing pods have the resources that a quota requires, something outside the
+        input supplies them, such as a LimitRange or a webhook. The result is then a copy of one.
+        """
         meta = ObjectMeta(workload.name, workload.namespace)
         review = self.admission.review(Pod(meta, workload.template_of.spec.template.spec))
-        return Pod(meta, review.spec), review.rejection
+        pod = Pod(meta, review.spec)
+        existing = () if review.rejection else self.pods_of(workload)[-1:]
+        if existing and self.creator.quotas.requires_more_of(pod):
+            return self.replacement_of(existing[0])
+        return pod, review.rejection
 
     def replacement_of(self, pod: Pod) -> tuple[Pod, str]:
         """Return an admitted copy of the pod, and why it is rejected ("" if not)."""

@@ -37,9 +37,8 @@ def as_installed(manifests: Manifests) -> Manifests:
     objects: list[Any] = []
     places, passed_over = [], list(manifests.passed_over)
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
-        hook = obj.metadata.annotations.get(HOOK)
-        if hook and "install" not in hook and "upgrade" not in hook:
-            passed_over.append(f"{about(obj)}: Helm makes it only for {hook}")
+        if remark := _describe_idle_hook(obj):
+            passed_over.append(remark)
         elif not _is_over(obj):
             owner = controller_of(obj)
             is_made = isinstance(obj, Pod) or (
@@ -53,6 +52,29 @@ def as_installed(manifests: Manifests) -> Manifests:
     return evolve(
         manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
     )
+
+
+def without_idle_hooks(manifests: Manifests) -> tuple[Manifests, tuple[str, ...]]:
+    """Drop the unapplied Helm hooks that no installation or upgrade creates, and describe them."""
+    remarks = {
+        id(obj): remark
+        for obj in manifests.objects
+        if not obj.metadata.uid and (remark := _describe_idle_hook(obj))
+    }
+    if not remarks:
+        return manifests, ()
+    pairs = zip(manifests.objects, manifests.places, strict=False)
+    objects = tuple(obj for obj in manifests.objects if id(obj) not in remarks)
+    places = tuple(place for obj, place in pairs if id(obj) not in remarks)
+    return evolve(manifests, objects=objects, places=places), tuple(remarks.values())
+
+
+def _describe_idle_hook(obj: Any) -> str:
+    """Return a remark if the object is a Helm hook for tests, rollback or deletion, else ""."""
+    hook = obj.metadata.annotations.get(HOOK)
+    if hook and "install" not in hook and "upgrade" not in hook:
+        return f"{about(obj)}: Helm makes it only for {hook}"
+    return ""
 
 
 def _for_this_cluster(obj: Any, there: set[str], number: int) -> Any:

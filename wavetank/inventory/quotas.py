@@ -175,6 +175,10 @@ class QuotaLedger:
         stored = evolve(quota, status=evolve(quota.status, rest=FrozenMap(status)))
         return self._admission.create(obj, (config.QUOTA,), (stored,))[1]
 
+    def requires_more_of(self, pod: Pod) -> bool:
+        """Return whether a quota requires a request or limit that the pod does not specify."""
+        return any(rejection.unspecified for rejection in self.find_rejections((pod,)))
+
     def find_replacement_rejection(self, pod: Pod, change: QuotaUsage) -> Rejection | None:
         """Return the rejection of a replacement pod, or None if every quota admits it.
 

@@ -17,6 +17,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.assumptions import GONE_IN_TIME, STAYS_UNREADY, gaps
 from wavetank.inventory.creation import is_unapplied
+from wavetank.inventory.installation import without_idle_hooks
 from wavetank.inventory.new_pods import admitted, missing_daemon_pods, more_pods, node_of_daemon
 from wavetank.inventory.nodes import PODS, nodes_of, nodes_remark
 from wavetank.inventory.pod_index import STAY, Facts, Owner
@@ -47,10 +48,13 @@ NOT_READY = Taint("node.kubernetes.io/not-ready")
 
 def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Cluster:
     """The cluster before anything is done to it. Raises ``BadInput`` for nodes of unknown size."""
+    manifests, hooks = without_idle_hooks(manifests)
     objects: dict[str, list[Any]] = defaultdict(list)
     for obj in manifests.objects:
         objects[obj.kind].append(obj)
     facts = Facts(config, profiles(config, Same(custom_plugins())), objects, Admission(manifests))
+    if hooks:
+        facts.assume("Helm hooks that are not part of an installation do not exist", *hooks)
     if manifests.skipped:
         facts.assume("objects of kinds that are not known do nothing", *sorted(manifests.skipped))
     if manifests.passed_over:

@@ -248,10 +248,7 @@ class Seeding:
         spec, quotas = pod.spec, self.facts.creator.quotas
         if not (spec.init_containers or spec.overhead or spec.resources):
             return False
-        if pod.metadata.namespace in self._rejecting:
-            return True
-        rejection = quotas.find_replacement_rejection(pod, quotas.total_of((pod,), -1))
-        return rejection is not None
+        return pod.metadata.namespace in self._rejecting or quotas.requires_more_of(pod)
 
     def _with_runtime_class(self, spec: PodSpec) -> PodSpec:
         """Name a generated RuntimeClass with the pod's overhead, as admission requires."""
