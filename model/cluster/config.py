@@ -152,6 +152,8 @@ class KubeConfig:
     - ``static_pods``: pods defined by files on the nodes, each with its ``node_name``.
     - ``running``: replaces ``objects`` with those of a running cluster that is imported as it is,
       with statuses and with UIDs numbered from ``uid-0001`` (``cluster/taken_over.py``); or None.
+    - ``user_operations``: the kinds of user operation that may happen, by action name (``scale``,
+      ``roll_out``, ``drain``); None for all.
     """
 
     nodes: tuple[Node, ...] = (
@@ -187,3 +189,4 @@ class KubeConfig:
     static_pods: tuple[Pod, ...] = ()
     running: tuple[KubeObject, ...] | None = None
     taints: tuple[Taint, ...] = (MAINTENANCE,)
+    user_operations: tuple[str, ...] | None = None

@@ -27,6 +27,7 @@ from wavetank.model.cluster.users import (
     ask_for,
     called,
     configured,
+    is_permitted,
     scalable,
     wish_rule,
 )
@@ -267,7 +268,7 @@ def _may(plane: ControlPlane) -> bool:
 
 def _may_switch_off(plane: ControlPlane) -> bool:
     """Return whether nodes may be removed, which requires the pod garbage collector."""
-    return plane.config.rare_wishes and "pod-garbage-collector" in plane.names
+    return _may(plane) and "pod-garbage-collector" in plane.names and is_permitted(plane, SwitchOff)
 
 
 def rare_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:

@@ -332,8 +332,17 @@ def wish_rule(
         assert wish is not None
         return ask_for(cast, plane, wish)
 
+    def may(plane: ControlPlane) -> bool:
+        return is_permitted(plane, action) and (allowed is None or allowed(plane))
+
     candidates = candidates or _while_wishes_last
-    return Rule(action, step, domains, why_not, weight, candidates=candidates, allowed=allowed)
+    return Rule(action, step, domains, why_not, weight, candidates=candidates, allowed=may)
+
+
+def is_permitted(plane: ControlPlane, action: type[Action]) -> bool:
+    """Return whether the configuration permits this kind of user operation."""
+    permitted = plane.config.user_operations
+    return permitted is None or action.kind() in permitted
 
 
 def _spares(plane: ControlPlane) -> Domains:
@@ -402,5 +411,6 @@ def user_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
             _why_not_add,
             weight=2,
             candidates=_while_wishes_last,
+            allowed=lambda plane: is_permitted(plane, AddNode),
         ),
     )

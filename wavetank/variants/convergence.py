@@ -1,0 +1,77 @@
+"""Decides when a cluster has converged, for runs that start with all pods ready."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+from typing import Any
+
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.raft.node import Role
+from wavetank.model.world import Layer
+from wavetank.model.worlds.fair_round import fair_round
+from wavetank.support.errors import BadInput
+
+MAX_ROUNDS = 100
+"""Fair rounds, of ten simulated seconds each, that a cluster gets to converge."""
+
+
+def pending_work(state: Any) -> list[str]:
+    """Return what keeps a state from being converged; empty if it is.
+
+    A cluster is converged when its workloads are rolled out and available, and a Raft group when it
+    has a leader.
+    """
+    plane = getattr(state, "plane", state)
+    if isinstance(plane, ControlPlane):
+        return [*_unavailable_workloads(plane), *_unsettled_pods(plane)]
+    members = getattr(state, "group", state).members.values()
+    has_leader = any(each.node is not None and each.node.role is Role.LEADER for each in members)
+    return [] if has_leader else ["no leader is elected"]
+
+
+def _unavailable_workloads(plane: ControlPlane) -> Iterator[str]:
+    for kind in ("Deployment", "StatefulSet", "ReplicaSet", "DaemonSet"):
+        for workload in plane.objects(kind):
+            status, name = workload.status, f"{kind} {key_of(workload)}"
+            if kind == "DaemonSet":
+                wanted, available = status.desired_number_scheduled, status.number_available
+            else:
+                wanted, available = workload.spec.replicas, status.available_replicas
+            if available != wanted:
+                yield f"{name} has {available} of {wanted} pods available"
+            elif status.observed_generation < workload.metadata.generation:
+                yield f"{name} has not been reconciled"
+
+
+def _unsettled_pods(plane: ControlPlane) -> Iterator[str]:
+    for pod in plane.objects("Pod"):
+        runs_forever = pod.spec.restart_policy == "Always"
+        if is_deleting(pod):
+            yield f"Pod {key_of(pod)} is terminating"
+        elif runs_forever and not pod.status.ready and pod.status.phase != "Failed":
+            yield f"Pod {key_of(pod)} is {'not ready' if pod.spec.node_name else 'not scheduled'}"
+
+
+def rounds_to_converge(layer: Layer[Any], config: Any) -> int:
+    """Return the number of fair rounds after which the initial state has converged.
+
+    It must be converged in two rounds in a row, so that endpoints and budgets have caught up.
+    Raises ``BadInput`` if it never is.
+    """
+    state, was_converged = layer.start(config), False
+    shapes: set[Hashable] = set()
+    for rounds in range(1, MAX_ROUNDS + 1):
+        state = fair_round(layer, state)
+        pending = pending_work(state)
+        if was_converged and not pending:
+            return rounds
+        was_converged = not pending
+        if pending and (shape := layer.shape(state)) in shapes:
+            break
+        if pending:
+            shapes.add(shape)
+    raise BadInput(
+        f"cannot start converged: {'; '.join(pending[:3]) or 'the cluster keeps changing'}; "
+        "`wavetank check` on the manifests shows why"
+    )
