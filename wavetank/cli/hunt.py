@@ -27,15 +27,14 @@ from wavetank.hunts.hunt import HuntProgress, HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.report.terminal import (
-    format_counterexample,
+from wavetank.report.hunt_summary import (
     format_hunt_summary,
     format_incomplete_shrinks,
     format_unchanged_fields,
     format_unreached_targets,
     format_unused_actions,
-    replay_command,
 )
+from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.support.errors import BadInput
 from wavetank.traces.saving import ProvisionalTraces, SaveResult, save_traces, why_not_writable
 from wavetank.worlds import DEFAULT_WORLD

@@ -19,7 +19,8 @@ from wavetank.hunts.budget import Budget
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.plurals import format_count
-from wavetank.report.terminal import format_counterexample, format_hunt_summary
+from wavetank.report.hunt_summary import format_hunt_summary
+from wavetank.report.terminal import format_counterexample
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.traces.saving import save_traces
 from wavetank.worlds import world_named, world_names

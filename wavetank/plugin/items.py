@@ -19,7 +19,8 @@ from wavetank.extensions import load_extensions
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.plurals import format_count
-from wavetank.report.terminal import format_counterexample, format_hunt_summary, replay_command
+from wavetank.report.hunt_summary import format_hunt_summary
+from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.support.errors import BadInput
 from wavetank.support.interrupts import sigterm_as_interrupt
 from wavetank.traces.replay import ReplayResult, defect_of, replay, replay_clean
