@@ -1,17 +1,220 @@
 """wavetank: a simulator and model checker for Kubernetes.
 
+Import everything from here, except the Hypothesis state machines (``wavetank.stateful``) and
+strategies (``wavetank.strategies``). Other modules are internal and may move::
+
+    from wavetank import ControlPlane, Pod, always
+
+The imports under ``TYPE_CHECKING`` are the only list of public names. Type checkers and editors
+follow them. At run time they are read as text, and a name is imported when it is first used.
+
 When installed, ``wavetank.model`` and ``wavetank.invariants`` are inside this package. In a clone
 they are the folders beside it, so the package also searches its parent folder.
 """
 
+import re
 import sys
+from functools import cache
+from importlib import import_module
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from wavetank.compat.imports import install as _install_aliases
+from wavetank.compat import imports as _compat
 from wavetank.version import __version__ as __version__
+
+# isort: off
+if TYPE_CHECKING:
+    # Invariants
+    from wavetank.invariants.invariant import always as always
+    from wavetank.invariants.invariant import transition as transition
+    from wavetank.invariants.invariant import eventually as eventually
+    from wavetank.invariants.invariant import sometimes as sometimes
+    from wavetank.invariants.invariant import history as history
+    from wavetank.invariants.ghosts import ghost as ghost
+    from wavetank.invariants.invariant import Invariant as Invariant
+
+    # States
+    from wavetank.model.cluster.cluster import ControlPlane as ControlPlane
+    from wavetank.model.worlds.full_world import FullWorld as FullWorld
+    from wavetank.model.raft.group.group import RaftGroup as RaftGroup
+    from wavetank.model.etcd.cluster import EtcdWorld as EtcdWorld
+    from wavetank.model.raft.node import Role as Role
+    from wavetank.model.raft.group.observed import BecameLeader as BecameLeader
+
+    # Configuration
+    from wavetank.model.cluster.config import KubeConfig as KubeConfig
+    from wavetank.model.raft.group.group import RaftConfig as RaftConfig
+    from wavetank.model.etcd.cluster import EtcdConfig as EtcdConfig
+    from wavetank.model.worlds.full_world import FullConfig as FullConfig
+    from wavetank.model.scheduler.config import SchedulerConfig as SchedulerConfig
+    from wavetank.model.scheduler.config import ProfileConfig as ProfileConfig
+
+    # Kubernetes objects
+    from wavetank.model.api.pod import Pod as Pod
+    from wavetank.model.api.node import Node as Node
+    from wavetank.model.api.namespace import Namespace as Namespace
+    from wavetank.model.api.workloads import Deployment as Deployment
+    from wavetank.model.api.workloads import ReplicaSet as ReplicaSet
+    from wavetank.model.api.stateful_set import StatefulSet as StatefulSet
+    from wavetank.model.api.daemon_set import DaemonSet as DaemonSet
+    from wavetank.model.api.batch import Job as Job
+    from wavetank.model.api.batch import CronJob as CronJob
+    from wavetank.model.api.service import Service as Service
+    from wavetank.model.api.service import EndpointSlice as EndpointSlice
+    from wavetank.model.api.ingress import Ingress as Ingress
+    from wavetank.model.api.config import ConfigMap as ConfigMap
+    from wavetank.model.api.config import Secret as Secret
+    from wavetank.model.api.account import ServiceAccount as ServiceAccount
+    from wavetank.model.api.storage import PersistentVolumeClaim as PersistentVolumeClaim
+    from wavetank.model.api.policy import PodDisruptionBudget as PodDisruptionBudget
+    from wavetank.model.api.coordination import Lease as Lease
+    from wavetank.model.api.custom import CustomKind as CustomKind
+    from wavetank.model.api.custom import CustomResource as CustomResource
+
+    # Parts of Kubernetes objects
+    from wavetank.model.api.meta import ObjectMeta as ObjectMeta
+    from wavetank.model.api.meta import OwnerReference as OwnerReference
+    from wavetank.model.api.meta import Condition as Condition
+    from wavetank.model.api.selectors import LabelSelector as LabelSelector
+    from wavetank.model.api.pod import Container as Container
+    from wavetank.model.api.pod import ResourceRequirements as ResourceRequirements
+    from wavetank.model.api.pod import PodSpec as PodSpec
+    from wavetank.model.api.pod import PodStatus as PodStatus
+    from wavetank.model.api.pod import PodTemplate as PodTemplate
+    from wavetank.model.api.node import NodeStatus as NodeStatus
+    from wavetank.model.api.node import IS_READY as IS_READY
+    from wavetank.model.api.workloads import DeploymentSpec as DeploymentSpec
+    from wavetank.model.api.workloads import ReplicaSetSpec as ReplicaSetSpec
+    from wavetank.model.api.stateful_set import StatefulSetSpec as StatefulSetSpec
+    from wavetank.model.api.daemon_set import DaemonSetSpec as DaemonSetSpec
+    from wavetank.model.api.batch import JobSpec as JobSpec
+    from wavetank.model.api.service import ServiceSpec as ServiceSpec
+    from wavetank.model.api.service import ServicePort as ServicePort
+
+    # Functions on objects and values
+    from wavetank.model.api.meta import key_of as key_of
+    from wavetank.model.api.meta import is_deleting as is_deleting
+    from wavetank.model.api.meta import controller_of as controller_of
+    from wavetank.model.api.kinds import owner_of as owner_of
+    from wavetank.model.api.selectors import matches as matches
+    from wavetank.model.api.pod import pod_template as pod_template
+    from wavetank.model.api.objects import decode_object as decode_object
+    from wavetank.model.api.objects import encode_object as encode_object
+    from wavetank.model.frozen_map import FrozenMap as FrozenMap
+    from attrs import evolve as evolve
+    from attrs import frozen as frozen
+    from attrs import field as field
+
+    # Controllers
+    from wavetank.model.client.controller import controller as controller
+    from wavetank.own import add_controller as add_controller
+    from wavetank.model.client.controller import Controller as Controller
+    from wavetank.model.client.view import View as View
+    from wavetank.model.client.controller import WatchEvent as WatchEvent
+    from wavetank.model.client.asks import Reconciled as Reconciled
+    from wavetank.model.client.asks import Reconciling as Reconciling
+    from wavetank.model.client.asks import try_again as try_again
+    from wavetank.model.client.asks import Look as Look
+    from wavetank.model.client.asks import Remember as Remember
+    from wavetank.model.client.asks import Recall as Recall
+    from wavetank.model.apiserver.requests import Request as Request
+    from wavetank.model.apiserver.requests import Response as Response
+    from wavetank.model.apiserver.requests import Get as Get
+    from wavetank.model.apiserver.requests import Create as Create
+    from wavetank.model.apiserver.requests import Update as Update
+    from wavetank.model.apiserver.requests import UpdateStatus as UpdateStatus
+    from wavetank.model.apiserver.requests import Delete as Delete
+    from wavetank.model.apiserver.requests import Evict as Evict
+    from wavetank.model.apiserver.requests import Bind as Bind
+
+    # Scheduler plugins
+    from wavetank.own import add_plugin as add_plugin
+    from wavetank.model.scheduler.plugin import Plugin as Plugin
+    from wavetank.model.scheduler.snapshot import NodeInfo as NodeInfo
+    from wavetank.model.scheduler.snapshot import Snapshot as Snapshot
+    from wavetank.model.scheduler.refusal import Refusal as Refusal
+    from wavetank.model.scheduler.plugin import Wait as Wait
+
+    # Faults, defects and models
+    from wavetank.own import add_rule as add_rule
+    from wavetank.model.faults import fault_rule as fault_rule
+    from wavetank.model.faults import Faults as Faults
+    from wavetank.model.world import Action as Action
+    from wavetank.model.world import Rule as Rule
+    from wavetank.model.world import Row as Row
+    from wavetank.model.world import Schedule as Schedule
+    from wavetank.model.world import Steps as Steps
+    from wavetank.model.world import Transition as Transition
+    from wavetank.model.world import Observation as Observation
+    from wavetank.model.raft.group.group import founding_disk as founding_disk
+    from wavetank.own import add_defect as add_defect
+    from wavetank.defects.defect import Defect as Defect
+    from wavetank.defects.defect import Replacement as Replacement
+    from wavetank.own import add_world as add_world
+    from wavetank.model.world import Layer as Layer
+    from wavetank.model.world import Component as Component
+    from wavetank.model.renaming import Symmetry as Symmetry
+
+    # Display of custom models
+    from wavetank.views.scene import Scene as Scene
+    from wavetank.views.scene import Lane as Lane
+    from wavetank.views.scene import Card as Card
+    from wavetank.views.scene import Fact as Fact
+    from wavetank.views.scene import Arrow as Arrow
+    from wavetank.views.scene import Fate as Fate
+    from wavetank.views.scene import Standing as Standing
+
+    # Simulations
+    from wavetank.hunts.hunt import hunt as hunt
+    from wavetank.hunts.hunt import Budget as Budget
+    from wavetank.variants.restrictions import Restrictions as Restrictions
+    from wavetank.worlds import layer_named as layer_named
+    from wavetank.extensions import invariants_for as invariants_for
+    from wavetank.drivers.machine import machine_for as machine_for
+    from wavetank.traces.trace_file import read_trace as read_trace
+    from wavetank.traces.replay import replay as replay
+    from wavetank.serve.cluster import serving as serving
+    from wavetank.support.errors import BadInput as BadInput
+# isort: on
+
+
+@cache
+def _sections() -> dict[str, dict[str, str]]:
+    """Return the imports above as {heading: {name: module}}."""
+    source = Path(__file__).read_text(encoding="utf-8")
+    block = source.partition("\nif TYPE_CHECKING:")[2].partition("\n# isort: on")[0]
+    sections = {}
+    for section in block.split("\n    # ")[1:]:
+        heading, _, lines = section.partition("\n")
+        imports = re.findall(r"from (\S+) import [(\s]*(\w+) as", lines)
+        sections[heading] = {name: module for module, name in imports}
+    return sections
+
+
+@cache
+def _public_names() -> dict[str, str]:
+    """Return the module that defines each public name."""
+    return {name: module for names in _sections().values() for name, module in names.items()}
+
+
+if not TYPE_CHECKING:  # a type checker would accept any name if it saw __getattr__
+
+    def __getattr__(name):
+        if name == "__all__":
+            return sorted(_public_names())
+        module = _public_names().get(name)
+        if module is None:
+            return _compat.deprecated_attribute(__name__, name)
+        value = globals()[name] = getattr(import_module(module), name)
+        _compat.add_former_module_names(f"{__name__}.{name}", value)
+        return value
+
+    def __dir__():
+        return [*_public_names(), *(name for name in globals() if name.startswith("__"))]
+
 
 _HERE = Path(__file__).parent
 if not (_HERE / "model").is_dir():
     __path__.append(str(_HERE.parent))
 
-_install_aliases(sys.modules[__name__])
+_compat.install(sys.modules[__name__])

@@ -125,9 +125,10 @@ class ControlPlane:
         """Return the time on the process's own clock, in seconds."""
         return self.clock + process.skew
 
-    def objects(self, kind: str) -> tuple[Any, ...]:
-        """Return all stored objects of a kind, ordered by key."""
-        return tuple(kv.value for kv in self.store.range(store_prefix(kind)))
+    def objects(self, kind: Any) -> tuple[Any, ...]:
+        """Return all stored objects of a kind (a class or a name), ordered by key."""
+        name = kind if isinstance(kind, str) else kind.kind
+        return tuple(kv.value for kv in self.store.range(store_prefix(name)))
 
     def object(self, kind: str, key: str) -> Any:
         """Return the stored object, or None if it does not exist."""

@@ -6,6 +6,8 @@ The control plane and etcd code is that of the ``kube`` and ``etcd`` models, and
 
 from __future__ import annotations
 
+from typing import Any
+
 from attrs import frozen
 
 from wavetank.model.cluster.cast import Cast
@@ -67,6 +69,10 @@ class FullWorld:
     def etcd(self) -> EtcdWorld:
         """The state of the underlying etcd."""
         return etcd_of(self.plane)
+
+    def objects(self, kind: Any) -> tuple[Any, ...]:
+        """Return all stored objects of a kind (a class or a name), ordered by key."""
+        return self.plane.objects(kind)
 
 
 def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:

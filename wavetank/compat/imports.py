@@ -23,6 +23,9 @@ from typing import Any
 FORMER_TOP_LEVEL = ("model", "invariants")
 """Packages that release 07ac9cd9 installed beside ``wavetank``."""
 
+_FORMER_MODULES = ("wavetank.hunt", "wavetank.replay")
+"""Modules of release 07ac9cd9 whose names now belong to public functions."""
+
 _PACKAGE = Path(__file__).parents[1]
 
 
@@ -63,7 +66,7 @@ def _replacement(target: str) -> str | None:
     return replacements.get(name, replacements.get(""))
 
 
-def _deprecated_attribute(module: str, name: str) -> Any:
+def deprecated_attribute(module: str, name: str) -> Any:
     """Resolve a name that ``module`` no longer has. Serves as the module's ``__getattr__``."""
     if not name.startswith("_"):
         for old in (f"{module}:{name}", f"{module}.{name}"):
@@ -76,6 +79,23 @@ def _deprecated_attribute(module: str, name: str) -> Any:
     raise AttributeError(f"module {module!r} has no attribute {name!r}")
 
 
+def add_former_module_names(name: str, function: Any) -> None:
+    """Give a public function the contents of the former module of the same name, if there was one.
+
+    ``wavetank.hunt`` was a module and is now a function, so ``wavetank.hunt.Budget`` has to be an
+    attribute of the function.
+    """
+    if name not in _FORMER_MODULES:
+        return
+    module = import_module(aliases()[name])
+    names = {key: value for key, value in vars(module).items() if not key.startswith("_")}
+    for old, new in aliases().items():
+        if old.startswith((f"{name}:", f"{module.__name__}:")):
+            place, _, attribute = new.partition(":")
+            names[old.partition(":")[2]] = getattr(import_module(place), attribute)
+    vars(function).update(names)
+
+
 class _Package(ModuleType):
     """A package of wavetank that gives each of its submodules the deprecated names.
 
@@ -85,12 +105,14 @@ class _Package(ModuleType):
     def __setattr__(self, name: str, value: Any) -> None:
         if isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}":
             _add_deprecated_names(value)
+        elif isinstance(value, ModuleType) and f"{self.__name__}.{name}" in _FORMER_MODULES:
+            return  # the former module wavetank.hunt must not replace the function wavetank.hunt
         super().__setattr__(name, value)
 
 
 def _add_deprecated_names(module: ModuleType) -> None:
     namespace = vars(module)
-    namespace.setdefault("__getattr__", partial(_deprecated_attribute, module.__name__))
+    namespace.setdefault("__getattr__", partial(deprecated_attribute, module.__name__))
     if "__path__" in namespace and type(module) is ModuleType:
         module.__class__ = _Package
         for name, value in list(namespace.items()):  # submodules that its __init__ has imported
