@@ -129,7 +129,10 @@ class Admission:
         return Review(with_admitted_fields(pod.spec, admitted), rejection)
 
     def _review(self, pod: Pod, is_copy: bool) -> Review:
-        sent = as_stored(Pod(ObjectMeta("pod", pod.metadata.namespace), pod.spec))
+        sent = Pod(ObjectMeta("pod", pod.metadata.namespace), pod.spec)
+        containers = (*sent.spec.containers, *sent.spec.init_containers)
+        if sent.spec.resources or any(c.limits.keys() - c.requests.keys() for c in containers):
+            sent = as_stored(sent)  # requests default to limits
         by_class = () if is_copy else tuple(self._class_plugins(sent.spec))
         if not by_class and pod.metadata.namespace not in self.restricted:
             return Review(sent.spec)

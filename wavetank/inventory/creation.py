@@ -21,7 +21,7 @@ from wavetank.inventory.admission import Admission, Review, with_admitted_fields
 from wavetank.inventory.quotas import QuotaLedger, Rejection
 from wavetank.inventory.workloads import Workload
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
-from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.controllers.stateful_set.claims import claims_of
 from wavetank.model.controllers.stateful_set.members import ordinal_of
@@ -69,17 +69,14 @@ class PodCreator:
         """Return whether a LimitRange, a quota or its own deletion restricts the namespace."""
         return namespace in self.admission.restricted or namespace in self.quotas.by_namespace
 
-    def add_existing(self, pods: Sequence[Pod]) -> None:
-        """Charge the pods that exist already, and the claims and ReplicaSets of the input."""
+    def add_existing_objects(self, pods: Iterable[Pod]) -> None:
+        """Charge the ReplicaSets and claims of the input, and the claims of these existing pods."""
         manifests = self.admission.manifests
-        self.quotas.charge(pods)
         if self.quotas.counts_any_of("ReplicaSet"):
             self.quotas.charge(manifests.of_kind("ReplicaSet"))
             for replica_set in manifests.of_kind("ReplicaSet"):
                 if (above := controller_of(replica_set)) is not None:
                     self._with_replica_set.add(f"{replica_set.metadata.namespace}/{above.name}")
-        if not self.admission.has_policy:
-            return
         claims = {key_of(each): each for each in manifests.of_kind("PersistentVolumeClaim")}
         if self.quotas.counts_any_of("PersistentVolumeClaim"):
             sets = {key_of(each): each for each in manifests.of_kind("StatefulSet")}
@@ -207,8 +204,8 @@ class PodCreator:
         key = self.admission.shape_of(pod), id(owner)
         if key not in self._copies:
             spec = pod.spec
-            if owner is not None:
-                template = owner.spec.template.spec
+            template = spec if owner is None else owner.spec.template.spec
+            if _resources_of(template) != _resources_of(spec):
                 admitted = self.admission.review(Pod(pod.metadata, template), is_copy=True).spec
                 spec = _without_defaults(spec, template, admitted)
             self._copies[key] = self.admission.review(Pod(pod.metadata, spec), is_copy=True)
@@ -229,6 +226,10 @@ class PodCreator:
                 and self.quotas.find_replacement_rejection(pod, released) is None
             )
         return self._unchanged[key]
+
+
+def _resources_of(spec: PodSpec) -> list[ResourceRequirements]:
+    return [each.resources for each in (*spec.containers, *spec.init_containers)]
 
 
 def _without_defaults(spec: PodSpec, template: PodSpec, admitted: PodSpec) -> PodSpec:

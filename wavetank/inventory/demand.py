@@ -7,9 +7,8 @@ placed. Those of a DaemonSet can be on their node alone, and are there before th
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
-from functools import cached_property
-from itertools import islice
+from collections.abc import Container, Hashable, Iterator, Sequence
+from itertools import chain, islice
 from typing import Any
 
 from attrs import evolve
@@ -95,15 +94,24 @@ class Wanted:
         self.daemon_steps = [step for each in self.daemons for step in self._daemon_steps(each)]
         if self.daemon_steps:
             self._place_daemons()
+        self._alike: dict[Hashable, list[Pod]] = defaultdict(list)
         self.rejected: dict[str, Creation] = {}
         if self.admission.has_policy:
             self.rejected = {title: c for title, c in self._create_pods() if c.rejections}
 
     def _create_pods(self) -> Iterator[tuple[str, Creation]]:
         """Create every pod that does not exist yet. Yield the result by workload or pod."""
-        creator, pods = self.creator, [pod for pod in self.pods if not is_deleting(pod)]
-        creator.add_existing([self.as_admitted(pod) for pod in pods if not is_unapplied(pod)])
-        for pod in filter(is_unapplied, pods):
+        creator, unapplied = self.creator, []
+        for pod in self.pods:
+            if not pod.metadata.uid and is_unapplied(pod):
+                unapplied.append(pod)
+            elif pod.metadata.deletion_timestamp is None:
+                key = self.admission.shape_of(pod), id(self._owners.get(id(pod))), pod.status.phase
+                self._alike[*key, not pod.metadata.uid].append(pod)
+        for pods in self._alike.values():
+            creator.quotas.charge((self.as_admitted(pods[0]),), len(pods))
+        creator.add_existing_objects(chain.from_iterable(self._alike.values()))
+        for pod in unapplied:
             title = format_object_name(pod.kind, pod.metadata.namespace, pod.metadata.name)
             yield title, creator.create_pod(pod)
         counts = Counter(step.group.name for step in self.daemon_steps)
@@ -111,8 +119,10 @@ class Wanted:
             counts[workload.title] += group.count
         for workload in creator.in_creation_order((*self.workloads, *self.daemons)):
             count = counts[workload.title]
-            if count or workload.kind == "Deployment":
+            if count:
                 yield workload.title, self.create_pods(creator, workload, count)
+            elif workload.kind == "Deployment":
+                creator.create_replica_set(workload.template_of, workload.replicas > 0)
 
     def create_pods(self, creator: PodCreator, workload: Workload, count: int) -> Creation:
         """Create ``count`` more pods of the workload from its template, charging ``creator``."""
@@ -147,16 +157,20 @@ class Wanted:
         review = self.creator.review_copy(self.as_admitted(pod), workload and workload.template_of)
         return Pod(pod.metadata, review.spec), review.rejection
 
-    @cached_property
-    def replaced_differently(self) -> list[Pod]:
-        """The movable pods whose replacement admission would reject or give other resources."""
-        creator, found = self.creator, []
-        for pod in self.pods if self.admission.has_policy else ():
-            if creator.is_governed(pod.metadata.namespace):
+    def replaced_differently(self, nodes: Container[str] | None = None) -> list[Pod]:
+        """Return the movable pods whose replacement admission rejects or gives other resources.
+
+        ``nodes`` limits the result to the pods on these nodes.
+        """
+        found: list[Pod] = []
+        for pods in self._alike.values():
+            if nodes is not None:
+                pods = [pod for pod in pods if pod.spec.node_name in nodes]
+            for pod in pods[:1]:
                 workload = self.workload_of(pod)
                 owner = workload and workload.template_of
-                if not creator.is_replaced_unchanged(self.as_admitted(pod), owner):
-                    found.append(pod)
+                if not self.creator.is_replaced_unchanged(self.as_admitted(pod), owner):
+                    found += pods
         return [p for p in found if p.spec.node_name and is_active(p) and not is_tied_to_node(p)]
 
     def as_admitted(self, pod: Pod) -> Pod:
@@ -201,7 +215,11 @@ class Wanted:
                 known = self._named.get(("Deployment", space, name), workload)
             return known is workload
 
-        return list(filter(is_own, self.selected(workload.namespace, workload.selector)))
+        selected = self.selected(workload.namespace, workload.selector)
+        by_owners = {id(pod.metadata.owner_references): pod for pod in selected}
+        if all(map(is_own, by_owners.values())):  # the pods of a large dump share their references
+            return selected
+        return list(filter(is_own, selected))
 
     def workload_of(self, pod: Pod) -> Workload | None:
         """Whose it is, if that is among the manifests; None for a DaemonSet too."""

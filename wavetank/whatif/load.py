@@ -144,7 +144,8 @@ def _take_in_pods(facts: Facts, nodes: Mapping[str, Node]) -> None:
     for pod in filterfalse(is_unapplied, pods) if unapplied else pods:
         _take_in(facts, pod, nodes)
     if facts.admission.has_policy:
-        creator.add_existing([*facts.pods.values(), *filter(is_terminal, pods)])
+        creator.quotas.charge((*facts.pods.values(), *filter(is_terminal, pods)))
+        creator.add_existing_objects(facts.pods.values())
     for pod in unapplied:
         creation = creator.create_pod(pod)
         if creation.rejections:

@@ -102,7 +102,7 @@ def _find_rejected_change(wanted: Wanted, question: Question) -> ScenarioResult 
     def infeasible(when: str, *reasons: str, nodes: Sequence[str] = ()) -> ScenarioResult:
         return ScenarioResult(Infeasible(reasons, minimal=True, by="admission"), when, tuple(nodes))
 
-    if question.lose is not None and wanted.replaced_differently:
+    if question.lose is not None and wanted.replaced_differently():
         lost = question.lost(wanted)
         domain_of = {node.metadata.name: node.metadata.name for node in wanted.nodes}
         if isinstance(lost, str):
@@ -114,7 +114,7 @@ def _find_rejected_change(wanted: Wanted, question: Question) -> ScenarioResult 
                 f"after losing {format_names(loss[0], 'more nodes')}", loss[1], nodes=nodes
             )
     if question.drain:
-        pods = [pod for pod in wanted.replaced_differently if pod.spec.node_name in question.drain]
+        pods = wanted.replaced_differently(question.drain)
         if reason := find_rejected_replacement(wanted, pods):
             when = f"while draining {format_names(question.drain, 'more nodes')}"
             return infeasible(when, reason, nodes=question.drain)

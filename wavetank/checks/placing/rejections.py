@@ -53,7 +53,7 @@ def find_rejecting_loss(
     pods: dict[str, list[Pod]] = defaultdict(list)
     first_with_shape: dict[int, tuple[str, ...]] = {}
     growth: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
-    for pod in wanted.replaced_differently:
+    for pod in wanted.replaced_differently():
         if (domain := domain_of.get(pod.spec.node_name)) is not None:
             pods[domain].append(pod)
             first_with_shape.setdefault(wanted.admission.shape_of(pod), (domain,))

@@ -100,11 +100,11 @@ def _resized(
 ) -> Iterator[tuple[str, Mapping[str, int], Mapping[str, int]]]:
     """Yield (title, old requests, new requests) for displaced pods that admission treats anew."""
     seen = set()
-    for pod in wanted.replaced_differently if question.lose or question.drain else ():
+    for pod in wanted.replaced_differently(None if question.lose else question.drain):
         workload = wanted.workload_of(pod)
         title = pod.metadata.name if workload is None else workload.title
         key = title, wanted.admission.shape_of(pod)
-        if key not in seen and (question.lose or pod.spec.node_name in question.drain):
+        if key not in seen:
             seen.add(key)
             replacement, rejection = wanted.replacement_of(pod)
             if not rejection:
