@@ -93,6 +93,16 @@ def test_rejected_pods(case, run):
     assert code == 1 and f"rejects {4 - admitted} pod" in output and reason in output
 
 
+def test_a_request_defaults_to_its_limit_before_a_limit_range_applies():
+    items = [
+        *NODES,
+        DEFAULTS,
+        quota({"requests.cpu": "1"}),
+        deployment(1, container(limits="500m")),
+    ]
+    assert ask("scale web=4", cluster(*items)).figures == "2 of 4 replicas ready"
+
+
 def test_claims_count_against_a_quota():
     items = [*NODES, disks(), *stateful("db", "n1 n2"), quota({"requests.storage": "3Gi"})]
     answer = ask("scale db=5", cluster(*items))

@@ -131,7 +131,7 @@ class Admission:
     def _review(self, pod: Pod, is_copy: bool) -> Review:
         sent = Pod(ObjectMeta("pod", pod.metadata.namespace), pod.spec)
         containers = (*sent.spec.containers, *sent.spec.init_containers)
-        if sent.spec.resources or any(c.limits.keys() - c.requests.keys() for c in containers):
+        if sent.spec.resources or any(c.requests != c.resources.requests for c in containers):
             sent = as_stored(sent)  # requests default to limits
         by_class = () if is_copy else tuple(self._class_plugins(sent.spec))
         if not by_class and pod.metadata.namespace not in self.restricted:
