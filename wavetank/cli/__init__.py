@@ -23,6 +23,7 @@ from pathlib import Path
 from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
+from wavetank.cli.parser import CommandParser, add_verbosity_options, leaf_parsers
 from wavetank.cli.streams import discard_output, tolerate_closed_pipes
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.support.interrupts import sigterm_as_interrupt
@@ -84,12 +85,14 @@ def build_parser(*names: str) -> argparse.ArgumentParser:
     for module in dict.fromkeys(COMMANDS[name].module for name in names):
         command_module: Any = import_module(f"wavetank.cli.{module}")
         command_module.add_to(commands)
+    for parser in leaf_parsers(top) if names else ():
+        add_verbosity_options(parser)
     return top
 
 
 def _build_base_parser() -> tuple[argparse.ArgumentParser, Any]:
     """Return the top-level parser without subcommands, and the object to add them to."""
-    top = argparse.ArgumentParser(
+    top = CommandParser(
         prog="wavetank",
         description="A scale model of Kubernetes: hunt, replay and look at counterexamples.",
         epilog=EPILOG,
@@ -204,8 +207,11 @@ def _run(arguments: Sequence[str]) -> int:
 
 def _dispatch(options: argparse.Namespace) -> int:
     """Run the command. An ``exit()`` call in a user's extension is reported as invalid input."""
+    from wavetank.cli.terminal import Verbosity, verbosity
+
     try:
-        code: int = options.run(options)
+        with verbosity(Verbosity(options.verbose - options.quiet)):
+            code: int = options.run(options)
     except SystemExit as error:
         place = _extension_location(error)
         if place is None:

@@ -1,34 +1,205 @@
-"""Options and messages that several commands share."""
+"""Options that several commands share. Each concept has one spelling in every command.
+
+Earlier spellings are hidden aliases (:func:`add_alias`). Every command also gets ``--quiet`` and
+``--verbose``, from :mod:`wavetank.cli.parser`.
+"""
 
 from __future__ import annotations
 
 import argparse
 import sys
+from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from wavetank.support.errors import BadInput
+from wavetank.hunts.budget import Budget, parse_seconds
+from wavetank.support.errors import BadInput, truncate_name
 from wavetank.traces.saving import SaveResult, why_not_writable
 
 if TYPE_CHECKING:
     from wavetank.manifests import Manifests
+    from wavetank.variants.restrictions import Restrictions
 
 DEFAULT_TRACE_DIR = Path("traces")
 """Default directory for saved counterexamples."""
 
+MAX_JOBS = 256
+"""Maximum number of worker processes."""
+
+
+def add_alias(parser: argparse.ArgumentParser, *flags: str, **details: Any) -> None:
+    """Add old spellings, hidden from ``--help``. ``details`` are as for ``add_argument``.
+
+    With ``dest=`` of a current option, the alias sets that option and leaves its default alone.
+    """
+    if flags:
+        is_alias = any(action.dest == details.get("dest") for action in parser._actions)
+        defaults = {"default": argparse.SUPPRESS} if is_alias else {}
+        parser.add_argument(*flags, help=argparse.SUPPRESS, **defaults | details)
+
+
+def add_model_option(
+    parser: argparse.ArgumentParser, help: str, *, old: Sequence[str] = (), **details: Any
+) -> None:
+    """Add ``--model NAME`` as ``options.model``. ``old`` lists its earlier spellings."""
+    parser.add_argument("--model", metavar="MODEL", help=help, **details)
+    add_alias(parser, *old, dest="model", choices=details.get("choices"))
+
+
+def seconds(text: str) -> float:
+    """Parse the value of ``--timeout``: ``30``, ``30s``, ``2m`` or ``1h``."""
+    value = parse_seconds(text)
+    if value is None:
+        raise argparse.ArgumentTypeError(
+            f"expected a duration above 0, such as 30, 30s or 2m; found {truncate_name(text)!r}"
+        )
+    return value
+
+
+def positive_int(text: str) -> int:
+    """Parse a count that must be at least 1."""
+    try:
+        value = int(text)
+    except ValueError:
+        value = 0
+    if value < 1:
+        raise argparse.ArgumentTypeError(
+            f"expected a whole number of at least 1; found {truncate_name(text)!r}"
+        )
+    return value
+
+
+def add_timeout_option(
+    parser: argparse.ArgumentParser,
+    help: str,
+    *,
+    default: float | None = None,
+    old: Sequence[str] = (),
+) -> None:
+    """Add ``--timeout`` as ``options.timeout``, in seconds. ``help`` should state the default."""
+    parser.add_argument("--timeout", type=seconds, default=default, metavar="TIME", help=help)
+    add_alias(parser, *old, dest="timeout", type=seconds)
+
+
+def add_limit_options(parser: argparse.ArgumentParser, default: str, what: str = "Stop") -> None:
+    """Add ``--timeout``, ``--steps`` and the old ``--budget``. Read them with :func:`budget_of`."""
+    add_timeout_option(
+        parser, f"{what} after this time: 30, 30s or 2m (default: {default}; none with --steps)"
+    )
+    parser.add_argument(
+        "--steps",
+        type=positive_int,
+        metavar="N",
+        help=f"{what} after N steps, which gives the same result on every machine",
+    )
+    add_alias(parser, "--budget")
+
+
+def budget_of(options: argparse.Namespace, default: str | None) -> Budget:
+    """Return the limits that the user gave, or else ``default`` (such as ``"30s"``; None: none)."""
+    old = Budget() if options.budget is None else Budget.parse(options.budget)
+    given = Budget(options.timeout or old.seconds, options.steps or old.steps)
+    return Budget.parse(default) if given == Budget() and default is not None else given
+
+
+def _job_count(text: str) -> int:
+    if not (text.isascii() and text.isdigit() and len(text) < 10 and 1 <= int(text) <= MAX_JOBS):
+        raise argparse.ArgumentTypeError(
+            f"expected a number from 1 to {MAX_JOBS}; found {truncate_name(text)!r}"
+        )
+    return int(text)
+
+
+def add_jobs_option(
+    parser: argparse.ArgumentParser,
+    help: str = "Use N worker processes (default: 1)",
+    *,
+    default: int | None = None,
+    old: Sequence[str] = (),
+) -> None:
+    """Add ``--jobs N`` as ``options.jobs``."""
+    parser.add_argument("--jobs", type=_job_count, default=default, metavar="N", help=help)
+    add_alias(parser, *old, dest="jobs", type=_job_count)
+
+
+def add_format_option(parser: argparse.ArgumentParser, *others: str) -> None:
+    """Add ``--format text|json|OTHERS`` and the old ``--json``, as ``options.format``."""
+    parser.add_argument(
+        "--format",
+        choices=tuple(dict.fromkeys(("text", "json", *others))),
+        default="text",
+        help="Print the result in this format (default: text)",
+    )
+    add_alias(parser, "--json", dest="format", action="store_const", const="json")
+
+
+def add_output_option(
+    parser: argparse.ArgumentParser, help: str, *, old: Sequence[str] = ()
+) -> None:
+    """Add ``--output PATH`` and ``-o`` as ``options.output``."""
+    parser.add_argument("-o", "--output", type=Path, metavar="PATH", help=help)
+    add_alias(parser, *old, dest="output", type=Path)
+
+
+def add_seed_option(
+    parser: argparse.ArgumentParser, help: str = "Seed the random choices (default: 0)"
+) -> None:
+    """Add ``--seed N`` as ``options.seed``."""
+    parser.add_argument("--seed", type=int, default=0, metavar="N", help=help)
+
+
+def add_restriction_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that restrict what happens in a run. Read them with :func:`restrictions_of`.
+
+    They are ``--start-converged``, ``--faults``, ``--user-operations``, and
+    ``--max-user-operations`` with its old spelling ``--wishes``.
+    """
+    add = parser.add_argument_group("restrictions").add_argument
+    add("--start-converged", action="store_true", help="Start each run with all pods ready")
+    add(
+        "--faults",
+        metavar="FAULT[=N],...",
+        help="Inject only these faults, each at most N times per run: crash_node=2,cut_node, or "
+        "none (`wavetank models` lists them; default: the model's own limits)",
+    )
+    add(
+        "--user-operations",
+        metavar="OPERATION,...",
+        help="Allow only these user operations: rollout,drain, or none (default: all common ones)",
+    )
+    add(
+        "--max-user-operations",
+        type=int,
+        metavar="N",
+        help="Allow at most N user operations per run (default: 4)",
+    )
+    add_alias(parser, "--wishes", dest="max_user_operations", type=int)
+
+
+def restrictions_of(options: argparse.Namespace) -> Restrictions:
+    """Return the restrictions that the user gave. Raises ``BadInput``."""
+    from wavetank.variants.restrictions import Restrictions, parse_fault_limits, parse_names
+
+    return Restrictions(
+        options.start_converged,
+        None if options.faults is None else parse_fault_limits(options.faults),
+        None if options.user_operations is None else parse_names(options.user_operations),
+        options.max_user_operations,
+    )
+
 
 def add_extension_option(parser: argparse.ArgumentParser) -> None:
-    """Add ``--invariants FILE``, which loads custom invariants, faults and controllers."""
+    """Add ``--with FILE`` and its old spelling ``--invariants``, as ``options.extensions``."""
     parser.add_argument(
-        "--invariants",
         "--with",
         dest="extensions",
         action="append",
         default=[],
         metavar="FILE",
-        help="Python file or module with your own invariants, faults, controllers or worlds; "
-        "may be repeated",
+        help="Load your invariants, faults, controllers or models from this Python file or module "
+        "(repeatable)",
     )
+    add_alias(parser, "--invariants", dest="extensions", action="append")
 
 
 def add_save_options(parser: argparse.ArgumentParser) -> None:
@@ -37,9 +208,9 @@ def add_save_options(parser: argparse.ArgumentParser) -> None:
         "--save",
         metavar="DIR",
         type=Path,
-        help=f"where traces are saved (default {DEFAULT_TRACE_DIR})",
+        help=f"Save traces in this directory (default: {DEFAULT_TRACE_DIR})",
     )
-    parser.add_argument("--no-save", action="store_true", help="save no traces")
+    parser.add_argument("--no-save", action="store_true", help="Do not save traces")
 
 
 def trace_folder_of(options: argparse.Namespace, usual: Path = DEFAULT_TRACE_DIR) -> Path | None:
@@ -55,7 +226,7 @@ def trace_folder_of(options: argparse.Namespace, usual: Path = DEFAULT_TRACE_DIR
     if why is not None and options.save is not None:
         raise BadInput(f"--save {why}")
     if why is not None:
-        warn(f"{why}; what is found is told and not saved (--save DIR)")
+        warn(f"{why}; counterexamples will be printed but not saved (use --save DIR)")
     return folder
 
 
@@ -76,20 +247,20 @@ def format_skipped(manifests: Manifests, looked_at: tuple[str, ...] = ()) -> lis
     lines = []
     if manifests.skipped:
         kinds = ", ".join(f"{kind} ({n})" for kind, n in sorted(manifests.skipped.items()))
-        lines.append(f"skipped, the model does not know these kinds: {kinds}")
+        lines.append(f"skipped (kinds that are not modelled): {kinds}")
     stored_only = sorted(
         each for each in manifests.not_acted_on.items() if each[0] not in looked_at
     )
     if stored_only:
         kinds = ", ".join(f"{kind} ({n})" for kind, n in stored_only)
-        lines.append(f"stored, nothing in the model acts on these kinds: {kinds}")
+        lines.append(f"stored only (no modelled controller acts on these kinds): {kinds}")
     if manifests.stood_in:
         kind = f"ReplicationController ({manifests.stood_in})"
-        lines.append(f"run and told as ReplicaSets, which do the same: {kind}")
-    lines.extend(f"passed over: {line}" for line in manifests.passed_over)
+        lines.append(f"simulated and reported as ReplicaSets: {kind}")
+    lines.extend(f"skipped: {line}" for line in manifests.passed_over)
     if manifests.ignored:
         names = ", ".join(
             sorted({path.rpartition("template.spec.")[2] for path in manifests.ignored})
         )
-        lines.append(f"ignored, the model does not look at these fields: {names}")
+        lines.append(f"ignored (fields that are not modelled): {names}")
     return lines

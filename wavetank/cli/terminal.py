@@ -1,15 +1,22 @@
 """Terminal output for the command line: lines, tables and progress.
 
+There are three levels. :func:`print_result` always prints, :func:`print_line` prints unless
+``--quiet`` is given, and :func:`print_detail` prints only with ``--verbose``. Machine-readable
+formats use the built-in ``print``, and are the same at every level.
+
 No text is interpreted as markup, because names, paths and evidence come from user input. rich is
 imported on first use, since not every command needs it.
 """
 
 from __future__ import annotations
 
+import re
 import sys
+import textwrap
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from enum import IntEnum
 from functools import cache
 from typing import TYPE_CHECKING
 
@@ -23,6 +30,44 @@ CONTROL_ESCAPES = {code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32)
 """Escapes for characters that move the cursor or set colours. Tab and line feed pass through."""
 
 
+COMMAND_PATTERN = re.compile(r"(^|:)\s*(wavetank|pytest|kubectl|export|pip) |^\s*saved: ")
+"""Matches a line that ends in a command or a path to copy, which must not be wrapped."""
+
+INDENT_PATTERN = re.compile(r"\s*(\d+\. |> |- )?")
+"""Matches the indentation of a line, including a step number or bullet."""
+
+
+class Verbosity(IntEnum):
+    """The amount of text output."""
+
+    QUIET = -1
+    NORMAL = 0
+    VERBOSE = 1
+
+
+_levels = [Verbosity.NORMAL]
+
+
+@contextmanager
+def verbosity(level: Verbosity) -> Iterator[None]:
+    """Print at this level within the block."""
+    _levels.append(level)
+    try:
+        yield
+    finally:
+        _levels.pop()
+
+
+def is_quiet() -> bool:
+    """Return whether ``--quiet`` was given."""
+    return _levels[-1] is Verbosity.QUIET
+
+
+def is_verbose() -> bool:
+    """Return whether ``--verbose`` was given."""
+    return _levels[-1] is Verbosity.VERBOSE
+
+
 @cache
 def _console(stderr: bool = False) -> Console:
     """Return the console for standard output or error, with markup and highlighting off."""
@@ -31,14 +76,48 @@ def _console(stderr: bool = False) -> Console:
     return Console(stderr=stderr, highlight=False, soft_wrap=True, markup=False, emoji=False)
 
 
+def wrap_line(line: str, width: int) -> str:
+    """Wrap a line between words, with a hanging indent. Commands are left on one line."""
+    if len(line) <= width or COMMAND_PATTERN.search(line):
+        return line
+    lead = INDENT_PATTERN.match(line)
+    indent = 0 if lead is None else lead.end() + (0 if lead[1] else 2)
+    return textwrap.fill(
+        line,
+        width,
+        subsequent_indent=" " * min(indent, width // 2),
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+
+
+def print_result(text: str = "", style: str | None = None) -> None:
+    """Print plain text to standard output at every level. Use it for the verdict.
+
+    In a terminal, long lines wrap between words. In a pipe or file they are not wrapped.
+    """
+    console, text = _console(), text.translate(CONTROL_ESCAPES)
+    if sys.stdout.isatty():
+        text = "\n".join(wrap_line(line, console.width) for line in text.split("\n"))
+    console.print(text, style=style)
+
+
 def print_line(text: str = "", style: str | None = None) -> None:
-    """Print plain text to standard output."""
-    _console().print(text.translate(CONTROL_ESCAPES), style=style)
+    """Print plain text to standard output, unless ``--quiet`` was given."""
+    if not is_quiet():
+        print_result(text, style)
+
+
+def print_detail(text: str = "", style: str | None = None) -> None:
+    """Print plain text to standard output if ``--verbose`` was given."""
+    if is_verbose():
+        print_result(text, style)
 
 
 def print_table(table: Table) -> None:
-    """Print a table to standard output. Its cells are plain text."""
-    _console().print(table)
+    """Print a table to standard output, unless ``--quiet`` was given. Its cells are plain text."""
+    if not is_quiet():
+        _console().print(table)
 
 
 def wait_for_enter(prompt: str) -> bool:
@@ -54,7 +133,7 @@ def wait_for_enter(prompt: str) -> bool:
 @contextmanager
 def status(first: str) -> Iterator[Callable[[str], None]]:
     """Show a live status line, and yield a function that updates it. Does nothing without a TTY."""
-    if not sys.stderr.isatty():
+    if is_quiet() or not sys.stderr.isatty():
         yield lambda _: None
         return
     with _console(stderr=True).status(first.translate(CONTROL_ESCAPES)) as shown:
@@ -75,7 +154,7 @@ def logged_status(first: str, every: float = 5.0) -> Iterator[Callable[[str], No
             print_stderr(f"{seconds:.0f} s: {text}")
 
     with status(first) as show:
-        yield show if sys.stderr.isatty() else log
+        yield show if is_quiet() or sys.stderr.isatty() else log
 
 
 def print_stderr(text: str) -> None:
@@ -87,9 +166,9 @@ def print_stderr(text: str) -> None:
 def progress(hunted: str) -> Iterator[Callable[[HuntProgress], None]]:
     """Show a hunt's progress in a status line. Does nothing without a TTY.
 
-    ``hunted`` is the hunt's name, as in ``Order.name``.
+    ``hunted`` is the hunt's name, as in ``HuntRequest.name``.
     """
-    with status(f"{hunted}: hunting") as set_status:
+    with status(f"{hunted}: searching") as set_status:
 
         def update(now: HuntProgress) -> None:
             text = f"{hunted}: {now.doing}: {now.episodes:,} runs, {now.steps:,} steps, "

@@ -233,6 +233,39 @@ def apply_bounds(layer: Layer[Any], words: Iterable[str], config: Any = None) ->
     return config
 
 
+def apply_settings(layer: Layer[Any], words: Iterable[str], config: Any) -> Any:
+    """Apply ``name=value`` settings to a full-size configuration, as a hunt does.
+
+    The names are those of :func:`apply_bounds`. ``nodes``, ``replicas`` and ``pods`` resize the
+    example cluster. Raises ``BadInput``.
+    """
+    sizes, words = _parse_counts(words, CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ())
+    if sizes and layer.name == "full":
+        config = evolve(config, kube=_resized_cluster(config.kube, **sizes))
+    elif sizes:
+        config = _resized_cluster(config, **sizes)
+    return apply_bounds(layer, words, config) if words else config
+
+
+def _resized_cluster(
+    config: Any, nodes: int | None = None, pods: int = 0, replicas: int | None = None
+) -> Any:
+    """Return the cluster with that many nodes, extra bare pods, and replicas per Deployment."""
+    from wavetank.model.api.workloads import Deployment
+    from wavetank.model.cluster.config import example_node
+
+    if nodes is not None:
+        generated = (example_node(f"n{n + 1}", f"zone-{'abc'[n % 3]}") for n in range(nodes))
+        config = evolve(config, nodes=tuple(generated))
+    objects = [
+        evolve(each, spec=evolve(each.spec, replicas=replicas))
+        if isinstance(each, Deployment) and replicas is not None
+        else each
+        for each in config.objects
+    ]
+    return evolve(config, objects=(*objects, *_small_cluster(config, 1, pods, 0).objects))
+
+
 def _set_at_path(data: Any, path: tuple[str, ...], value: Any) -> None:
     for part in path[:-1]:
         data = data[part]

@@ -6,7 +6,19 @@ from math import inf
 
 from attrs import frozen
 
-from wavetank.support.errors import BadInput
+from wavetank.support.errors import BadInput, truncate_name
+
+UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600}
+
+
+def parse_seconds(text: str) -> float | None:
+    """Return the seconds in ``30``, ``30s``, ``2m`` or ``1h``; None unless positive and finite."""
+    has_unit = text[-1:] in UNIT_SECONDS
+    try:
+        value = float(text[:-1]) * UNIT_SECONDS[text[-1]] if has_unit else float(text)
+    except ValueError:
+        return None
+    return value if 0 < value < inf else None
 
 
 @frozen
@@ -21,21 +33,25 @@ class Budget:
     of_cpu: bool = False
 
     @classmethod
-    def parse(cls, text: str) -> Budget:
-        """Parse a duration (``"60s"``, ``"2m"``) or a number of steps (``"100000"``)."""
-        number, unit = (text[:-1], text[-1]) if text[-1:] in ("s", "m") else (text, "")
+    def parse(cls, text: str | Budget) -> Budget:
+        """Parse a duration (``"60s"``, ``"2m"``) or a number of steps (``"100000"``).
+
+        A ``Budget`` is returned as it is.
+        """
+        if isinstance(text, Budget):
+            return text
+        if text[-1:] in UNIT_SECONDS and (seconds := parse_seconds(text)):
+            return cls(seconds=seconds)
         try:
-            value = float(number) if unit else int(number.replace("_", ""))
+            steps = int(text.replace("_", ""))
         except ValueError:
-            value = 0
-        if not 0 < value < inf:
+            steps = 0
+        if steps < 1:
             raise BadInput(
-                f"budget {text!r}: expected seconds like '60s', minutes like '2m' "
-                "or a number of steps like '100000'"
+                f"budget {truncate_name(text)!r}: expected a duration such as 60s or 2m, "
+                "or a number of steps such as 100000"
             )
-        if unit:
-            return cls(seconds=value * (60 if unit == "m" else 1))
-        return cls(steps=int(value))
+        return cls(steps=steps)
 
     def __str__(self) -> str:
         parts = []

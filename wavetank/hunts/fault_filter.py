@@ -41,8 +41,8 @@ def check_faults(config: Any, names: Sequence[str]) -> None:
     for name in names:
         if name not in known:
             raise BadInput(
-                f"--without {name}: no such fault in this world{did_you_mean(name, known)}; "
-                f"there are: {', '.join(sorted(known)) or 'none'}"
+                f"unknown fault {name!r}{did_you_mean(name, known)}; "
+                f"choose from: {', '.join(sorted(known)) or 'none'}"
             )
 
 

@@ -77,7 +77,7 @@ class HuntProgress:
     episodes: int
     steps: int
     seconds: float
-    doing: str = "hunting"
+    doing: str = "searching"
     found: Trace | None = None
     is_raw: bool = False
     learned: Corpus | None = None
@@ -148,6 +148,7 @@ class HuntOptions:
     - ``polishes``: if a counterexample was found quickly, search again for a shorter one.
     - ``shrinks``: if False, counterexamples are left as found.
     - ``on_run``: called with each run.
+    - ``keeps_config``: shrinking does not change the configuration, because the user chose it.
     """
 
     variants: Sequence[Any] = ()
@@ -159,6 +160,7 @@ class HuntOptions:
     polishes: bool = True
     shrinks: bool = True
     on_run: Callable[[Run[Any]], None] = lambda run: None
+    keeps_config: bool = False
 
 
 def hunt(
@@ -371,7 +373,7 @@ class _Hunt:
             elif not hangs:  # these passes would hang for seconds again
                 best = self._polish(best, shrinking, enough) if polished else best
                 until = max(until, self.seconds + MIN_CANONICALIZE_SECONDS)
-                if not self.interrupted:
+                if not self.interrupted and not self.ground.keeps_config:
                     shrunk = shrink(best, on_progress=shrinking, enough=enough, canonical=True)
                     best, self.interrupted = shrunk.run, shrunk.interrupted
             trace = build_trace(best, self.defect, driver, self.seed)

@@ -1,14 +1,12 @@
 """Hunt request: validates command-line or pytest options and runs the hunt they describe.
 
-``world`` is the name of a model, or the path of manifests from which a ``kube`` configuration is
-built. All options are validated before the hunt starts; any problem is reported as one
-``BadInput``.
+All options are validated before the hunt starts; any problem is reported as one ``BadInput``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import evolve, frozen
 
@@ -18,7 +16,7 @@ from wavetank.drivers.corpus import Corpus
 from wavetank.extensions import has_invariant, invariant_named, invariants_for
 from wavetank.hunts import DEFAULT_BUDGET, WALK
 from wavetank.hunts.budget import Budget
-from wavetank.hunts.fault_filter import check_faults, disable_faults
+from wavetank.hunts.configurations import ConfigConstraints, load_manifests
 from wavetank.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
@@ -29,6 +27,7 @@ from wavetank.support.bundled_files import is_existing_path
 from wavetank.support.errors import BadInput, truncate_name
 from wavetank.support.round_robin import interleave
 from wavetank.traces.trace import Trace
+from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 from wavetank.worlds import (
     DEFAULT_WORLD,
     MANIFESTS_WORLD,
@@ -38,9 +37,6 @@ from wavetank.worlds import (
     variants_of,
     world_names,
 )
-
-if TYPE_CHECKING:
-    from wavetank.inventory.configuration import ManifestWorld
 
 
 @frozen
@@ -57,7 +53,7 @@ class HuntRequest:
     - ``swarm``: generates random configurations in addition.
     - ``samples``: the number of findings to collect per invariant and group by cause.
     - ``corpus``: action sequences from earlier hunts, or None to keep no corpus.
-    - ``driver``, ``polishes``, ``shrinks``: as in :class:`HuntOptions`.
+    - ``driver``, ``polishes``, ``shrinks``, ``keeps_config``: as in :class:`HuntOptions`.
     """
 
     layer: Layer[Any]
@@ -79,13 +75,14 @@ class HuntRequest:
     polishes: bool = True
     shrinks: bool = True
     corpus: Corpus | None = None
+    keeps_config: bool = False
 
     @classmethod
     def of(
         cls,
         *,
         world: str | None = None,
-        budget: str = DEFAULT_BUDGET,
+        budget: str | Budget = DEFAULT_BUDGET,
         seed: int = 0,
         defect: str | None = None,
         invariant: str | None = None,
@@ -93,46 +90,56 @@ class HuntRequest:
         without: Sequence[str] = (),
         samples: int = 1,
         driver: str = WALK,
+        settings: Sequence[str] = (),
+        restrictions: Restrictions = UNRESTRICTED,
+        manifests: Sequence[str] = (),
     ) -> HuntRequest:
         """Build a request from the user's options. Raises ``BadInput``.
 
-        With ``plain``, no variants are used; neither are they with a defect. ``without`` names
-        faults to disable.
+        - ``world``: the name of a model, or a path of manifests.
+        - ``plain``: use no variants. None are used with a defect or with manifests either.
+        - ``without``: faults to disable.
+        - ``settings``: configuration such as ``members=5``.
+        - ``restrictions``: limits on faults and user operations.
+        - ``manifests``: paths of manifests that describe the cluster.
+
+        Settings and restrictions apply to every variant. One that cannot obey them is left out.
         """
         bug = None if defect is None else defect_named(defect)
-        path = world is not None and world not in world_names() and world
-        if path and _looks_like_a_path(path) and not is_existing_path(path):
-            raise BadInput(f"{truncate_name(path)}: no such file or directory; expected manifests")
-        if world is not None and path and is_existing_path(path):
-            layer, loaded = layer_named(MANIFESTS_WORLD), _load_manifests(world)
-            config, made_up, left_out = (
-                loaded.config,
-                loaded.made_up,
-                loaded.left_out,
-            )
-            manifests: tuple[str, ...] = (world,)
-        else:
-            layer = layer_named(world or _choose_model(bug, invariant))
-            config, manifests, made_up, left_out = layer.config(), (), (), ()
+        manifests = tuple(manifests)
+        if world and world not in world_names() and _is_path(world):
+            world, manifests = None, (world, *manifests)
+        layer = layer_named(
+            world or (MANIFESTS_WORLD if manifests else _choose_model(bug, invariant))
+        )
+        config, made_up, left_out = (
+            load_manifests(layer, manifests) if manifests else (layer.config(), (), ())
+        )
         if bug is not None and not is_applicable_to(bug, layer):
             raise BadInput(
-                f"defect {bug.id} shows in the {bug.layer} world, not in {layer.name}; "
-                f"leave the world out, or say {bug.layer}"
+                f"defect {bug.id} needs the {bug.layer} model, not {layer.name}; "
+                f"leave the model out, or choose {bug.layer}"
             )
         if bug is not None and bug.config is not None and layer.name == bug.layer and not manifests:
             config = bug.config
-        if bug is not None and bug.variant_of_full and layer.name == "full":
+        if bug is not None and bug.variant_of_full and layer.name == "full" and not manifests:
             config = variants_of(layer.name)[bug.variant_of_full]
-        check_faults(config, without)
-        config = disable_faults(config, without)
+        constraints = ConfigConstraints.of(layer, config, settings, restrictions, without)
+        if manifests:
+            constraints.reject_sizes()
+        config = constraints.apply(config)
         kind = None if invariant is None else invariant_named(layer, invariant).kind
         if driver == "explore" and kind is Kind.EVENTUALLY:
-            raise BadInput(f"--driver explore does not ask {invariant}; `wavetank explore` does")
+            raise BadInput(
+                f"--driver explore cannot check the liveness invariant {invariant}; "
+                f"use `wavetank explore --invariant {invariant}`"
+            )
         has_fixed_config = bug is not None and (bug.config is not None or not is_user_defect(bug))
-        skip_variants = plain or has_fixed_config or bool(manifests)
-        own = _user_controller_configs(layer, config)
-        own = () if plain else tuple(disable_faults(each, without) for each in own)
-        variants = {} if skip_variants else variants_of(layer.name)
+        skip_variants = plain or has_fixed_config or bool(manifests) or constraints.resizes
+        small = _user_controller_configs(layer, config)
+        own = () if plain else tuple(filter(None, map(constraints.try_apply, small)))
+        named = {} if skip_variants else variants_of(layer.name)
+        variants = {n: c for n, each in named.items() if (c := constraints.try_apply(each))}
         swarm = None if skip_variants else swarm_of(layer.name)
         return cls(
             layer,
@@ -144,12 +151,15 @@ class HuntRequest:
             manifests,
             made_up,
             left_out,
-            (*own, *(disable_faults(each, without) for each in variants.values())),
+            (*own, *variants.values()),
             own,
             names=(*[""] * len(own), *variants),
-            swarm=None if swarm is None else lambda random: disable_faults(swarm(random), without),
+            swarm=None
+            if swarm is None
+            else lambda random: constraints.try_apply(swarm(random)) or config,
             samples=samples,
             driver=driver,
+            keeps_config=constraints.is_explicit,
         )
 
     @property
@@ -207,6 +217,7 @@ class HuntRequest:
                 self.polishes,
                 self.shrinks,
                 on_run,
+                self.keeps_config,
             ),
             samples=self.samples,
         )
@@ -272,11 +283,10 @@ def _choose_model(defect: Defect | None, invariant: str | None) -> str:
     return next(candidates, DEFAULT_WORLD)
 
 
-def _looks_like_a_path(world: str) -> bool:
-    return "/" in world or world.endswith((".yaml", ".yml", ".json"))
-
-
-def _load_manifests(path: str) -> ManifestWorld:
-    from wavetank.inventory.configuration import world_of
-
-    return world_of([path])
+def _is_path(name: str) -> bool:
+    """Return whether ``name`` is a path. Raises ``BadInput`` if it looks like one but is absent."""
+    if is_existing_path(name):
+        return True
+    if "/" in name or name.endswith((".yaml", ".yml", ".json")):
+        raise BadInput(f"{truncate_name(name)}: no such file or directory; expected manifests")
+    return False

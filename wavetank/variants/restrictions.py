@@ -43,7 +43,7 @@ RARE_OPERATIONS = {
 USER_OPERATIONS = COMMON_OPERATIONS | RARE_OPERATIONS
 """The action name of each user operation. The rare ones happen only if they are named."""
 
-MAX_COUNT = 999
+MAX_COUNT = 1000
 """Largest limit on a fault or on user operations."""
 
 _FAULT_LABELS = {"unwell pod": "lose_readiness", "break": "break_link"}
