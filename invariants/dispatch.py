@@ -59,8 +59,8 @@ def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
             other = found.setdefault(ghost.name, ghost)
             if other is not ghost and other.fold.__module__ != ghost.fold.__module__:
                 raise TypeError(
-                    f"ghost {ghost.name}: declared in {other.fold.__module__} and again in "
-                    f"{ghost.fold.__module__}; give one of them another name"
+                    f"ghost {ghost.name} is declared in both {other.fold.__module__} and "
+                    f"{ghost.fold.__module__}; rename one of them"
                 )
     return tuple(found.values())
 

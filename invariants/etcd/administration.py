@@ -33,13 +33,19 @@ def a_removed_member_never_rejoins(
         listed, node = seen.store.membership, after.group.running(seen.server)
         for member in listed.removed:
             if member in listed.peers:
-                yield f"{seen.sentence()}: member {member} is back"
+                yield (
+                    f"{seen.sentence()}: member {member} was removed from the cluster, but is in "
+                    "the member list again"
+                )
         raft_members = {i: i in node.configuration.learners for i in node.configuration.members()}
         is_comparable = node.unstable.snapshot is None
         if is_comparable and raft_members != {
             i: peer.is_learner for i, peer in listed.peers.items()
         }:
-            yield f"{seen.sentence()}: it lists other members than {node.configuration.sentence()}"
+            yield (
+                f"{seen.sentence()}: the store's member list differs from the Raft configuration "
+                f"({node.configuration.sentence()})"
+            )
 
 
 @transition("etcd", source="etcd documentation: learner", sees=(Returned,))
@@ -56,7 +62,10 @@ def a_learner_serves_only_local_reads(
             and not isinstance(seen.result, Refused | StatusReply)
             and not call.is_serializable
         ):
-            yield f"{seen.sentence()}, by learner {seen.server}"
+            yield (
+                f"{seen.sentence()}, but member {seen.server} is a learner and may serve only "
+                "status requests and serializable reads"
+            )
 
 
 def _events_written(seen: Executed, before: EtcdWorld) -> tuple[Event, ...]:
@@ -75,13 +84,23 @@ def alarms_and_permissions_are_obeyed(
         store, call = seen.store, seen.request
         if not store.alarms and not store.auth.enabled:
             if was_rejected_early(seen.result):
-                yield f"{seen.sentence()}: {reply_sentence(seen.result)}, for no reason"
+                yield (
+                    f"{seen.sentence()}: the request was rejected "
+                    f"({reply_sentence(seen.result)}), although no alarm is active and auth is "
+                    "disabled"
+                )
             continue
         for event in _events_written(seen, before):
             if store.alarms and event.kind == "put":
-                yield f"{seen.sentence()}: it puts {event.key} under {store.alarms[0][1]}"
+                yield (
+                    f"{seen.sentence()}: key {event.key} was written while alarm "
+                    f"{store.alarms[0][1]} is active"
+                )
             if call.client != ITSELF and not _may_write(store.auth, call.user, event.key):
-                yield f"{seen.sentence()}: {call.user or 'nobody'} has no leave for {event.key}"
+                yield (
+                    f"{seen.sentence()}: key {event.key} was written, but user "
+                    f"{call.user or '(anonymous)'} has no write permission for it"
+                )
 
 
 def _may_write(auth: Auth, user: str, key: str) -> bool:
@@ -107,8 +126,8 @@ def hashes_agree(hashes: HashesByRange, seen: Returned) -> Generator[str, None, 
     if hashes.get(span, reply.hash) == reply.hash:
         return hashes.set(span, reply.hash)
     yield (
-        f"up to revision {span[0]} server {seen.server} has the hash {reply.hash:08x}, "
-        f"another {hashes[span]:08x}"
+        f"HashKV at revision {span[0]} is {reply.hash:08x} on server {seen.server}, but an "
+        f"earlier response for that revision was {hashes[span]:08x}"
     )
     return hashes
 

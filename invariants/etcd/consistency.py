@@ -144,7 +144,10 @@ def linearizable_reads_and_writes(
             return (yield from _record_result(asked, seen, asked.executed[request_id]))
         known = record_no_effect(known, request_id)
         if not known.configurations:
-            yield f"{seen.sentence()}; what was answered since needs it, but nobody has applied it"
+            yield (
+                f"{seen.sentence()}; later responses depend on this request, but no server has "
+                "applied it"
+            )
             return None
         if seen.request.is_read:
             return evolve(asked, known=known)
@@ -170,7 +173,10 @@ def _record_result(
         after = record_response(known, seen.request.id, result, apply_request, _can_linearize_later)
     if not after.configurations:
         states = sorted({describe_store(c.state) for c in known.configurations})
-        yield f"{seen.sentence()}; possible were only: {'; '.join(states)}"
+        yield (
+            f"{seen.sentence()}; this result is not linearizable: the store could only have been "
+            f"at {'; or '.join(states)}"
+        )
         return None
     return LinearizabilityState(
         after, state.executed.discard(seen.request.id), state.given_up, state.own_index
@@ -208,7 +214,10 @@ def serializable_reads_see_a_past_state(
     if seen.request.is_serializable and not was_rejected_early(seen.result):
         keys = past.get(seen.result.revision)
         if keys is None or seen.result != _expected_read_reply(seen, keys):
-            yield f"{seen.sentence()}: the store was never like that"
+            yield (
+                f"{seen.sentence()}; this serializable read does not match the store's contents "
+                f"at revision {seen.result.revision}"
+            )
 
 
 def _expected_read_reply(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
@@ -232,7 +241,10 @@ def serializable_reads_never_go_back(
     if seen.request.is_serializable and not was_rejected_early(seen.result):
         before = shown.get(seen.server, 0)
         if seen.result.revision < before:
-            yield f"{seen.sentence()}, after server {seen.server} has shown revision {before}"
+            yield (
+                f"{seen.sentence()}; this serializable read went back to revision "
+                f"{seen.result.revision} after server {seen.server} had returned revision {before}"
+            )
         return shown.set(seen.server, max(before, seen.result.revision))
     return shown
 
@@ -250,5 +262,8 @@ def serializable_reads_are_fresh(answered_upto: int, seen: Returned) -> Generato
     etcd does not guarantee this.
     """
     if seen.request.is_serializable and 0 < seen.result.revision < answered_upto:
-        yield f"{seen.sentence()}, after a client was told of revision {answered_upto}"
+        yield (
+            f"{seen.sentence()}; this serializable read is stale: it returned revision "
+            f"{seen.result.revision} after a client had received revision {answered_upto}"
+        )
     return max(answered_upto, seen.result.revision)

@@ -101,8 +101,8 @@ class LeaseTracker:
         for lease, span in self.spans.items():
             if span.expired is not None and span.expired < span.promised:
                 yield (
-                    f"lease {lease} has expired by second {span.expired:.4g}; "
-                    f"its client was promised until second {span.promised:.4g}"
+                    f"lease {lease} expired early: it was gone at t={span.expired:.4g} s, but was "
+                    f"guaranteed until t={span.promised:.4g} s"
                 )
 
     def late(self, lease: int, *, whoever_leads: bool = False) -> Iterator[str]:
@@ -110,4 +110,7 @@ class LeaseTracker:
         span = self.spans[lease]
         over = self.calm - (span.unextended if whoever_leads else span.due)
         if span.expired is None and over > self.slack:
-            yield f"lease {lease} of {span.ttl} s is still there, {over:.3g} calm seconds too long"
+            yield (
+                f"lease {lease} (TTL {span.ttl} s) still exists {over:.3g} s after it should have "
+                "expired, counting only time without faults"
+            )

@@ -157,7 +157,7 @@ def leases_expire(world: EtcdWorld) -> Iterator[str]:
     for server_id, store in stores_to_converge(world).items() if counts_leases(world) else ():
         for number, lease in store.leases.items():
             if lease.ttl <= world.config.lease_ttl:
-                yield f"server {server_id} still has lease {number}"
+                yield f"lease {number} is not kept alive, but has not expired on server {server_id}"
 
 
 def _acquires_lock(call: Call, result: Reply) -> bool | None:
@@ -188,7 +188,7 @@ def a_lock_has_one_holder(holder: str, seen: Invoked | Returned) -> Generator[st
     """
     now = _holder_after(holder, seen)
     if holder and now not in ("", holder):
-        yield f"{now} is told that it has the lock, and {holder} thinks the same"
+        yield f"{now} acquired the lock while {holder} still believes that it holds the lock"
     return now
 
 
@@ -204,7 +204,10 @@ def a_fenced_write_is_by_the_holder(nothing: None, seen: Executed) -> Generator[
     if _acquires_lock(seen.request, seen.result) is not None:
         lock = seen.store.get(LOCK)
         if lock is None or lock.value != seen.request.client or lock.version != 1:
-            yield f"{seen.sentence()}, but {seen.request.client} is not alone to have the lock"
+            yield (
+                f"{seen.sentence()}: the lock transaction succeeded, but {seen.request.client} is "
+                "not the only holder of the lock"
+            )
 
 
 @sometimes(

@@ -76,7 +76,7 @@ def atomic_store(
 
 @transition(
     "etcd",
-    source="wavetank design: each server step is a step of the atomic store, or a no-op",
+    source="wavetank design: replicated etcd behaves like a single atomic store",
     reads=members_of,
     when=servers_and_disks,
     ghosts=(atomic_store,),
@@ -95,7 +95,7 @@ def refines_the_atomic_store(
         for label, store, index in held:
             difference = _describe_difference(store, atomic.states[atomic.place_of(index)])
             if difference and index >= atomic.began:
-                yield f"at index {index} {label} {server_id} {difference}"
+                yield f"at applied index {index}, {label} {server_id} {difference}"
 
 
 @once
@@ -108,9 +108,11 @@ def _describe_difference(store: Store, expected: KeySpace) -> str:
         if actual_text == expected_text:
             key = next(key for key, kv in store.keys.items() if kv != expected.keys[key])
             actual_text, expected_text = (f"{each.keys[key]!s:.200}" for each in (store, expected))
-        return f"has {actual_text}; the atomic store {expected_text}"
+        return f"has {actual_text}; expected {expected_text}"
     if store.compact_revision != expected.compact_revision:
-        return f"is compacted at {store.compact_revision}, not at {expected.compact_revision}"
+        return (
+            f"has compact revision {store.compact_revision}; expected {expected.compact_revision}"
+        )
     if not store.leases and not expected.leases:
         return ""
     leases = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
@@ -121,7 +123,7 @@ def _describe_difference(store: Store, expected: KeySpace) -> str:
     return (
         ""
         if leases == expected_leases
-        else f"has the leases {leases}; the atomic store {expected_leases}"
+        else f"has leases {leases}; expected {expected_leases} (as ID: (TTL, keys))"
     )
 
 
@@ -138,8 +140,11 @@ def members_answer_alike(
     if atomic.began < seen.index <= atomic.indexes[-1]:
         first = atomic.results[atomic.place_of(seen.index)]
         if first is not seen.result and _error_text(first) != _error_text(seen.result):
-            yield f"{seen.sentence()}: {_error_text(seen.result)}; on another: {_error_text(first)}"
+            yield (
+                f"{seen.sentence()}: the result is {_error_text(seen.result)!r}, but the first "
+                f"server to apply this entry got {_error_text(first)!r}"
+            )
 
 
 def _error_text(reply: Reply | None) -> str:
-    return reply.error if isinstance(reply, Refused) else "done"
+    return reply.error if isinstance(reply, Refused) else "success"

@@ -109,7 +109,10 @@ def find_auth_mismatches(old: Auth, done: Request | None, new: Auth) -> Iterator
         keys = [each.key for each in old.roles.get(done.name, ())]
         expected |= old_facts & now if keys.count(done.permission.key) > 1 else set()
     for fact in sorted(now ^ expected):
-        yield f"{' '.join(fact)!r} is {'so' if fact in now else 'not so'}, against what was asked"
+        yield (
+            f"{'unexpected' if fact in now else 'missing'} auth entry {' '.join(fact)!r} after "
+            "this request"
+        )
 
 
 _STORE_ERRORS = (NO_SPACE, CORRUPT_CLUSTER, PERMISSION_DENIED, INVALID_TOKEN)
@@ -149,19 +152,28 @@ def a_request_changes_just_what_it_names(
                 (applied.member, applied.kind)
             )
         if alarms != {*new.alarms}:
-            yield f"{seen.sentence()}: its alarms are {[*new.alarms]}, not {sorted(alarms)}"
+            yield (
+                f"{seen.sentence()}: the active alarms are {[*new.alarms]}; expected "
+                f"{sorted(alarms)}"
+            )
         for number, lease in new.leases.items():
             wanted = old.leases[number].remaining_ttl if number in old.leases else 0
             if isinstance(applied, LeaseCheckpoint | LeaseKeepAlive) and applied.id == number:
                 wanted = applied.remaining_ttl if isinstance(applied, LeaseCheckpoint) else 0
             if (ttl := lease.remaining_ttl) != wanted:
-                yield f"{seen.sentence()}: the checkpoint of lease {number} is {ttl}, not {wanted}"
+                yield (
+                    f"{seen.sentence()}: lease {number} has a checkpointed remaining TTL of {ttl} "
+                    f"s; expected {wanted} s"
+                )
         if new.auth is not old.auth or isinstance(applied, AuthRequest):
             yield from (
                 f"{seen.sentence()}: {w}" for w in find_auth_mismatches(old.auth, applied, new.auth)
             )
         if new.membership != old.membership and not isinstance(applied, MemberChange):
-            yield f"{seen.sentence()}: its members change, which nobody has asked for"
+            yield (
+                f"{seen.sentence()}: the member list changed, but the request is not a successful "
+                "membership change"
+            )
 
 
 def _flatten_request(request: Request) -> Iterator[Request | Compare]:
@@ -236,8 +248,9 @@ def just_what_is_forbidden_is_refused(
         actual = getattr(seen.result, "error", "") if was_rejected_early(seen.result) else ""
         if expected not in (None, actual) and actual in ("", *_STORE_ERRORS):
             yield (
-                f"server {seen.server} says to {call.request.sentence()} of {call.client}: "
-                f"{reply_sentence(seen.result)}; due is {expected or 'that it is let through'}"
+                f"server {seen.server} responded to {call.request.sentence()} from {call.client} "
+                f"with {reply_sentence(seen.result)}; expected "
+                f"{expected or 'the request to be accepted'}"
             )
 
 
@@ -258,4 +271,7 @@ def no_server_answers_for_a_quorum_alone(
         if node is None or call.is_serializable or was_rejected_early(seen.result):
             continue
         if node.config.read_only is ReadOnly.SAFE and len(voters_in(node.configuration)) > 1:
-            yield f"{seen.sentence()}, by server {seen.server}, which has heard nobody since"
+            yield (
+                f"{seen.sentence()}, but server {seen.server} responded to this linearizable "
+                "request without contacting a quorum"
+            )

@@ -51,14 +51,14 @@ def members_agree(members: Members) -> Iterator[str]:
         other_id, store = by_index.setdefault(server.applied, (server_id, server.store))
         if store is not server.store and store != server.store:
             yield (
-                f"servers {other_id} and {server_id} have applied index {server.applied}, "
+                f"servers {other_id} and {server_id} have both applied index {server.applied}, "
                 f"but their stores differ{_describe_store_difference(store, server.store)}"
             )
 
 
 def _describe_store_difference(one: Store, other: Store) -> str:
     if (one.revision, one.keys) != (other.revision, other.keys):
-        return f": {describe_store(one, other)} and {describe_store(other, one)}"
+        return f": {describe_store(one, other)} versus {describe_store(other, one)}"
     return " in " + ", ".join(name for name, part in vars(one).items() if part != vars(other)[name])
 
 
@@ -82,7 +82,7 @@ def describe_store(store: Any, beside: Any = None) -> str:
             words.append(f"{key}={kv.value}@{kv.mod_revision}")
         elif beside is None or beside.keys.get(key) != kv:
             words.append(f"{key}={kv.value.metadata.uid}@{kv.mod_revision}")
-    contents = " ".join(words) or ("nothing else" if store.keys else "empty")
+    contents = " ".join(words) or ("no differing keys" if store.keys else "empty")
     return f"revision {store.revision}: {contents}"
 
 
@@ -108,8 +108,9 @@ def applied_never_decreases(before: Members, action: Action, after: Members) -> 
             continue
         if now.applied < was.applied or now.store.revision < was.store.revision:
             yield (
-                f"server {server_id} went from index {was.applied}, revision {was.store.revision}, "
-                f"to index {now.applied}, revision {now.store.revision}"
+                f"server {server_id} went backwards from applied index {was.applied} (revision "
+                f"{was.store.revision}) to applied index {now.applied} (revision "
+                f"{now.store.revision})"
             )
 
 
@@ -162,7 +163,7 @@ def every_request_is_answered_or_given_up(world: EtcdWorld) -> Iterator[str]:
         return
     for name, client in world.clients.items():
         if client.calls:
-            yield f"{name} waits for the answer to {', '.join(client.calls)}"
+            yield f"{name} is still waiting for a response to {', '.join(client.calls)}"
 
 
 def stores_to_converge(world: EtcdWorld) -> dict[int, Store]:
@@ -189,6 +190,7 @@ def stores_converge(world: EtcdWorld) -> Iterator[str]:
     for server_id, store in stores.items():
         if first is not None and store != stores[first]:
             yield (
-                f"server {server_id} is at {describe_store(store, stores[first])}, "
-                f"server {first} at {describe_store(stores[first], store)}"
+                f"the stores have not converged: server {server_id} has "
+                f"{describe_store(store, stores[first])}, but server {first} has "
+                f"{describe_store(stores[first], store)}"
             )

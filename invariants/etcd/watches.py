@@ -143,7 +143,10 @@ def watch_ordered(nothing: None, seen: Watched, had: WatchHistory) -> MonitorSte
     watch = had.watches[seen.client, seen.watch]
     revision = seen.events[0].revision
     if revision <= watch.upto and revision != watch.last_batch:
-        yield f"{seen.sentence()}, after it has seen everything up to {watch.upto}"
+        yield (
+            f"{seen.sentence()}, out of order: the watch had already advanced to revision "
+            f"{watch.upto}"
+        )
 
 
 @history("watch", source=f"{WATCH_GUARANTEES}: unique", sees=(Watched,), ghosts=(watches,))
@@ -151,9 +154,12 @@ def watch_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep
     """A watch never delivers an event twice."""
     keys = [event.key for event in seen.events]
     if seen.events[0].revision == had.watches[seen.client, seen.watch].last_batch:
-        yield f"{seen.sentence()}, for the second time"
+        yield (
+            f"{seen.sentence()}, but the watch had already delivered revision "
+            f"{seen.events[0].revision}"
+        )
     elif len(set(keys)) < len(keys):
-        yield f"{seen.sentence()}, one of them twice"
+        yield f"{seen.sentence()}: the watch response contains the same key twice"
 
 
 @history("watch", source=f"{WATCH_GUARANTEES}: atomic", sees=(Watched,), ghosts=(watches,))
@@ -162,9 +168,13 @@ def watch_atomic(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep
     written = had.written.get(seen.events[0].revision, ())
     expected = had.watches[seen.client, seen.watch].wanted(written)
     if seen.events != expected:
-        words = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in expected) or "nothing"
-        other = " with other contents" if seen.sentence().endswith(f"sees {words}") else ""
-        yield f"{seen.sentence()}, but what was written then is {words}{other}"
+        words = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in expected) or "none"
+        delivered = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in seen.events)
+        other = " (the values or key metadata differ)" if delivered == words else ""
+        yield (
+            f"{seen.sentence()}, but the matching events of revision {seen.events[0].revision} "
+            f"are: {words}{other}"
+        )
 
 
 @history(
@@ -181,11 +191,17 @@ def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: WatchHist
     if isinstance(seen, Watched):
         missed = had.missed(watch, seen.events[0].revision - 1)
         if missed:
-            yield f"{seen.sentence()}, but never revision {missed[0]}"
+            yield f"{seen.sentence()}, but the watch skipped the events of revision {missed[0]}"
     elif seen.compact_revision <= watch.upto + 1:
-        yield f"{seen.sentence()}, but it has seen everything up to {watch.upto}"
+        yield (
+            f"{seen.sentence()}, but the watch had reached revision {watch.upto} and needs no "
+            "compacted event"
+        )
     elif seen.compact_revision > had.state.compact_revision:
-        yield f"{seen.sentence()}, but the last compaction was at {had.state.compact_revision}"
+        yield (
+            f"{seen.sentence()}, but the store's compact revision is only "
+            f"{had.state.compact_revision}"
+        )
 
 
 @history(
@@ -199,9 +215,11 @@ def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: WatchHistory) -> 
     watch = had.watches[seen.client, seen.watch]
     missed = had.missed(watch, seen.revision)
     if missed:
-        yield f"{seen.sentence()}, but has not seen revision {missed[0]}"
+        yield (
+            f"{seen.sentence()}, but the watch has not delivered the events of revision {missed[0]}"
+        )
     if seen.revision < watch.upto:
-        yield f"{seen.sentence()}, but it asked for what comes after {watch.upto}"
+        yield f"{seen.sentence()}, but the watch is already at the later revision {watch.upto}"
 
 
 @always(
@@ -217,9 +235,12 @@ def streams_are_bounded_and_end(world: EtcdWorld) -> Iterator[str]:
         for (client, name), watch in server.watches.items():
             whose = f"watch {name} of {client} on server {server_id}"
             if len(watch.stream) > world.config.stream_capacity + 1:
-                yield f"{whose} has {len(watch.stream)} responses on its stream"
+                yield (
+                    f"{whose} has {len(watch.stream)} buffered responses; the limit is "
+                    f"{world.config.stream_capacity + 1}"
+                )
             if any(isinstance(response, Cancelled) for response in watch.stream[:-1]):
-                yield f"{whose} goes on after it was cancelled"
+                yield f"{whose} sends responses after it was cancelled"
 
 
 @sometimes("watch", source="etcd API: a watch delivers events", when=servers_and_disks)
@@ -258,4 +279,7 @@ def watches_catch_up(world: EtcdWorld) -> Iterator[str]:
                 continue
             server, watch = found
             if watch.stream or watch.sent < server.store.revision:
-                yield f"{name} has not received everything on its watch {watch_id}"
+                yield (
+                    f"watch {watch_id} of {name} has not caught up with its server's revision "
+                    f"{server.store.revision}"
+                )

@@ -40,7 +40,10 @@ def _check_applied_once(
     if seen.index in indexes:
         return done
     if indexes:
-        yield f"{seen.sentence()}; the same was applied at index {indexes[0]} already"
+        yield (
+            f"{seen.sentence()}; this write took effect twice: it was already applied at index "
+            f"{indexes[0]}"
+        )
     return done.set(first, (*indexes, seen.index))
 
 
@@ -135,7 +138,7 @@ def acknowledged_write_is_durable(
         if seen.request.is_read or was_rejected_early(seen.result):
             continue
         if seen.request.id not in indexes:
-            yield f"{seen.sentence()}, but no server has applied it"
+            yield f"{seen.sentence()}, but no server has applied this write"
             continue
         node, index = after.group.node(seen.server), Index(indexes[seen.request.id])
         term = None if node is None else node.log.term_at(index)
@@ -145,7 +148,10 @@ def acknowledged_write_is_durable(
         if not any(is_quorum(each, holders) for each in (node.configuration, *formerly)):
             on = ", ".join(str(each) for each in holders) or "none"
             voters = node.configuration.sentence()
-            yield f"{seen.sentence()}, but of {voters} only these have it on disk: {on}"
+            yield (
+                f"{seen.sentence()}, but the write is not on the disks of a quorum (members that "
+                f"have synced it: {on}; configuration: {voters})"
+            )
 
 
 @history(
@@ -177,17 +183,20 @@ def _find_revision_errors(
     events = after.events_after(before.revision)
     expected = before.revision + bool(events)
     if after.revision != expected:
-        yield f"{seen.sentence()}, not {expected}"
+        yield f"{seen.sentence()}; expected revision {expected}"
     for event in events:
         kv, old = event.current, before.get(event.key)
         if event.revision != expected:
-            yield f"{seen.sentence()}, but {event.kind} {event.key} is at {event.revision}"
+            yield (
+                f"{seen.sentence()}, but the {event.kind} event for key {event.key} has revision "
+                f"{event.revision}; expected {expected}"
+            )
         if event.kind == "put":
             created, version = (expected, 1) if old is None else (old.create_revision, old.version)
             version += old is not None
             if (kv.create_revision, kv.mod_revision, kv.version) != (created, expected, version):
                 yield (
-                    f"{seen.sentence()}: {kv.key} has create_revision {kv.create_revision}, "
-                    f"mod_revision {kv.mod_revision}, version {kv.version}; "
-                    f"right are {created}, {expected}, {version}"
+                    f"{seen.sentence()}: key {kv.key} has create_revision={kv.create_revision}, "
+                    f"mod_revision={kv.mod_revision}, version={kv.version}; expected "
+                    f"create_revision={created}, mod_revision={expected}, version={version}"
                 )

@@ -38,7 +38,7 @@ _servers_and_store = attrgetter("plane.servers", "plane.store")
 
 @transition(
     "full",
-    source="wavetank design: replicated etcd refines the atomic store",
+    source="wavetank design: replicated etcd behaves like a single atomic store",
     when=_servers_and_store,
 )
 def api_servers_show_what_etcd_has(
@@ -52,7 +52,8 @@ def api_servers_show_what_etcd_has(
         shows, has = cached_objects(server), stored_objects(plane.store.keys)
         if shows != has:
             yield (
-                f"at revision {plane.store.revision} {name} shows: "
+                f"the watch cache of {name} differs from etcd at revision {plane.store.revision} "
+                "(resourceVersion in the cache and in etcd, 0 if absent): "
                 f"{describe_changed_keys(shows, has)}"
             )
 
@@ -67,7 +68,10 @@ def api_servers_never_go_back(before: FullWorld, action: Action, after: FullWorl
     for name, server in after.plane.servers.items():
         was, now = before.plane.servers[name].cache, server.cache
         if was is not None and now is not None and now.revision < was.revision:
-            yield f"{name} went from revision {was.revision} to {now.revision}"
+            yield (
+                f"the watch cache of {name} went backwards from revision {was.revision} to "
+                f"{now.revision}"
+            )
 
 
 @sometimes("full", source="etcd documentation: a member may lag", when=_servers_and_store)
@@ -105,13 +109,15 @@ def etcd_changes_its_leader_under_an_api_server(world: FullWorld) -> bool:
     return False
 
 
-@eventually("full", source="wavetank design: replicated etcd refines the atomic store", within=40)
+@eventually(
+    "full", source="wavetank design: replicated etcd behaves like a single atomic store", within=40
+)
 def etcds_members_agree(world: FullWorld) -> Iterator[str]:
     """All etcd members eventually reach the revision of the most advanced member."""
     store = world.plane.store
     for server_id, its_store in stores_to_converge(world.etcd).items():
         if its_store.revision != store.revision:
             yield (
-                f"member {server_id} is at revision {its_store.revision}, "
-                f"another has come to {store.revision}"
+                f"etcd member {server_id} is still at revision {its_store.revision}, but the most "
+                f"advanced member is at revision {store.revision}"
             )

@@ -21,7 +21,7 @@ def _apply_register(state: Any, request: Any) -> tuple[Any, Any]:
             return value, True
         case ("cas", old, new):
             return (new, True) if state == old else (state, False)
-    raise ValueError(f"a register has no operation {request!r}")
+    raise ValueError(f"unknown register operation {request!r}; choose from: read, write, cas")
 
 
 def _apply_text(state: Any, request: Any) -> tuple[Any, Any]:
@@ -33,7 +33,7 @@ def _apply_text(state: Any, request: Any) -> tuple[Any, Any]:
             return text, True
         case ("append", text):
             return state + text, True
-    raise ValueError(f"a text has no operation {request!r}")
+    raise ValueError(f"unknown text operation {request!r}; choose from: get, put, append")
 
 
 def _reads_unwritten_value(part: Sequence[Operation]) -> bool:

@@ -36,7 +36,9 @@ def connections_last_while_their_pods_run(
             if pod is None or pod.state == "stopped":
                 continue
             if all(run.state == "running" and not run.restarts for run in pod.containers):
-                yield f"{seen.sentence()}, while all containers of pod {pod.key} run"
+                yield (
+                    f"{seen.sentence()}, although all containers of pod {pod.key} are still running"
+                )
 
 
 @transition(
@@ -58,4 +60,7 @@ def connections_end_with_their_endpoints(
         behind = backend_pods(service, before.objects(Pod.kind))
         ready = {pod.metadata.uid for pod in behind if endpoint_conditions(service, pod)[0]}
         if seen.uid not in ready:
-            yield f"{seen.sentence()}, which is no endpoint of Service {seen.service} any more"
+            yield (
+                f"{seen.sentence()}, although that pod is no longer a ready endpoint of Service "
+                f"{seen.service}"
+            )

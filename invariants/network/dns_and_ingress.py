@@ -50,7 +50,10 @@ def a_name_stands_for_what_dns_knows(
         ]
         wanted = _expected_addresses(before, services[0], host) if services else set()
         if set(seen.addresses) != wanted:
-            yield f"{seen.sentence()}; DNS knows {', '.join(sorted(wanted)) or 'nobody'}"
+            yield (
+                f"{seen.sentence()}; expected {', '.join(sorted(wanted)) or 'no addresses'} "
+                "according to the DNS server's cache"
+            )
 
 
 def _expected_addresses(plane: ControlPlane, service: Service, host: list[str]) -> set[str]:
@@ -86,8 +89,11 @@ def a_url_leads_where_its_ingress_says(
             _informer_objects(before, INGRESSES, Ingress.kind), host, f"/{path}"
         )
         if seen.service not in wanted:
-            actual = seen.service or "nobody"
-            yield f"{seen.sentence()}, of {actual}; it is for {' or '.join(sorted(wanted))}"
+            actual = f"Service {seen.service}" if seen.service else "no Service"
+            yield (
+                f"{seen.sentence()}; the request was routed to {actual}, but the Ingress rules "
+                f"select {' or '.join(sorted(wanted)) or 'no Service'}"
+            )
 
 
 @frozen

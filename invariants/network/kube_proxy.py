@@ -119,7 +119,7 @@ def _chain_backends(chain: Chain | None) -> Backends:
 
 
 def _format_backends(ends: Backends) -> str:
-    return ", ".join(f"{address}:{port}" for address, port in sorted(ends)) or "nobody"
+    return ", ".join(f"{address}:{port}" for address, port in sorted(ends)) or "no endpoints"
 
 
 @frozen
@@ -153,14 +153,17 @@ def a_node_sends_where_its_proxy_knows_pods(
             wanted.add(at)
             ends = expected_backends(port, slices, seen.node if only_here else "")
             if at not in written:
-                yield f"{seen.sentence()}, and has no rule for {at}"
+                yield f"{seen.sentence()}, but has no rule for the Service's address {at}"
             elif _chain_backends(written[at]) not in (
                 ends,
                 *_hinted_backends(port, slices, seen.node, only_here),
             ):
-                yield f"{seen.sentence()} at {at}; its proxy knows {_format_backends(ends)}"
+                yield (
+                    f"{seen.sentence()}; expected the backends of {at} to be "
+                    f"{_format_backends(ends)}, according to kube-proxy's cache"
+                )
     for at in sorted(set(written) - wanted):
-        yield f"{seen.sentence()} at {at}, which is no place of that Service"
+        yield f"{seen.sentence()}, but {at} is not an address of that Service"
     return known
 
 
@@ -187,12 +190,12 @@ def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
             )
             if _chain_backends(chains.get(at)) != ends or at not in chains:
                 yield (
-                    f"node {node} sends what is for {at} to "
-                    f"{_format_backends(_chain_backends(chains.get(at)))}, "
-                    f"not to {_format_backends(ends)}"
+                    f"node {node} forwards {at} to "
+                    f"{_format_backends(_chain_backends(chains.get(at)))}; expected "
+                    f"{_format_backends(ends)}"
                 )
         for at in sorted(set(chains) - set(wanted)):
-            yield f"node {node} has rules for {at}, which is no Service's any more"
+            yield f"node {node} has stale rules for {at}, which no longer belongs to any Service"
 
 
 @transition(
@@ -213,4 +216,6 @@ def every_change_wakes_the_proxy(
             meta = event.obj.metadata
             name = meta.name if event.kind == Service.kind else meta.labels.get(SERVICE_NAME_LABEL)
             if name and f"{meta.namespace}/{name}" not in after.processes[seen.process].queue:
-                yield f"{seen.sentence()}, and leaves the rules of {name} as they are"
+                yield (
+                    f"{seen.sentence()}, but does not queue a sync of the rules for Service {name}"
+                )

@@ -87,7 +87,7 @@ def only_pods_of_a_service_are_asked(
     for seen in observed:
         pod = seen.outcome
         if pod.uid and pod.uid not in members.get(seen.service, ()):
-            yield f"{seen.sentence()}: pod {pod.pod} was never one of Service {seen.service}"
+            yield f"{seen.sentence()}, but Service {seen.service} has never selected pod {pod.pod}"
 
 
 @transition(
@@ -110,7 +110,10 @@ def a_local_policy_keeps_requests_on_the_node(
             if isinstance(each, Service) and key_of(each) == seen.service
         ]
         if versions and all(each.spec.rest.get(policy) == "Local" for each in versions):
-            yield f"{seen.sentence()} on {where}, though it came to {seen.entry}"
+            yield (
+                f"{seen.sentence()}; the request entered at node {seen.entry} and went to node "
+                f"{where}, although {policy} is Local"
+            )
 
 
 LatestRequests = FrozenMap[str, Requested]
@@ -199,7 +202,11 @@ def kept_clients(
     previous = known.pods.get(client_key)
     broken = known.broken
     if previous and previous.pod != seen.outcome.uid and after.clock - previous.at < seconds:
-        broken = (*broken, f"{seen.sentence()}, and not by the pod that it had before")
+        broken = (
+            *broken,
+            f"{seen.sentence()}, but sessionAffinity ClientIP requires the pod that served this "
+            "client before",
+        )
     return SessionAffinityState(
         known.pods.set(client_key, _AffinityEntry(seen.outcome.uid, after.clock)), broken
     )
@@ -255,7 +262,7 @@ def last_failures(
     serving_pod = next(serving_pod_keys(after, service), None)
     if serving_pod is None:
         return known
-    message = f"{seen.sentence()}, while pod {serving_pod} runs and is ready"
+    message = f"{seen.sentence()}, although pod {serving_pod} is running and ready"
     if seen.outcome.address:
         return evolve(known, sent_in_vain=message)
     return evolve(known, sent_nowhere=message) if seen.entry else known

@@ -46,7 +46,10 @@ def endpoints_are_meant_for_their_zone(plane: ControlPlane) -> Iterator[str]:
                 hints = endpoint.rest.get("hints") or {}
                 names = [one["name"] for one in hints.get("forZones") or ()]
                 if endpoint.conditions.ready and zone and names != [zone]:
-                    yield f"{endpoint.pod} is in {zone}, and meant for {', '.join(names) or 'all'}"
+                    yield (
+                        f"endpoint {endpoint.pod} is in zone {zone}, but its zone hints are: "
+                        f"{', '.join(names) or 'none'}"
+                    )
 
 
 @ghost("network", start=lambda plane: "", sees=(Requested,))
@@ -68,7 +71,8 @@ def last_request_from_afar(
         pod = after.object("Pod", key)
         if pod is not None and zone_of(after, pod.spec.node_name) == client_zone:
             return (
-                f"{seen.sentence()} in {zone}, while pod {key} of {client_zone} runs and is ready"
+                f"{seen.sentence()}; the request went to zone {zone}, although pod {key} in the "
+                f"client's zone {client_zone} is running and ready"
             )
     return known
 

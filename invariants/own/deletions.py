@@ -44,8 +44,8 @@ def a_controller_deletes_only_its_own(
         is_owned = any(owners_kind(each) == kind for each in owners) or seen.kind == kind
         if not is_owned and (known is None or known.by != controller.name):
             yield (
-                f"{controller.name} deletes {seen.kind} {seen.key}, which somebody else has made: "
-                "look at its owner before you delete it"
+                f"{controller.name} deletes {seen.kind} {seen.key}, which it did not create and "
+                "does not own; check an object's ownerReferences before deleting it"
             )
 
 
@@ -63,9 +63,9 @@ def a_controller_deletes_what_it_has_seen(
         known = _observed_uids(running, seen.kind, seen.key)
         if known and seen.uid not in known:
             yield (
-                f"{seen.by} deletes {seen.kind} {seen.key} by name: it has looked at one "
-                f"({known[0]}) that is gone, and deletes a new one ({seen.uid}); "
-                "view.delete(obj) names the uid"
+                f"{seen.by} deletes {seen.kind} {seen.key} by name: it read the object with UID "
+                f"{known[0]}, but deleted the recreated one with UID {seen.uid}; use "
+                "view.delete(obj), which sets a UID precondition"
             )
 
 
@@ -86,9 +86,9 @@ def a_controller_leaves_the_finalizers_of_others(
             left = run_trial_restart(controller, plane).plane.object(seen.kind, seen.key)
             if left is None or FOREIGN_FINALIZER not in left.metadata.finalizers:
                 yield (
-                    f"{seen.by} would also take a finalizer "
-                    f"{FOREIGN_FINALIZER} off {seen.kind} {seen.key}: "
-                    "remove only your own"
+                    f"{seen.by} would also remove another controller's finalizer (tested with "
+                    f"{FOREIGN_FINALIZER}) from {seen.kind} {seen.key}; remove only your own "
+                    "finalizer"
                 )
 
 

@@ -30,9 +30,9 @@ def a_controller_writes_what_the_schema_keeps(
         if isinstance(obj, CustomResource) and controller_for_process(seen.process):
             for path in _pruned_fields(after, obj):
                 yield (
-                    f"{seen.process} writes {path} of {obj.kind} {key_of(obj)}, and the API server "
-                    "drops it without an error: the schema has no such field; mend the name, or "
-                    "add it to the CustomResourceDefinition"
+                    f"{seen.process} writes {path} of {obj.kind} {key_of(obj)}, but the API "
+                    "server silently prunes it, because the schema has no such field; fix the "
+                    "field name, or add the field to the CustomResourceDefinition"
                 )
 
 

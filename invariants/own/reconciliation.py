@@ -106,9 +106,12 @@ def a_controller_comes_to_rest(plane: ControlPlane, stir: ActivityByController) 
         if busy is None or busy.at != plane.clock:
             continue
         if busy.changes and not is_periodic(name):
-            yield f"{name} still changes things: {_format_with_counts(busy.changes)}"
+            yield (
+                f"{name} keeps writing, although nothing else changes: "
+                f"{_format_with_counts(busy.changes)}"
+            )
         elif busy.failed and plane.processes[name].queue:
-            yield f"{name} fails, and tries again for ever: {_format_with_counts(busy.failed)}"
+            yield f"{name} keeps failing and retrying: {_format_with_counts(busy.failed)}"
 
 
 def _format_with_counts(words: Iterable[str]) -> str:
@@ -129,9 +132,10 @@ def a_controller_does_not_wake_itself(
     for name, again in rows.items():
         if again.times >= MAX_CONSECUTIVE_WRITES and any(seen.by == name for seen in observed):
             yield (
-                f"{name} has changed {again.obj} {again.times} times in a row, and nothing "
-                "else has changed that it looks at: write only what differs from what is there; "
-                "if it is to write by the clock, say periodic=True"
+                f"{name} is in a reconcile loop: it changed {again.obj} {again.times} times in a "
+                "row, although nothing else that it watches changed; write only when the desired "
+                "state differs from the current state, or set periodic=True if it is meant to "
+                "write on a timer"
             )
 
 
@@ -150,10 +154,10 @@ def a_controller_misses_nothing(plane: ControlPlane) -> Iterator[str]:
         trial = _cached_trial_restart(controller, plane)
         if trial.changes and not run_trial_restart(controller, trial.plane).changes:
             yield (
-                f"{controller.name} does nothing more, and would if it started again: "
-                f"{_format_changes(trial.changes)}; nothing wakes it for that: return "
-                "Reconciled(requeue_after=...) where something failed or is not there yet, and "
-                "name the kinds that are to wake it in owns= or depends_on="
+                f"{controller.name} is idle but has unfinished work; after a restart it would "
+                f"make these changes: {_format_changes(trial.changes)}; no event triggers that "
+                "reconcile, so return Reconciled(requeue_after=...) when a request fails or an "
+                "object does not exist yet, and list the kinds to watch in owns= or depends_on="
             )
 
 
@@ -170,20 +174,24 @@ def a_second_look_changes_nothing(
         again = run_trial_restart(controller, trial.plane, turns=1).changes
         if again:
             yield (
-                f"each time that {controller.name} looks at the same things it changes something: "
-                f"{_format_changes(again)}; {_idempotence_advice(controller, after, again)}"
+                f"{controller.name} is not idempotent; every reconcile of the same state makes "
+                f"changes: {_format_changes(again)}; "
+                f"{_idempotence_advice(controller, after, again)}"
             )
 
 
 def _idempotence_advice(
     controller: Controller, plane: ControlPlane, changes: Iterable[ApiEvent]
 ) -> str:
-    kind, advice = controller.reconciles, "look first, and write only what differs"
+    kind, advice = (
+        controller.reconciles,
+        "read the current state first, and write only if it differs",
+    )
     if not kind or len(plane.objects(kind)) < 2 or all(each.kind == kind for each in changes):
         return advice
     return (
-        f"{advice}; if two {kind} objects fight over it, name it after its owner, or say "
-        "singleton=True where there is only ever one"
+        f"{advice}; if two {kind} objects compete for the same object, derive its name from its "
+        f"owner, or set singleton=True if only one {kind} ever exists"
     )
 
 
@@ -229,8 +237,8 @@ def what_a_controller_made_is_up_to_date(
                 _comparable_content(now),
             ):
                 yield (
-                    f"{each.kind} {each.key} is as {controller.name} made it once, and not as it "
-                    f"would make it today: {difference}"
+                    f"{each.kind} {each.key} is out of date; it differs from what "
+                    f"{controller.name} would create now: {difference}"
                 )
 
 
@@ -246,8 +254,8 @@ def a_controller_finishes_what_it_began(plane: ControlPlane, made: CreatedObject
                 continue
             if (seen.kind, seen.key) not in ever and plane.object(seen.kind, seen.key) is None:
                 yield (
-                    f"{seen.kind} {seen.key} is missing: {controller.name} makes it only where "
-                    "nothing is there yet; look for each object by itself"
+                    f"{seen.kind} {seen.key} is missing: {controller.name} creates it only when "
+                    "none of its other objects exist yet; check for each object separately"
                 )
 
 
@@ -317,10 +325,10 @@ def a_controller_leaves_nothing_behind(plane: ControlPlane, made: CreatedObjects
                 is None
             ):
                 yield (
-                    f"{each.kind} {each.key} was made by {controller.name} for {kind} "
-                    f"{each.parent}, which is gone, and nobody deletes it; give it "
-                    "owner_references=(owner_of(...),), or delete it before you let the owner go "
-                    "(a finalizer)"
+                    f"{each.kind} {each.key} has leaked: {controller.name} created it for {kind} "
+                    f"{each.parent}, which has been deleted; give it "
+                    "owner_references=(owner_of(...),), or use a finalizer to delete it before "
+                    "its owner is removed"
                 )
 
 
@@ -341,8 +349,9 @@ def a_controller_removes_what_is_not_wanted(
             store = plane.store.put(store_key_of(parent), evolve(parent, spec=each.made_for))
             if _recreate_object(controller, evolve(plane, store=store), obj) is not None:
                 yield (
-                    f"{each.kind} {each.key} was made for an earlier spec of {parent.kind} "
-                    f"{each.parent}; {controller.name} would not make it today, and leaves it there"
+                    f"{each.kind} {each.key} was created for an earlier spec of {parent.kind} "
+                    f"{each.parent} and is no longer needed, but {controller.name} does not "
+                    "delete it"
                 )
 
 
@@ -355,8 +364,8 @@ def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName
             for name in obj.metadata.finalizers:
                 if put_on.get(name) == controller.name and not is_paused(obj):
                     yield (
-                        f"{obj.kind} {key_of(obj)} was deleted, and stays: {controller.name} does "
-                        f"not take its finalizer {name} off"
+                        f"{obj.kind} {key_of(obj)} is stuck terminating: {controller.name} does "
+                        f"not remove its finalizer {name}"
                     )
 
 
@@ -384,9 +393,10 @@ def a_controller_makes_nothing_twice(plane: ControlPlane, made: CreatedObjects) 
             needed = len(wanted.get(group, ()))
             if 0 < needed < len(keys):
                 yield (
-                    f"there are {len(keys)} {group[0]} objects {', '.join(keys)} for one and the "
-                    f"same, and {controller.name} would make {needed}: its cache did not show yet "
-                    "what it had just made; give it a name that follows from its owner's"
+                    f"{controller.name} created {len(keys)} {group[0]} objects "
+                    f"({', '.join(keys)}) where it needs {needed}, because its cache did not yet "
+                    "show the object that it had just created; derive the name from the owner's "
+                    "name instead of using generate_name"
                 )
 
 
@@ -436,8 +446,8 @@ def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: CreatedObjects
                 )
                 if is_missing and trial.plane.object(*at):
                     yield (
-                        f"{each.kind} {each.key} was deleted, and {name} does not make it again, "
-                        f"for the status of {obj.kind} {key} says that all is done"
+                        f"{each.kind} {each.key} was deleted, but {name} does not recreate it, "
+                        f"because the status of {obj.kind} {key} says that the work is done"
                     )
             fresh = trial.plane.object(obj.kind, key)
             if fresh is None or any(each.kind != obj.kind for each in trial.changes):
@@ -445,6 +455,7 @@ def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: CreatedObjects
             for field in filter(CURRENT_STATE_FIELDS.fullmatch, obj.status):
                 if fresh.status.get(field) not in (None, obj.status[field]):
                     yield (
-                        f"status.{field} of {obj.kind} {key} is {obj.status[field]!r}, and {name} "
-                        f"would write {fresh.status[field]!r} today"
+                        f"status.{field} of {obj.kind} {key} is stale: it is "
+                        f"{obj.status[field]!r}, but {name} would now write "
+                        f"{fresh.status[field]!r}"
                     )

@@ -7,6 +7,7 @@ from collections.abc import Generator, Iterator
 from attrs import frozen
 
 from wavetank.invariants.invariant import history
+from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.quorums import has_entry
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -45,15 +46,18 @@ def _find_conflicting_entries(
     for entry in fresh:
         other = entries.get(entry.index)
         if other is not None and other != entry:
-            yield f"{prefix} {entry.sentence()}, but {other.sentence()} was {verb} there"
+            yield (
+                f"{prefix} the entry at {describe_entry(entry)}, but a different entry was "
+                f"already {verb} at {describe_entry(other)}"
+            )
 
 
 def _check_leader_has_entry(leader: BecameLeader, entry: Entry, term: Term) -> Iterator[str]:
     """Yield a violation if the leader lacks an entry that was committed in an earlier term."""
     if term < leader.term and not has_entry(leader.log, entry.index, entry.term):
         yield (
-            f"member {leader.member} leads term {leader.term} without {entry.sentence()}, "
-            f"which was committed in term {term}"
+            f"member {leader.member} is leader in term {leader.term}, but its log lacks the entry "
+            f"at {describe_entry(entry)}, which was committed in term {term}"
         )
 
 
@@ -69,7 +73,7 @@ def leader_completeness(
     """An entry committed in one term is present in the log of the leader of every later term."""
     if isinstance(seen, Committed):
         yield from _find_conflicting_entries(
-            committed.entries, seen.entries, f"member {seen.member} knows committed:", "committed"
+            committed.entries, seen.entries, f"member {seen.member} commits", "committed"
         )
         known = committed.known_in
         fresh = [e for e in seen.entries if seen.term < known.get(e.index, seen.term + 1)]
@@ -110,14 +114,14 @@ def _check_snapshot_contents(
     values = tuple(e.data for i, e in entries.items() if i <= snapshot.index and e.data)
     if isinstance(snapshot.data, tuple) and snapshot.data != values:
         yield (
-            f"member {member} takes over a snapshot up to {snapshot.index} with "
-            f"{list(snapshot.data)}, applied were {list(values)}"
+            f"member {member} restores a snapshot at index {snapshot.index} with the values "
+            f"{list(snapshot.data)}, but the values applied up to that index were {list(values)}"
         )
     entry = entries.get(snapshot.index)
     if entry is not None and entry.term != snapshot.term:
         yield (
-            f"member {member} takes over a snapshot up to {snapshot.term}/{snapshot.index}, "
-            f"applied was {entry.sentence()}"
+            f"member {member} restores a snapshot that ends at index {snapshot.index} (term "
+            f"{snapshot.term}), but the applied entry was at {describe_entry(entry)}"
         )
 
 
@@ -138,14 +142,20 @@ def state_machine_safety(
     if isinstance(seen, Restarted | Restored):
         yield from _check_snapshot_contents(applied.entries, seen.snapshot, seen.member)
         if seen.snapshot.index < applied.upto.get(seen.member, 0):
-            yield f"member {seen.member} goes back to a snapshot up to {seen.snapshot.index}"
+            yield (
+                f"member {seen.member} restores a snapshot at index {seen.snapshot.index}, "
+                f"although it had already applied index {applied.upto[seen.member]}"
+            )
         return evolve(applied, upto=applied.upto.set(seen.member, seen.snapshot.index))
     if not isinstance(seen, Applied):
         return applied
     expected = applied.upto.get(seen.member, 0) + 1
     indexes = [entry.index for entry in seen.entries]
     if indexes != list(range(expected, expected + len(indexes))):
-        yield f"member {seen.member} applies {indexes}, expected from {expected} on"
+        yield (
+            f"member {seen.member} applies the entries at indexes {indexes}; expected consecutive "
+            f"indexes from {expected}"
+        )
     yield from _find_conflicting_entries(
         applied.entries, seen.entries, f"member {seen.member} applies", "applied"
     )

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from operator import attrgetter
 
 from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.flow_control import encoded_size, payload_of
 from wavetank.invariants.raft.inputs import input_invariant, remains_leader
 from wavetank.invariants.raft.quorums import Members, changed_nodes, members_of
@@ -43,15 +44,27 @@ def committed_entries_are_handed_out(member_id: MemberId, member: Member) -> Ite
         due = min(due, node.unstable.offset - 1)
     sizes = [] if limit is None else [encoded_size(each) for each in memory.to_apply]
     if handed < min(due, node.log.compacted):
-        yield f"member {member_id} has yet to apply {handed + 1}, which is not in its log"
+        yield (
+            f"member {member_id} has not applied index {handed + 1}, but has already compacted "
+            "that entry"
+        )
         return
     following = node.log.entries[handed - node.log.compacted] if handed < due else None
     if node.applying.size != sum(sizes):
-        yield f"member {member_id} counts {node.applying.size} bytes to apply, of {sum(sizes)}"
+        yield (
+            f"member {member_id} tracks {node.applying.size} bytes as being applied, but the "
+            f"entries given to the application total {sum(sizes)} bytes"
+        )
     elif following and (not sizes or sum(sizes) + encoded_size(following) <= (limit or 0)):
-        yield f"member {member_id} holds back {following.sentence()}, which is committed"
+        yield (
+            f"member {member_id} does not give the committed entry at {describe_entry(following)} "
+            "to the application"
+        )
     elif limit is not None and sum(sizes[:-1]) >= limit:
-        yield f"member {member_id} hands out {sum(sizes)} bytes, {limit} are allowed"
+        yield (
+            f"member {member_id} gives {sum(sizes)} bytes of entries to the application, "
+            f"exceeding MaxCommittedSizePerReady={limit}"
+        )
 
 
 @transition("raft", source="etcd-io/raft raft.go reduceUncommittedSize", each=members_of)
@@ -66,8 +79,9 @@ def what_is_applied_makes_room(
         freed = sum(len(payload_of(each)) for each in old.log.between(old.applied, new.applied))
         if new.uncommitted_size != max(0, old.uncommitted_size - freed):
             yield (
-                f"leader {member_id} applies {freed} of {old.uncommitted_size} bytes, "
-                f"and counts {new.uncommitted_size} as left"
+                f"leader {member_id} applied {freed} of its {old.uncommitted_size} uncommitted "
+                f"bytes and now has uncommittedSize={new.uncommitted_size}; expected "
+                f"{max(0, old.uncommitted_size - freed)}"
             )
 
 
@@ -82,7 +96,10 @@ def a_snapshot_shortens_the_log(
         saved = new.snapshot.index
         due = min(saved - after.config.snapshot_catch_up_entries, old.unstable.offset - 1)
         if new.log.compacted != max(due, old.log.compacted):
-            yield f"member {member_id} has saved up to {saved}, and compacts to {new.log.compacted}"
+            yield (
+                f"member {member_id} took a snapshot at index {saved} and compacted its log to "
+                f"index {new.log.compacted}; expected index {max(due, old.log.compacted)}"
+            )
 
 
 @transition("raft", source="Raft paper, sections 7 and 8", reads=members_of, sees=(Applied,))
@@ -97,11 +114,17 @@ def an_entry_is_applied_once(
         if was is None or now is None:
             continue
         if seen.entries[0].index <= was.node.snapshot.index:
-            yield f"member {seen.member} applies {seen.entries[0].sentence()}, of its snapshot"
+            yield (
+                f"member {seen.member} applies the entry at {describe_entry(seen.entries[0])}, "
+                "which its snapshot already contains"
+            )
         if isinstance(now.state, tuple):
             values = tuple(each.data for each in seen.entries if str(each.data))
             if now.state != was.state + values:
-                yield f"member {seen.member} applies {values} to {was.state}, and has {now.state}"
+                yield (
+                    f"member {seen.member} applied the values {values} to the state {was.state} "
+                    f"and got {now.state}; expected {was.state + values}"
+                )
 
 
 @input_invariant(
@@ -113,11 +136,16 @@ def a_snapshot_is_written_once(old: Node, given: Message, new: Node) -> Iterator
     """
     pending, still_pending = old.unstable.snapshot, new.unstable.snapshot
     if old.unstable.snapshot_in_progress != (pending is not None):
-        yield "does not know whether its disk was given a snapshot"
+        yield (
+            "has a snapshotInProgress flag that does not match whether it has an unstable snapshot"
+        )
     if new.unstable.offset <= new.log.compacted:
-        yield f"takes {new.unstable.offset} for unstable, which is part of a snapshot"
+        yield f"treats index {new.unstable.offset} as unstable, although it is part of a snapshot"
     if pending is not None and still_pending is None and given.snapshot != pending:
-        yield f"takes the snapshot up to {pending.index} for written after {given.sentence()}"
+        yield (
+            f"treats the snapshot at index {pending.index} as stable after {given.sentence()}, "
+            "which does not acknowledge that snapshot"
+        )
 
 
 @always("raft", source="etcd-io/raft rawnode.go HasReady; dissertation 10.2.1", each=members_of)
@@ -133,8 +161,11 @@ def nothing_is_held_back(member_id: MemberId, member: Member) -> Iterator[str]:
         return
     node = memory.node
     if node.outbox or node.after_append or node.ready_reads:
-        yield f"member {member_id} has messages or reads left that no Ready has taken"
+        yield f"member {member_id} has pending messages or read states that no Ready contains"
     if node.config.async_storage_writes and memory.writes:
         for message in memory.writes[-1].messages:
             if message.type not in _WAIT_FOR_DISK_TYPES:
-                yield f"member {member_id} lets {message.sentence()} wait for its disk"
+                yield (
+                    f"member {member_id} delays {message.sentence()} until a disk write "
+                    "completes, although that message type does not need durability"
+                )

@@ -56,7 +56,7 @@ def _oldest_uncommitted(node: Node) -> Entry | None:
     return entry if entry is not None and entry.term < node.term else None
 
 
-@sometimes("raft", source="Raft paper, section 5.4.2: the situation of figure 8", each=members_of)
+@sometimes("raft", source="Raft paper, section 5.4.2 and figure 8", each=members_of)
 def a_leader_holds_an_uncommitted_entry_of_an_older_term(
     member_id: MemberId, member: Member
 ) -> bool:

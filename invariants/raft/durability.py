@@ -7,6 +7,7 @@ from operator import attrgetter
 
 from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.inputs import sent_messages
 from wavetank.invariants.raft.quorums import (
     Members,
@@ -47,8 +48,9 @@ def committed_is_durable_on_a_quorum(
         holders = [i for i, m in after.items() if has_entry(m.disk.synced.log, new.commit, term)]
         if not any(is_quorum(each.configuration, holders) for each in (old, new)):
             yield (
-                f"leader {member_id} has committed {term}/{new.commit} in "
-                f"{new.configuration.sentence()}, but it is synced only on {holders or 'no disk'}"
+                f"leader {member_id} committed index {new.commit} (term {term}), but it is not on "
+                f"the disks of a quorum (members that have synced it: {holders or 'none'}; "
+                f"configuration: {new.configuration.sentence()})"
             )
 
 
@@ -73,8 +75,9 @@ def every_quorum_has_what_is_applied(members: Members) -> Iterator[str]:
     ]
     if not intersects_every_quorum(furthest.configuration, holders):
         yield (
-            f"{term}/{furthest.applied} is applied at member {furthest.id}, but is synced only on "
-            f"{holders or 'no disk'}: a quorum of {furthest.configuration.sentence()} is without it"
+            f"member {furthest.id} applied index {furthest.applied} (term {term}), but there is a "
+            "quorum in which no member has it on disk (members that have synced it: "
+            f"{holders or 'none'}; configuration: {furthest.configuration.sentence()})"
         )
 
 
@@ -100,9 +103,9 @@ def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
         voters = [i for i, log in disks if i == node.id or (log.last_term, log.last_index) <= last]
         if is_quorum(node.configuration, voters):
             yield (
-                f"member {node.id} could be elected by {voters} in "
-                f"{node.configuration.sentence()} without {term}/{furthest.commit}, "
-                f"which member {furthest.id} knows committed"
+                f"member {node.id} lacks index {furthest.commit} (term {term}), which member "
+                f"{furthest.id} has committed, but could be elected by members {voters} "
+                f"(configuration: {node.configuration.sentence()})"
             )
 
 
@@ -114,14 +117,17 @@ def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
     for node in filter(is_voting_leader, nodes_of(members)):
         for peer, progress in node.progress.items():
             if progress.next <= progress.match:
-                yield f"leader {node.id}: match {progress.match}, next {progress.next}"
+                yield (
+                    f"leader {node.id} has matchIndex={progress.match} and "
+                    f"nextIndex={progress.next} for member {peer}; nextIndex must be greater"
+                )
             follower: Member = members[peer]
             newest = max(follower.disk.written.term, follower.disk.synced.term)
             last = follower.disk.synced.log.last_index
             if newest <= node.term and progress.match > last:
                 yield (
-                    f"leader {node.id} counts member {peer} at {progress.match}, "
-                    f"its disk has {format_count(last, 'entry', 'entries')}"
+                    f"leader {node.id} has matchIndex={progress.match} for member {peer}, but "
+                    f"that member has persisted {format_count(last, 'entry', 'entries')}"
                 )
             elif newest <= node.term and progress.match:
                 term = node.log.term_at(progress.match)
@@ -129,8 +135,9 @@ def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
                     follower.disk.synced.log, progress.match, term
                 ):
                     yield (
-                        f"leader {node.id} counts member {peer} at {term}/{progress.match}, "
-                        "its disk has another entry there"
+                        f"leader {node.id} has matchIndex={progress.match} (term {term}) for "
+                        f"member {peer}, but that member has persisted a different entry at that "
+                        "index"
                     )
 
 
@@ -146,8 +153,8 @@ def what_a_leader_sends_is_within_limits(member_id: MemberId, member: Member) ->
     for peer, progress in node.progress.items():
         if len(progress.inflights) > node.config.max_inflight:
             yield (
-                f"leader {member_id} has {len(progress.inflights)} messages in flight to {peer}, "
-                f"{node.config.max_inflight} are allowed"
+                f"leader {member_id} has {len(progress.inflights)} messages in flight to member "
+                f"{peer}, exceeding MaxInflightMsgs={node.config.max_inflight}"
             )
     limit = node.config.max_uncommitted_size
     if limit is None or node.log.compacted:
@@ -158,8 +165,8 @@ def what_a_leader_sends_is_within_limits(member_id: MemberId, member: Member) ->
     older = sum(payload_size(e) for e in node.log.entries if e.term != node.term)
     if sum(sizes) > max(limit, *sizes, 0) + older:
         yield (
-            f"leader {member_id} has accepted {sum(sizes)} bytes that are not committed, "
-            f"{limit} are allowed"
+            f"leader {member_id} has accepted {sum(sizes)} bytes of uncommitted entries, "
+            f"exceeding MaxUncommittedEntriesSize={limit}"
         )
 
 
@@ -177,14 +184,14 @@ def what_a_node_takes_for_stable_is_on_its_disk(
     if index and term is not None and not has_entry(member.disk.synced.log, index, term):
         there = member.disk.synced.log.term_at(index)
         yield (
-            f"member {member_id} takes {term}/{index} for stable, its disk has "
-            f"{'nothing' if there is None else f'{there}/{index}'} there"
+            f"member {member_id} treats index {index} (term {term}) as stable, but its disk has "
+            f"{'no entry' if there is None else f'an entry of term {there}'} at that index"
         )
 
 
 @transition(
     "raft",
-    source="etcd-io/raft doc.go: what is promised is durable before it is sent",
+    source="etcd-io/raft doc.go: state is persisted before responses are sent",
     reads=members_of,
     sees=(Promised,),
 )
@@ -204,7 +211,8 @@ def promises_are_durable(
                 synced.term == message.term and synced.log.last_index >= message.index
             )
         if not durable:
-            yield f"{message.sentence()}: it is not on the disk of member {seen.member} yet"
+            what = "that vote" if message.type is MessageType.VOTE_RESP else "those entries"
+            yield f"member {seen.member} sent {message.sentence()} before syncing {what} to disk"
 
 
 @always("raft", source="etcd-io/raft log.go nextCommittedEnts", each=members_of)
@@ -217,11 +225,17 @@ def what_is_handed_out_can_be_applied(member_id: MemberId, member: Member) -> It
         return
     node, last = memory.node, memory.to_apply[-1]
     if node.unstable.snapshot is not None:
-        yield f"member {member_id} is to apply {last.sentence()} while a snapshot waits"
+        yield (
+            f"member {member_id} is about to apply the entry at {describe_entry(last)} while a "
+            "snapshot is still pending"
+        )
     if node.config.async_storage_writes and not has_entry(
         member.disk.synced.log, last.index, last.term
     ):
-        yield f"member {member_id} is to apply {last.sentence()}, which is not on its disk"
+        yield (
+            f"member {member_id} is about to apply the entry at {describe_entry(last)}, which it "
+            "has not synced to disk"
+        )
 
 
 @always("raft", source="etcd-io/raft node.go Ready: Entries", each=members_of)
@@ -236,8 +250,9 @@ def the_whole_log_is_written(member_id: MemberId, member: Member) -> Iterator[st
     final = (memory.writes[-1].stable if memory.writes else member.disk.written).log
     if (final.last_index, final.last_term) != (log.last_index, log.last_term):
         yield (
-            f"the log of member {member_id} ends at {log.last_term}/{log.last_index}, what it "
-            f"writes at {final.last_term}/{final.last_index}"
+            f"the log of member {member_id} ends at index {log.last_index} (term "
+            f"{log.last_term}), but after all pending writes its disk will end at index "
+            f"{final.last_index} (term {final.last_term})"
         )
 
 
@@ -262,7 +277,10 @@ def a_candidate_asks_once_its_term_is_durable(
         held = [*memory.node.outbox, *(m for write in memory.writes for m in write.messages)]
         for message in sent_messages(seen.before, seen.after, MessageType.VOTE):
             if message.term > member.disk.synced.term and message not in held:
-                yield f"{message.sentence()}: that term is not on the disk of its sender yet"
+                yield (
+                    f"member {seen.after.id} sent {message.sentence()} before syncing term "
+                    f"{message.term} to disk"
+                )
 
 
 @always("raft", source="etcd-io/raft raft.go Step, MsgStorageAppendResp", each=members_of)
@@ -273,4 +291,7 @@ def a_written_snapshot_is_not_waited_for(member_id: MemberId, member: Member) ->
     """
     memory = member.memory
     if memory and memory.node.unstable.snapshot and not memory.writes and not memory.told:
-        yield f"member {member_id} waits for a snapshot to be written, and its disk is idle"
+        yield (
+            f"member {member_id} is waiting for a snapshot to be persisted, but no disk write or "
+            "acknowledgement is pending"
+        )

@@ -11,6 +11,7 @@ from functools import partial
 from attrs import frozen
 
 from wavetank.invariants.invariant import always, history, transition
+from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.inputs import TICK, input_invariant, sent_messages
 from wavetank.invariants.raft.quorums import (
     Members,
@@ -39,7 +40,10 @@ def one_leader_a_term(members: Members) -> Iterator[str]:
         if memory is not None and memory.node.role is Role.LEADER:
             other = leaders.setdefault(memory.node.term, memory.node.id)
             if other != memory.node.id:
-                yield f"members {other} and {memory.node.id} both lead term {memory.node.term}"
+                yield (
+                    f"members {other} and {memory.node.id} are both leader in term "
+                    f"{memory.node.term}"
+                )
 
 
 @history(
@@ -53,7 +57,7 @@ def election_safety(
         return leaders
     other = leaders.get(seen.term)
     if other is not None and other != seen.member:
-        yield f"members {other} and {seen.member} were both elected in term {seen.term}"
+        yield f"members {other} and {seen.member} were both elected leader in term {seen.term}"
     return leaders.set(seen.term, seen.member)
 
 
@@ -77,7 +81,10 @@ def one_vote_a_term(
     voter, term, candidate = vote
     other = votes.get((voter, term))
     if other is not None and other != candidate:
-        yield f"member {voter} voted for {other} and for {candidate} in term {term}"
+        yield (
+            f"member {voter} voted twice in term {term}: for member {other} and for member "
+            f"{candidate}"
+        )
     return votes.set((voter, term), candidate)
 
 
@@ -110,13 +117,14 @@ def elected_by_a_quorum_of_voters(
         voters = given.voters.get((seen.term, seen.member), ())
         if not is_quorum(seen.configuration, voters):
             yield (
-                f"member {seen.member} leads term {seen.term} in {seen.configuration.sentence()} "
-                f"with the votes of {list(voters) or 'nobody'}"
+                f"member {seen.member} became leader in term {seen.term} without a quorum of "
+                f"votes (votes from members: {list(voters) or 'none'}; configuration: "
+                f"{seen.configuration.sentence()})"
             )
     return given
 
 
-@transition("raft", source="dissertation 4.2.1; etcd-io/raft promotable", reads=members_of)
+@transition("raft", source="does not reset its election timer", reads=members_of)
 def only_voters_stand_for_election(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
@@ -126,7 +134,10 @@ def only_voters_stand_for_election(
         if new.role in standing and old.role not in standing:
             voters = voters_in(new.configuration)
             if member_id not in voters:
-                yield f"member {member_id} stands for election, the voters are {sorted(voters)}"
+                yield (
+                    f"member {member_id} started an election, but is not one of the voters "
+                    f"{sorted(voters)}"
+                )
 
 
 @transition("raft", source="dissertation 9.6: PreVote", reads=members_of)
@@ -138,8 +149,9 @@ def pre_candidates_keep_term_and_vote(
         starts_pre_vote = new.role is Role.PRE_CANDIDATE and old.role is not Role.PRE_CANDIDATE
         if starts_pre_vote and (new.term, new.vote) != (old.term, old.vote):
             yield (
-                f"member {member_id} became a pre-candidate and went from term {old.term}, "
-                f"vote {old.vote} to term {new.term}, vote {new.vote}"
+                f"member {member_id} went from term={old.term}, vote={old.vote} to "
+                f"term={new.term}, vote={new.vote} on becoming a pre-candidate; PreVote must "
+                "change neither"
             )
 
 
@@ -157,8 +169,8 @@ def a_transferee_has_caught_up(
         is_the_order = partial(_is_timeout_now, leader.term)
         if lags and after.network.has_got(before.network, source, target, is_the_order):
             yield (
-                f"leader {source} tells member {target} to stand, which has "
-                f"{disk.log.last_index} of its {last} entries"
+                f"leader {source} sent MsgTimeoutNow to member {target}, whose log ends at index "
+                f"{disk.log.last_index}, behind the leader's index {last}"
             )
 
 
@@ -175,8 +187,8 @@ def a_transferring_leader_takes_no_proposals(
         is_transferring = NONE != old.transferee == new.transferee and old.term == new.term
         if is_transferring and new.log.last_index > old.log.last_index:
             yield (
-                f"leader {member_id} hands over to {old.transferee} and appends "
-                f"{new.log.entries[-1].sentence()}"
+                f"leader {member_id} appended an entry at {describe_entry(new.log.entries[-1])} "
+                f"while transferring leadership to member {old.transferee}"
             )
 
 
@@ -212,8 +224,10 @@ def no_vote_for_an_older_log(old: Node, given: Message, new: Node) -> Iterator[s
     if _has_older_log(given, old) and any(
         not answer.reject for answer in sent_messages(old, new, *VOTE_RESPONSES)
     ):
-        last = f"{old.log.last_term}/{old.log.last_index}"
-        yield f"grants {given.sentence()}, its own log ends at {last}"
+        last = f"index {old.log.last_index} (term {old.log.last_term})"
+        yield (
+            f"grants {given.sentence()}, although its own log is more up to date: it ends at {last}"
+        )
 
 
 @input_invariant(*VOTE_REQUESTS, source="dissertation 4.2.3 and 9.6")
@@ -224,9 +238,15 @@ def nobody_helps_to_unseat_a_leader(old: Node, given: Message, new: Node) -> Ite
     """
     moved = (old.term, old.vote, old.leader) != (new.term, new.vote, new.leader)
     if _is_within_leader_lease(given, old) and (moved or sent_messages(old, new, *VOTE_RESPONSES)):
-        yield f"heeds {given.sentence()} within the lease of {old.leader}"
+        yield (
+            f"acts on {given.sentence()}, but must ignore it within the lease of leader "
+            f"{old.leader}"
+        )
     elif moved and given.type is Type.PRE_VOTE:
-        yield f"changes term, vote or leader for {given.sentence()}"
+        yield (
+            f"changes its term, vote or leader on {given.sentence()}; a pre-vote request must "
+            "change none of them"
+        )
 
 
 @input_invariant(
@@ -242,13 +262,19 @@ def a_candidate_is_answered(old: Node, given: Message, new: Node) -> Iterator[st
         return
     answers = sent_messages(old, new, VOTE_RESPONSES[VOTE_REQUESTS.index(given.type)])
     if not answers:
-        yield f"does not answer {given.sentence()}"
+        yield f"does not respond to {given.sentence()}"
     is_free = given.term > old.term or (given.term == old.term and old.vote == given.source)
     for answer in answers:
         if answer.reject and is_free and not _has_older_log(given, old):
-            yield f"refuses {given.sentence()} without a reason"
+            yield (
+                f"rejects {given.sentence()}, although it is free to vote and the candidate's log "
+                "is up to date"
+            )
         if answer.term != (new.term if answer.reject else given.term):
-            yield f"is in term {new.term} and answers {given.sentence()} for term {answer.term}"
+            yield (
+                f"responds to {given.sentence()} with term {answer.term}; expected term "
+                f"{new.term if answer.reject else given.term}"
+            )
 
 
 @input_invariant(TICK, *LEADER_MESSAGES, source="Raft paper, section 5.2")
@@ -257,12 +283,15 @@ def nobody_stands_against_a_leader_it_hears(old: Node, given: Message, new: Node
     if given.type is not TICK:
         follows = (new.role, new.leader) == (Role.FOLLOWER, given.source)
         if given.term >= old.term and (not follows or new.election_elapsed):
-            how = "lets its election timer run on" if follows else "does not follow"
-            yield f"hears leader {given.source} and {how}"
+            how = "does not reset its election timer" if follows else "does not become its follower"
+            yield f"receives a message from leader {given.source}, but {how}"
     elif old.role is not Role.LEADER:
         waited, timeout = old.election_elapsed + 1, old.config.election_timeout
         if new.election_elapsed > waited or (waited < timeout and _campaigns(old, new)):
-            yield f"does not wait for its election timeout, at tick {waited} of {timeout}"
+            yield (
+                "does not wait for its election timeout: it campaigns or advances its timer "
+                f"early, at tick {waited} of {timeout}"
+            )
 
 
 @input_invariant(Type.HUP, Type.TIMEOUT_NOW, source="dissertation 3.10 and 4.1; etcd-io/raft hup")
@@ -273,10 +302,10 @@ def who_may_stand_does(old: Node, given: Message, new: Node) -> Iterator[str]:
     """
     is_valid_order = old.role is Role.FOLLOWER and given.term == old.term
     if (given.type is Type.HUP or is_valid_order) and _campaigns(old, new) != can_campaign(old):
+        what = "does not campaign, but is" if can_campaign(old) else "campaigns, but is not"
         yield (
-            f"{'does not stand' if can_campaign(old) else 'stands'} "
-            f"in {old.configuration.sentence()} "
-            f"with {old.applied} of {old.commit} committed entries applied"
+            f"{what} eligible (applied={old.applied}, commit={old.commit}; configuration: "
+            f"{old.configuration.sentence()})"
         )
 
 
@@ -294,13 +323,15 @@ def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
     if given.type in VOTE_RESPONSES and given.term <= old.term:
         expected_role = Role.CANDIDATE if given.type is Type.VOTE_RESP else Role.PRE_CANDIDATE
         if old.role is not expected_role and (old.role, old.votes) != (new.role, new.votes):
-            yield f"counts {given.sentence()} as a {old.role.value}"
+            yield f"counts {given.sentence()} as a vote, although it is a {old.role.value}"
     if not _campaigns(old, new):
         return
     if new.votes or new.leader != NONE:
-        yield "stands, and keeps the votes or the leader of before"
+        yield "starts an election without clearing its previous votes or leader"
     if not new.log.last_index and new.log.last_term:
-        yield f"stands with an empty log, and calls it one of term {new.log.last_term}"
+        yield (
+            f"starts an election with an empty log, but lastLogTerm={new.log.last_term}; expected 0"
+        )
     context = TRANSFER if given.type is Type.TIMEOUT_NOW else ""
     is_pre_vote = new.config.pre_vote and given.type in (TICK, Type.HUP)
     kind, term = (Type.PRE_VOTE, new.term + 1) if is_pre_vote else (Type.VOTE, new.term)
@@ -310,7 +341,7 @@ def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
             kind, new.id, voter, term, log.last_term, log.last_index, context=context
         )
         if expected not in requests:
-            yield f"stands, and does not send {expected.sentence()}"
+            yield f"starts an election, but does not send {expected.sentence()}"
 
 
 @input_invariant(
@@ -324,8 +355,11 @@ def votes_are_heeded(old: Node, given: Message, new: Node) -> Iterator[str]:
         any(not each.reject for each in sent_messages(old, new, Type.VOTE_RESP))
         and new.election_elapsed
     ):
-        yield f"votes for {given.source}, and lets its election timer run on"
+        yield f"votes for member {given.source}, but does not reset its election timer"
     if new.role is Role.CANDIDATE and new.votes is not old.votes:
         left = [each for each in voters_in(new.configuration) if new.votes.get(each, True)]
         if not is_quorum(new.configuration, left):
-            yield f"stays a candidate, though only {sorted(left)} may vote for it"
+            yield (
+                f"remains a candidate, although it cannot win: only members {sorted(left)} can "
+                "still vote for it"
+            )

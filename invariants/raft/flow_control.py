@@ -60,12 +60,21 @@ def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Itera
     size = sum(len(payload_of(each)) for each in appended or given.entries)
     used, limit = old.uncommitted_size, old.config.max_uncommitted_size
     if appended and new.uncommitted_size != used + size:
-        yield f"appends {size} bytes to {used}, and counts {new.uncommitted_size}"
+        yield (
+            f"appends {size} bytes, and uncommittedSize goes from {used} to "
+            f"{new.uncommitted_size}; expected {used + size}"
+        )
     fits = limit is not None and (0 in (used, size) or used + size <= limit)
     if appended and limit is not None and not fits:
-        yield f"takes a proposal of {size} bytes, with {used} of {limit} uncommitted"
+        yield (
+            f"accepts a proposal of {size} bytes with {used} bytes already uncommitted, exceeding "
+            f"MaxUncommittedEntriesSize={limit}"
+        )
     if fits and not appended and old.id in old.progress and not old.transferee:
-        yield f"drops a proposal of {size} bytes, with {used} of {limit} uncommitted"
+        yield (
+            f"drops a proposal of {size} bytes with {used} bytes uncommitted, although "
+            f"MaxUncommittedEntriesSize={limit} allows it"
+        )
 
 
 @input_invariant(Type.SNAP_STATUS, Type.UNREACHABLE, source="etcd-io/raft design.md: Progress")
@@ -84,9 +93,16 @@ def a_report_makes_a_leader_probe(old: Node, given: Message, new: Node) -> Itera
         arrived = 0 if given.reject else was.pending_snapshot
         expected = (State.PROBE, max(was.match, arrived) + 1, is_of_snapshot)
     if (now.state, now.next, now.paused) != expected:
-        yield f"has {given.source} in {now.state.value} at {now.next} after {given.sentence()}"
+        yield (
+            f"tracks member {given.source} as state={now.state.value}, nextIndex={now.next}, "
+            f"paused={now.paused} after {given.sentence()}; expected state={expected[0].value}, "
+            f"nextIndex={expected[1]}, paused={expected[2]}"
+        )
     elif now != was and now.sent_commit != min(was.sent_commit, now.next - 1):
-        yield f"believes that {given.source} was told of commit index {now.sent_commit}"
+        yield (
+            f"records sentCommit={now.sent_commit} for member {given.source}; expected "
+            f"{min(was.sent_commit, now.next - 1)}"
+        )
 
 
 @input_invariant(Type.APP_RESP, source="etcd-io/raft design.md: Progress; tracker/progress.go")
@@ -107,11 +123,14 @@ def only_news_move_a_followers_progress(old: Node, given: Message, new: Node) ->
             old, new, Type.APP
         )
         if has_moved and not is_news:
-            yield f"heeds {given.sentence()}, which is outdated"
+            yield f"acts on the stale rejection {given.sentence()}"
     elif (now.state is State.REPLICATE) != (was.match < given.index >= old.log.compacted):
-        yield f"has {given.source} in {now.state.value} after {given.sentence()}"
+        yield (
+            f"has member {given.source} in the wrong progress state ({now.state.value}) after "
+            f"{given.sentence()}"
+        )
     elif any(each.target == given.source for each in sent_messages(old, new, Type.SNAP)):
-        yield f"sends another snapshot after {given.sentence()}"
+        yield f"sends an unnecessary second snapshot after {given.sentence()}"
 
 
 def _find_conflict_by_term(log: Log, index: int, term: int) -> tuple[int, int]:
@@ -135,12 +154,18 @@ def a_rejection_skips_whole_terms(old: Node, given: Message, new: Node) -> Itera
         for answer in sent_messages(old, new, Type.APP_RESP) if new.log is old.log else ():
             hint = _find_conflict_by_term(old.log, given.index, given.log_term)
             if answer.reject and (answer.reject_hint, answer.log_term) != hint:
-                yield f"answers {answer.sentence()}; the last that may match is {hint[1]}/{hint[0]}"
+                yield (
+                    f"responds with the wrong rejection hint in {answer.sentence()}; expected "
+                    f"index {hint[0]} (term {hint[1]})"
+                )
     elif given.reject and given.log_term:
         last, _ = _find_conflict_by_term(old.log, given.reject_hint, given.log_term)
         for probe in sent_messages(old, new, Type.APP):
             if probe.index > max(last, old.progress[probe.target].match):
-                yield f"probes at {probe.index} after {given.sentence()}; {last} at most may match"
+                yield (
+                    f"probes at index {probe.index} after {given.sentence()}, although no entry "
+                    f"after index {last} can match"
+                )
 
 
 @input_invariant(TICK, Type.PROP, Type.APP_RESP, Type.HEARTBEAT_RESP, source="tracker/progress.go")
@@ -157,14 +182,21 @@ def a_leader_knows_what_it_has_sent(old: Node, given: Message, new: Node) -> Ite
         now = new.progress[peer]
         if message.type is Type.SNAP:
             if not now.active:
-                yield f"sends a snapshot to {peer}, of which it has not heard lately"
+                yield f"sends a snapshot to member {peer}, which has not been recently active"
         elif now.sent_commit != message.commit:
-            yield f"sends {message.sentence()}, and notes commit index {now.sent_commit}"
+            yield (
+                f"sends {message.sentence()}, but records sentCommit={now.sent_commit}; expected "
+                f"{message.commit}"
+            )
         elif message.type is Type.APP and now.state is State.PROBE:
             if now.paused != bool(message.entries):
-                yield f"{'waits' if now.paused else 'does not wait'} after {message.sentence()}"
+                what = "pauses probing after the empty" if now.paused else "keeps probing after the"
+                yield f"{what} append {message.sentence()}"
         elif message.entries and _is_window_full(new, now.inflights[:-1]):
-            yield f"sends {message.sentence()}, though as much as allowed is in flight"
+            yield (
+                f"sends {message.sentence()}, although the in-flight window for that follower is "
+                "full"
+            )
 
 
 def _is_window_full(node: Node, inflights: tuple[tuple[int, int], ...]) -> bool:
@@ -187,12 +219,21 @@ def an_answer_sets_the_flow_going(old: Node, given: Message, new: Node) -> Itera
     appends = [each for each in sent_messages(old, new, Type.APP) if each.target == peer]
     if given.type is Type.HEARTBEAT_RESP:
         if was.state is State.PROBE and not appends:
-            yield f"does not probe {peer}, which answers heartbeats"
+            yield f"does not probe member {peer} after its heartbeat response"
     elif was.state is State.PROBE and (now.state is State.PROBE) != (given.index < was.match):
-        yield f"has {peer} in {now.state.value} after {given.sentence()}"
+        yield (
+            f"has member {peer} in the wrong progress state ({now.state.value}) after "
+            f"{given.sentence()}"
+        )
     elif given.index > was.match:
         if now.next <= new.log.last_index and not _is_window_full(new, now.inflights):
-            yield f"could send {now.next} to {peer}, and does not"
+            yield (
+                f"does not send the entry at index {now.next} to member {peer}, although the "
+                "in-flight window is not full"
+            )
         has_news = new.commit > old.commit or was.sent_commit < min(new.commit, now.next - 1)
         if appends and not appends[0].entries and not has_news and was.state is not State.SNAPSHOT:
-            yield f"sends {appends[0].sentence()}, which tells nothing new"
+            yield (
+                f"sends the unnecessary append {appends[0].sentence()}, which has no entries and "
+                "no new commit index"
+            )

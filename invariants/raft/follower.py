@@ -31,13 +31,19 @@ def acknowledgements_are_of_the_leaders_entries(
     for answer in sent_messages(old, new, Type.APP_RESP):
         is_old = given.type is Type.APP and given.term >= old.term and given.index < old.commit
         if is_old and (answer.reject or answer.index != old.commit):
-            yield f"does not answer {given.sentence()} with its commit index {old.commit}"
+            yield f"does not respond to {given.sentence()} with its commit index {old.commit}"
         if not answer.reject and answer.index > safe:
-            yield f"acknowledges {answer.index} for {given.sentence()}, which shows {safe} to match"
+            yield (
+                f"acknowledges index {answer.index} after {given.sentence()}, but its log is "
+                f"known to match the leader's only up to index {safe}"
+            )
     if new.commit > safe:
-        yield f"commits {new.commit} for {given.sentence()}, which shows {safe} to match"
+        yield (
+            f"commits index {new.commit} after {given.sentence()}, but its log is known to match "
+            f"the leader's only up to index {safe}"
+        )
     if new.log != old.log and all(has_entry(old.log, *each) for each in named):
-        yield f"changes its log for {given.sentence()}, all of which it has"
+        yield f"changes its log after {given.sentence()}, although it already has all those entries"
 
 
 @transition("raft", source="Raft paper, figure 13, step 8", reads=members_of, sees=(Restored,))
@@ -50,10 +56,16 @@ def a_snapshot_is_taken_over(
     for seen in observed[-1:]:
         member, snapshot = after[seen.member], seen.snapshot
         if member.disk.synced.snapshot.index < snapshot.index:
-            yield f"the snapshot up to {snapshot.index} is not on the disk of member {seen.member}"
+            yield (
+                f"member {seen.member} restored the snapshot at index {snapshot.index} without "
+                "syncing it to disk"
+            )
         memory = member.memory
         if memory is not None and isinstance(memory.state, tuple) and memory.state != snapshot.data:
-            yield f"member {seen.member} has {memory.state} after a snapshot of {snapshot.data}"
+            yield (
+                f"member {seen.member} has the state {memory.state} after restoring a snapshot; "
+                f"expected the snapshot's data {snapshot.data}"
+            )
 
 
 @input_invariant(Type.STORAGE_APPEND_RESP, source="etcd-io/raft rawnode.go newStorageAppendRespMsg")
@@ -65,4 +77,7 @@ def a_write_of_an_older_term_makes_nothing_stable(
     A pending write may still overwrite those entries.
     """
     if given.term < old.term and new.unstable.offset > old.unstable.offset:
-        yield f"is in term {old.term} and takes {given.index} for stable, as of term {given.term}"
+        yield (
+            f"is in term {old.term}, but marks index {given.index} stable on a storage "
+            f"acknowledgement from the older term {given.term}"
+        )

@@ -132,7 +132,10 @@ def a_group_outlives_its_leaders_leaving(group: RaftGroup) -> Iterator[str]:
     etcd does not guarantee this with two voters.
     """
     if not group.broken and _is_stuck_after_leader_removal(group):
-        yield "nobody leads: who stays counts on votes of members that have left"
+        yield (
+            "the cluster has no leader: the remaining members need the votes of members that "
+            "have been removed"
+        )
 
 
 @eventually("raft", source="Raft paper, section 5.2: a leader is elected", within=rounds_to_settle)
@@ -145,12 +148,12 @@ def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
         return
     leader = _current_leader(group)
     if leader is None:
-        yield "nobody leads"
+        yield "the cluster has no leader"
         return
     for member_id in _surviving_members(group, leader):
         node = group.node(member_id)
         if node is None or node.leader != leader.id:
-            yield f"member {member_id} does not follow {leader.id}"
+            yield f"member {member_id} does not follow leader {leader.id}"
 
 
 @eventually(
@@ -170,10 +173,13 @@ def a_leader_stays(group: RaftGroup) -> Generator[str, None, Hashable]:
         return None
     leader = _current_leader(group)
     if leader is None:
-        yield "nobody leads"
+        yield "the cluster has no leader"
         return None
     if leader.log.term_at(leader.commit) != leader.term:
-        yield f"member {leader.id} leads term {leader.term} and has committed nothing in it"
+        yield (
+            f"member {leader.id} is leader in term {leader.term}, but has not committed an entry "
+            "in that term"
+        )
     return f"member {leader.id} in term {leader.term}"
 
 
@@ -184,16 +190,19 @@ def members_converge(group: RaftGroup) -> Iterator[str]:
         return
     leader = _current_leader(group)
     if leader is None:
-        yield "nobody leads"
+        yield "the cluster has no leader"
         return
     last = (leader.log.last_index, leader.log.last_term)
     for member_id in _surviving_members(group, leader):
         node = group.node(member_id)
         if node is None or (node.log.last_index, node.log.last_term) != last:
-            has = "nothing" if node is None else _format_entry_count(node)
-            yield f"member {member_id} has {has}, its leader {last[0]}"
+            has = "crashed" if node is None else _format_entry_count(node)
+            yield (
+                f"member {member_id} has not converged: it has {has}, but the leader's log ends "
+                f"at index {last[0]} (term {last[1]})"
+            )
         elif node.applied < _required_commit_index(leader):
-            yield f"member {node.id} has applied {node.applied} of {_format_entry_count(node)}"
+            yield f"member {node.id} has applied only {node.applied} of {_format_entry_count(node)}"
 
 
 def _format_entry_count(node: Node) -> str:
@@ -219,7 +228,10 @@ def joint_configurations_are_left(group: RaftGroup) -> Iterator[str]:
         return
     now = leader.configuration
     if now.is_joint and now.auto_leave:
-        yield f"member {leader.id} leads in {now.sentence()}"
+        yield (
+            f"leader {leader.id} has not left its joint configuration, although AutoLeave is set "
+            f"(configuration: {now.sentence()})"
+        )
 
 
 @eventually("raft", source="dissertation 3.10 and 6.4", within=rounds_to_settle)
@@ -235,13 +247,19 @@ def nothing_waits_for_ever(group: RaftGroup) -> Iterator[str]:
         return
     waiting = len(leader.pending_reads) + len(leader.postponed_reads)
     if waiting and group.used.get("reads") and not group.used.get("changes"):
-        yield f"leader {leader.id} has {format_count(waiting, 'read')} to confirm"
+        yield f"leader {leader.id} still has {format_count(waiting, 'unconfirmed read')}"
     if leader.transferee != NONE:
-        yield f"leader {leader.id} hands over to {leader.transferee}"
+        yield (
+            f"leader {leader.id} has neither completed nor aborted the leadership transfer to "
+            f"member {leader.transferee}"
+        )
     if (
         leader.uncommitted_size
         and _required_commit_index(leader) == leader.log.last_index
         and group.used.get("proposals")
         and group.config.max_uncommitted_size
     ):
-        yield f"leader {leader.id} counts {leader.uncommitted_size} bytes as not committed"
+        yield (
+            f"leader {leader.id} still has uncommittedSize={leader.uncommitted_size} bytes; "
+            "expected 0"
+        )

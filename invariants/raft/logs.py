@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.quorums import (
     Members,
     changed_members,
@@ -43,10 +44,10 @@ def log_matching(members: Members) -> Iterator[str]:
         index = _first_mismatch(left, right)
         if index is not None:
             entry = left.at(index)
-            words = "" if entry is None else entry.sentence()
+            words = f"index {index}" if entry is None else describe_entry(entry)
             yield (
-                f"members {one} and {two} both have {words} "
-                f"at index {index}, but differ at or below it"
+                f"members {one} and {two} have entries of the same term at {words}, but their "
+                "logs differ at or before that index"
             )
 
 
@@ -66,15 +67,15 @@ def commit_within_the_log(member_id: MemberId, member: Member) -> Iterator[str]:
     log = node.log
     if not node.applied <= node.commit <= log.last_index:
         yield (
-            f"member {member_id}: applied {node.applied}, commit {node.commit}, "
-            f"last index {log.last_index}"
+            f"member {member_id} has applied={node.applied}, commit={node.commit} and "
+            f"lastIndex={log.last_index}; expected applied <= commit <= lastIndex"
         )
     if log.first_index > max(node.applied, memory.node.snapshot.index) + 1 and (
         node.unstable.snapshot is None
     ):
         yield (
-            f"member {member_id}: the log begins at {log.first_index}, "
-            f"but it has applied {node.applied}"
+            f"member {member_id} is missing unapplied entries: its log begins at index "
+            f"{log.first_index}, but it has applied only up to index {node.applied}"
         )
 
 
@@ -91,9 +92,9 @@ def _find_regressions(
     """Yield a message for each field that decreased, and for a vote that changed within a term."""
     for name in indexes:
         if getattr(new, name) < getattr(old, name):
-            yield f"{name}{where} went from {getattr(old, name)} to {getattr(new, name)}"
+            yield f"{name}{where} decreased from {getattr(old, name)} to {getattr(new, name)}"
     if old.term == new.term and NONE != old.vote != new.vote:
-        yield f"the vote of term {new.term}{where} went from {old.vote} to {new.vote}"
+        yield f"the vote{where} for term {new.term} changed from {old.vote} to {new.vote}"
 
 
 @transition("raft", source="Raft paper, figure 2; etcd-io/raft node.go HardState", reads=members_of)
@@ -134,11 +135,14 @@ def leader_append_only(before: Members, action: Action, after: Members) -> Itera
             first = max(old.log.compacted, new.log.compacted)
             old_entries = old.log.entries_after(first)
             if new.log.between(first, old.log.last_index) != old_entries:
-                yield f"leader {member_id} has changed its log from {old.log} to {new.log}"
+                yield (
+                    f"leader {member_id} overwrote or deleted entries in its own log, which went "
+                    f"from {old.log} to {new.log}"
+                )
 
 
 @transition(
-    "raft", source="Raft paper, section 5.3: a follower keeps what is committed", reads=members_of
+    "raft", source="Raft paper, section 5.3: a follower keeps committed entries", reads=members_of
 )
 def committed_entries_are_kept(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A running member never loses or changes an entry that it knows to be committed."""
@@ -147,11 +151,16 @@ def committed_entries_are_kept(before: Members, action: Action, after: Members) 
             continue
         first = max(old.log.compacted, new.log.compacted)
         if new.log.between(first, old.commit) != old.log.between(first, old.commit):
-            yield f"member {member_id} has changed its log at or below commit {old.commit}"
+            yield (
+                f"member {member_id} changed a log entry at or below its commit index {old.commit}"
+            )
         if first <= old.commit and new.log.term_at(first) != old.log.term_at(first):
-            yield f"member {member_id} has changed the term of {first}, where its log begins"
+            yield (
+                f"member {member_id} changed the term of the committed entry at index {first}, "
+                "where its log begins"
+            )
         if new.log.compacted > max(old.commit, new.commit):
             yield (
-                f"member {member_id} has dropped its log up to {new.log.compacted}, "
-                f"it knows only {new.commit} committed"
+                f"member {member_id} compacted its log up to index {new.log.compacted}, beyond "
+                f"its commit index {new.commit}"
             )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.quorums import (
     Members,
     changed_nodes,
@@ -29,12 +30,21 @@ def a_configuration_is_well_formed(member_id: MemberId, member: Member) -> Itera
     now = member.memory.node.configuration
     both = {*now.learners} & voters_in(now)
     if both:
-        yield f"member {member_id}: {sorted(both)} vote and learn in {now.sentence()}"
+        yield (
+            f"member {member_id} lists {sorted(both)} as both voters and learners (configuration: "
+            f"{now.sentence()})"
+        )
     strangers = {*now.learners_next} - {*now.outgoing}
     if strangers:
-        yield f"member {member_id}: {sorted(strangers)} do not vote in {now.sentence()}"
+        yield (
+            f"member {member_id} lists {sorted(strangers)} in LearnersNext, but they are not "
+            f"outgoing voters (configuration: {now.sentence()})"
+        )
     if now.outgoing and not now.voters:
-        yield f"member {member_id}: nobody votes in {now.sentence()}"
+        yield (
+            f"member {member_id} has a joint configuration with no incoming voters "
+            f"(configuration: {now.sentence()})"
+        )
 
 
 @always(
@@ -54,8 +64,11 @@ def one_change_at_a_time(member_id: MemberId, member: Member) -> Iterator[str]:
         if entry.change is not None
     ]
     if len(unapplied) > 1 and unapplied[-1].term == node.term:
-        words = " and ".join(entry.sentence() for entry in unapplied)
-        yield f"leader {member_id} has appended {words}, and has applied neither"
+        words = " and ".join(describe_entry(entry) for entry in unapplied)
+        yield (
+            f"leader {member_id} has {len(unapplied)} unapplied configuration changes, at "
+            f"{words}; expected at most one"
+        )
 
 
 @always("raft", source="etcd issue 7625; etcd-io/raft issue 234", each=members_of, anomaly="W5")
@@ -68,9 +81,12 @@ def at_most_one_change_is_in_doubt(member_id: MemberId, member: Member) -> Itera
         return
     node = member.memory.node
     beyond = node.log.between(node.commit, node.log.last_index)
-    changes = [entry.sentence() for entry in beyond if entry.change is not None]
+    changes = [describe_entry(entry) for entry in beyond if entry.change is not None]
     if len(changes) > 1:
-        yield f"member {member_id} has {' and '.join(changes)}, and knows none of them committed"
+        yield (
+            f"member {member_id} has {len(changes)} configuration changes beyond its commit index "
+            f"{node.commit}, at {' and '.join(changes)}; expected at most one"
+        )
 
 
 @always(
@@ -89,8 +105,9 @@ def configurations_agree(members: Members) -> Iterator[str]:
         other, configuration = known.setdefault(applied, (member_id, node.configuration))
         if configuration is not node.configuration and configuration != node.configuration:
             yield (
-                f"members {other} and {member_id} have applied up to {applied}, one is in "
-                f"{configuration.sentence()}, the other in {node.configuration.sentence()}"
+                f"members {other} and {member_id} have both applied index {applied}, but their "
+                f"configurations differ: {configuration.sentence()} versus "
+                f"{node.configuration.sentence()}"
             )
 
 
@@ -131,15 +148,21 @@ def changes_do_what_they_say(before: Members, action: Action, after: Members) ->
             )
         if new.configuration != expected:
             yield (
-                f"member {member_id} has applied up to {new.applied} and is in "
-                f"{new.configuration.sentence()}; the changes make {expected.sentence()}"
+                f"member {member_id} has applied index {new.applied} and has the configuration "
+                f"{new.configuration.sentence()}; expected {expected.sentence()}"
             )
         elif new.role is Role.LEADER and expected != old.configuration:
             if new.config.step_down_on_removal and member_id not in voters_in(expected):
-                yield f"member {member_id} goes on leading {expected.sentence()}"
+                yield (
+                    f"member {member_id} remains leader, although it is no longer a voter and "
+                    f"StepDownOnRemoval is set (configuration: {expected.sentence()})"
+                )
             for peer, progress in new.progress.items():
                 if peer not in old.progress and not progress.active:
-                    yield f"leader {member_id} counts {peer} as silent, which has just joined"
+                    yield (
+                        f"leader {member_id} does not mark the newly added member {peer} as "
+                        "recently active"
+                    )
 
 
 @always("raft", source="etcd-io/raft confchange/confchange.go; raft.go reset", each=members_of)
@@ -154,10 +177,16 @@ def progress_matches_the_configuration(member_id: MemberId, member: Member) -> I
     learners = [peer for peer, each in node.progress.items() if each.learner]
     if set(node.progress) != members_in(now) or tuple(learners) != now.learners:
         yield (
-            f"member {member_id} tracks {list(node.progress)}, {learners} as learners, "
-            f"in {now.sentence()}"
+            f"member {member_id} tracks progress for members {list(node.progress)} (learners: "
+            f"{learners}), which does not match its configuration {now.sentence()}"
         )
     if node.role is not Role.LEADER and (node.transferee != NONE or node.pending_reads):
-        yield f"member {member_id} does not lead, and keeps a leader's transfer or reads"
+        yield (
+            f"member {member_id} is not leader, but still has a leadership transfer or pending "
+            "reads"
+        )
     elif node.transferee != NONE and voters_in(now) & {member_id, node.transferee} == {member_id}:
-        yield f"leader {member_id} hands over to {node.transferee} in {now.sentence()}"
+        yield (
+            f"leader {member_id} is transferring leadership to member {node.transferee}, which is "
+            f"not a voter (configuration: {now.sentence()})"
+        )

@@ -8,6 +8,7 @@ from math import inf
 from attrs import frozen
 
 from wavetank.invariants.invariant import history
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.raft.inputs import input_invariant, remains_leader, sent_messages
 from wavetank.invariants.raft.quorums import is_quorum, voters_in
 from wavetank.model.evolve import evolve
@@ -100,8 +101,8 @@ def _describe_stale_read(floors: ReadFloors, seen: ReadConfirmed) -> str:
     if seen.index >= floor:
         return ""
     return (
-        f"read {seen.context} may be served at index {seen.index} by member {seen.member}, "
-        f"but index {floor} was committed before it was asked"
+        f"stale read: member {seen.member} may serve read {seen.context} at index {seen.index}, "
+        f"but index {floor} was committed before the read was requested"
     )
 
 
@@ -184,8 +185,9 @@ def lease_reads_include_their_own_term(
         floor = max((index for term, index in by_term.items() if term <= seen.term), default=0)
         if seen.index < floor:
             yield (
-                f"read {seen.context} may be served at index {seen.index} by member {seen.member} "
-                f"in term {seen.term}, but index {floor} was committed in that term or before"
+                f"stale read: member {seen.member} may serve read {seen.context} at index "
+                f"{seen.index} in term {seen.term}, but index {floor} was committed in that term "
+                "or earlier"
             )
     return _update_floors(floors, seen)
 
@@ -206,24 +208,33 @@ def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[st
     """
     answered = _released_reads(old, new)
     if any(each.target == old.id for each in sent_messages(old, new, Type.READ_INDEX_RESP)):
-        yield "sends itself the answer to a read, which a leader ignores"
+        yield "sends a MsgReadIndexResp to itself, which a leader ignores"
     if old.role is not Role.LEADER:
         from_leader = [(given.context, given.index)] if given.type is Type.READ_INDEX_RESP else []
         if answered and answered != from_leader:
-            yield f"serves {answered[0][0]} at {answered[0][1]}, which no leader has said"
+            yield (
+                f"serves read {answered[0][0]} at index {answered[0][1]} without a matching "
+                "MsgReadIndexResp from a leader"
+            )
         return
     for read in new.pending_reads[len(old.pending_reads) :]:
         if read.index != new.commit or new.log.term_at(read.index) != new.term:
-            yield f"notes {read.index} for {read.context}, not a commit of its term {new.term}"
+            yield (
+                f"assigns read index {read.index} to read {read.context}; expected its commit "
+                f"index, at an entry of its own term {new.term}"
+            )
     if any(len({*read.acks}) < len(read.acks) for read in new.pending_reads):
-        yield f"counts the answer of {given.source} twice"
+        yield f"counts the acknowledgement of member {given.source} twice for one read"
     if old.config.read_only is not ReadOnly.SAFE or len(voters_in(old.configuration)) == 1:
         return
     heard = len(old.pending_reads) if given.type is Type.HEARTBEAT_RESP else 0
     if heard and given.context.isdigit():
         heard = int(given.context) - old.confirmed_reads
         if remains_leader(old, new) and new.confirmed_reads != old.confirmed_reads + len(answered):
-            yield "loses count of its reads, so that an old answer will confirm a new one"
+            yield (
+                "miscounts its confirmed reads, so a stale heartbeat response will confirm a new "
+                "read"
+            )
     confirmed = 0
     for number, read in enumerate(old.pending_reads, start=1):
         if is_quorum(old.configuration, (*read.acks, given.source if number <= heard else NONE)):
@@ -235,10 +246,10 @@ def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[st
         and len(answered) < len(expected)
         and given.source in old.progress
     ):
-        yield f"does not answer {expected[-1][0]}, which a quorum has confirmed"
+        yield f"does not respond to read {expected[-1][0]}, although a quorum has confirmed it"
     for context, index in answered:
         if (context, index) not in expected:
-            yield f"answers {context} with index {index}, which no quorum has confirmed"
+            yield f"responds to read {context} with index {index} before a quorum has confirmed it"
 
 
 @input_invariant(*READ_INPUT_TYPES, source="etcd-io/raft raft.go MsgReadIndex")
@@ -251,12 +262,15 @@ def no_read_is_lost(old: Node, given: Message, new: Node) -> Iterator[str]:
         had = len(old.pending_reads) + len(old.postponed_reads) + is_request
         has = len(new.pending_reads) + len(new.postponed_reads) + len(_released_reads(old, new))
         if has != had:
-            yield f"was asked for {had} reads; {has} wait or are answered"
+            yield (
+                f"had {format_count(had, 'read')} to handle, but the number now pending or "
+                f"answered is {has}"
+            )
     elif old.role is Role.FOLLOWER and old.leader != NONE:
         if is_request and [m.target for m in sent_messages(old, new, Type.READ_INDEX)] != [
             old.leader
         ]:
-            yield f"does not pass {given.context} on to {old.leader}"
+            yield f"does not forward read {given.context} to leader {old.leader}"
         is_answer = given.type is Type.READ_INDEX_RESP and given.term == old.term
         if is_answer and not _released_reads(old, new):
-            yield f"drops the answer to {given.context}"
+            yield f"drops the leader's response to read {given.context}"

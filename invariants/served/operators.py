@@ -99,7 +99,7 @@ def _replace_uids(data: Any, uids: Mapping[str, str]) -> Any:
         return [_replace_uids(item, uids) for item in data]
     if not isinstance(data, str):
         return data
-    return UID_PATTERN.sub(lambda found: uids.get(found[0], "<uid of what is gone>"), data)
+    return UID_PATTERN.sub(lambda found: uids.get(found[0], "<uid of a deleted object>"), data)
 
 
 def _is_orphan(data: Mapping[str, Any], uids: Collection[str]) -> bool:
@@ -117,7 +117,10 @@ def the_operator_comes_to_rest(
     for seen in observed:
         if seen.writes:
             times = "once" if seen.writes == 1 else f"{seen.writes} times"
-            yield f"in the last {seen.seconds} seconds it has still changed something {times}"
+            yield (
+                f"the operator has not converged: it still wrote {times} in the last "
+                f"{seen.seconds} s"
+            )
 
 
 @transition(
@@ -144,9 +147,9 @@ def the_end_is_as_if_nothing_had_gone_wrong(
 def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
     for key in sorted({*expected, *found}):
         if key not in found:
-            yield f"{key} is missing"
+            yield f"{key} is missing, but exists in a fault-free run"
         elif key not in expected:
-            yield f"{key} is there, and should not be"
+            yield f"{key} exists, but does not in a fault-free run"
         else:
             for each in describe_differences(expected[key], found[key]):
                 yield f"{key}: {each}"
@@ -170,7 +173,7 @@ def the_operator_leaves_nothing_behind(
     """
     if not any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
         for key in summarize_operator_objects(after, made):
-            yield f"{key} is left, and nothing that it was made for"
+            yield f"{key} has leaked: it still exists after all custom resources were deleted"
 
 
 @transition(
@@ -191,4 +194,4 @@ def the_operator_deletes_only_its_own(
         if seen.by != OPERATOR or seen.verb != "deleted" or seen.uid in made:
             continue
         if not isinstance(seen.obj, CustomResource) and not is_deleting(seen.before):
-            yield f"{seen.kind} {seen.key} was made by somebody else"
+            yield f"the operator deleted {seen.kind} {seen.key}, which it did not create"

@@ -45,14 +45,16 @@ def register_defect(defect: Defect, place: str) -> None:
     Raises ``ValueError`` if its id or name is invalid or taken, or if it cannot be injected.
     """
     if not re.fullmatch(r"[\w.-]+", defect.id):
-        raise ValueError(f"id {defect.id!r}: expected letters and digits, like 'X1'")
+        raise ValueError(f"invalid defect id {defect.id!r}: expected letters and digits, like 'X1'")
     others = (
         *_builtin_defects(),
         *(d for d, at in _user_defects.values() if (d.id, at) != (defect.id, place)),
     )
     for other in others:
         if {defect.id.lower(), defect.name.lower()} & {other.id.lower(), other.name.lower()}:
-            raise ValueError(f"there is a defect {other.id} ({other.name}) already: choose a name")
+            raise ValueError(
+                f"defect {other.id} ({other.name}) already exists; choose a different id and name"
+            )
     for each in defect.replaces:
         try:
             wanted = inspect.signature(_original_function(each))
@@ -60,7 +62,8 @@ def register_defect(defect: Defect, place: str) -> None:
             raise ValueError(str(error)) from None
         if len(inspect.signature(each.by).parameters) != len(wanted.parameters):
             raise ValueError(
-                f"{each.function}: expected a function of {', '.join(wanted.parameters)}"
+                f"the replacement for {each.function} has the wrong number of parameters; "
+                f"expected: {', '.join(wanted.parameters)}"
             )
     _user_defects[defect.id] = defect, place
 
@@ -87,8 +90,8 @@ def defect_named(name: str) -> Defect:
     if found is None:
         words = [word for each in all_defects() for word in (each.id, each.name)]
         raise BadInput(
-            f"unknown defect {truncate_name(name)!r}{did_you_mean(name, words)}; "
-            "`wavetank defects` lists them"
+            f"unknown defect {truncate_name(name)!r}{did_you_mean(name, words)}; run `wavetank "
+            "defects` to list them"
         )
     return found
 
@@ -135,8 +138,8 @@ def _original_function(replacement: Replacement) -> Any:
         return getattr(module, replacement.function)
     except AttributeError:
         raise LookupError(
-            f"{replacement.module} has no function {replacement.function!r}: "
-            "the defect has fallen behind the model"
+            f"{replacement.module} has no function {replacement.function!r}; update the defect's "
+            "Replacement to name a function that exists"
         ) from None
 
 

@@ -77,4 +77,4 @@ def what_a_webhook_denies_is_not_made(
             continue
         for name, hook in _deny_all_webhooks(before):
             if any(_rule_matches_create(rule, event.kind) for rule in hook.get("rules") or ()):
-                yield f"{event.sentence()}, which webhook {name} denies"
+                yield f"{event.sentence()}, although admission webhook {name} denies the request"

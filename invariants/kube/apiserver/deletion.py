@@ -29,7 +29,10 @@ def deletion_is_not_taken_back(
                 continue
             old, new = was.metadata.deletion_timestamp, now.metadata.deletion_timestamp
             if old is not None and (new is None or new > old):
-                yield f"{kind} {key_of(now)}: deletion_timestamp went from {old} to {new}"
+                yield (
+                    f"deletionTimestamp of {kind} {key_of(now)} changed from {old} to {new}; it "
+                    "must not be cleared or postponed"
+                )
 
 
 _PROPAGATION_FINALIZERS = ("orphan", "foregroundDeletion")
@@ -47,7 +50,10 @@ def no_finalizer_comes_after_the_deletion(
     for event, was, now in updated_objects(observed):
         new = set(now.metadata.finalizers) - set(was.metadata.finalizers)
         if was.metadata.deletion_timestamp is not None and new - set(_PROPAGATION_FINALIZERS):
-            yield f"{event.kind} {event.key} is being deleted, and gets {', '.join(sorted(new))}"
+            yield (
+                f"finalizer {', '.join(sorted(new))} was added to {event.kind} {event.key}, which "
+                "is already being deleted"
+            )
 
 
 @transition("kube", source=f"{CONVENTIONS}: finalizers", sees=(ApiEvent,))
@@ -66,7 +72,7 @@ def what_a_finalizer_holds_stays(
                 if name not in _PROPAGATION_FINALIZERS
             ]
             if left:
-                yield f"{event.sentence()}, though {', '.join(left)} was to let it go first"
+                yield f"{event.sentence()}, although it still has finalizer {', '.join(left)}"
 
 
 @transition(
@@ -89,7 +95,10 @@ def a_pod_has_its_time_to_end(
         spec_grace = pod.spec.termination_grace_period_seconds
         is_finished = pod.status.phase in ("Succeeded", "Failed")
         if pod.spec.node_name and not is_finished and requested_grace != 0 and spec_grace != 0:
-            yield f"{event.sentence()}, while it was {pod.status.phase} on {pod.spec.node_name}"
+            yield (
+                f"{event.sentence()} without its termination grace period, while it was "
+                f"{pod.status.phase} on node {pod.spec.node_name}"
+            )
 
 
 @history("kube", source="API server: delete preconditions", sees=(ApiEvent,))
@@ -99,8 +108,11 @@ def preconditions_are_kept(nothing: None, seen: Observation) -> Generator[str, N
         uid = seen.request.uid
         is_same_object = seen.request.kind == seen.kind and seen.request.key == seen.key
         if is_same_object and uid is not None and uid != seen.uid:
-            yield f"{seen.sentence()}: only uid {uid} was to be deleted, not {seen.uid}"
+            yield (
+                f"{seen.sentence()}, but its UID is {seen.uid} and the delete precondition "
+                f"requires UID {uid}"
+            )
     elif isinstance(seen, ApiEvent) and isinstance(seen.request, Bind):
         uid = seen.request.uid
         if uid not in (None, seen.uid):
-            yield f"{seen.sentence()}: only uid {uid} was to be bound, not {seen.uid}"
+            yield f"{seen.sentence()}, but its UID is {seen.uid} and the binding requires UID {uid}"

@@ -39,14 +39,13 @@ def nothing_vanishes_without_a_deletion(
         description = f"{kv.value.kind} {key_of(kv.value)} ({kv.value.metadata.uid})"
         if now is None:
             yield (
-                f"{description} of resourceVersion {kv.mod_revision} is gone, and nobody has "
-                "deleted it"
+                f"{description}, last at resourceVersion {kv.mod_revision}, disappeared from etcd "
+                "without being deleted"
             )
         else:
             yield (
-                f"{description} was at resourceVersion {kv.mod_revision}, is at "
-                f"{now.mod_revision}, "
-                "and nobody has changed it"
+                f"{description} went from resourceVersion {kv.mod_revision} to {now.mod_revision} "
+                "without being updated"
             )
 
 
@@ -62,7 +61,7 @@ def _continues_history(after: Store, before: Store) -> bool:
     return bool(events) and events[0] == last
 
 
-@transition("kube", source="Kubernetes API: what was answered is durable", sees=(Answered,))
+@transition("kube", source="Kubernetes API: acknowledged writes are durable", sees=(Answered,))
 def what_was_acknowledged_is_there(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
@@ -82,6 +81,7 @@ def what_was_acknowledged_is_there(
         later = store.events_after(version)
         if not any(event.key == key and event.kind == "delete" for event in later):
             yield (
-                f"{answered.process} was told that {obj.kind} {key_of(obj)} ({uid}) is created at "
-                f"resourceVersion {version}; it is not there, and nobody has deleted it"
+                f"acknowledged write lost: {answered.process} created {obj.kind} {key_of(obj)} "
+                f"({uid}) at resourceVersion {version}, but it is not in etcd and was never "
+                "deleted"
             )

@@ -30,7 +30,10 @@ def one_bind_a_pod(
         if was is None or now is None or was.metadata.uid != now.metadata.uid:
             continue
         if was.spec.node_name and was.spec.node_name != now.spec.node_name:
-            yield f"pod {key_of(now)} moved from {was.spec.node_name} to {now.spec.node_name}"
+            yield (
+                f"nodeName of pod {key_of(now)} changed from {was.spec.node_name} to "
+                f"{now.spec.node_name}; a pod may be bound only once"
+            )
 
 
 @transition(
@@ -46,7 +49,9 @@ def a_pod_that_ends_is_not_bound(
     for event, was, now in updated_objects(observed):
         is_late = was.metadata.deletion_timestamp is not None
         if isinstance(now, Pod) and is_late and was.spec.node_name != now.spec.node_name:
-            yield f"pod {event.key} is being deleted, and is bound to {now.spec.node_name}"
+            yield (
+                f"pod {event.key} was bound to node {now.spec.node_name} while it was being deleted"
+            )
 
 
 @transition("kube", source="KEP-3521: Pod Scheduling Readiness", sees=(ApiEvent,), of=("Pod",))
@@ -56,4 +61,7 @@ def a_gated_pod_is_not_bound(
     """A pod that has scheduling gates is not bound to a node."""
     for event, _, now in updated_objects(observed):
         if isinstance(now, Pod) and now.spec.node_name and now.spec.rest.get("schedulingGates"):
-            yield f"pod {event.key} has scheduling gates, and is bound to {now.spec.node_name}"
+            yield (
+                f"pod {event.key} was bound to node {now.spec.node_name}, although it has "
+                "schedulingGates"
+            )

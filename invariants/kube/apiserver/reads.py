@@ -100,14 +100,14 @@ def a_get_shows_the_present(
         versions = _versions_since(after.store, store_key(request.kind, request.key), since)
         if found not in versions:
             yield (
-                f"{answered.process} gets {request.kind} {request.key} {_describe_version(found)}; "
-                "since it has "
-                f"asked it was {', then '.join(map(_describe_version, versions))}"
+                f"stale read: a GET of {request.kind} {request.key} by {answered.process} "
+                f"returned it as {_describe_version(found)}, but during the request it was "
+                f"{', then '.join(map(_describe_version, versions))}"
             )
 
 
 def _describe_version(version: int) -> str:
-    return f"at resourceVersion {version}" if version else "not there"
+    return f"present at resourceVersion {version}" if version else "absent"
 
 
 def _versions_since(store: Store, key: str, since: int) -> tuple[int, ...]:
@@ -140,14 +140,14 @@ def a_list_is_as_new_as_was_asked(
             since = known.answered.get(_read_key(answered.process, request), 0)
             if found < since:
                 yield (
-                    f"{answered.process} lists {request.kind} of now and is told the state at "
-                    f"{found}; when it asked there was {since} already"
+                    f"stale read: a consistent LIST of {request.kind} by {answered.process} "
+                    f"returned resourceVersion {found}, but etcd was already at {since}"
                 )
         elif found < wanted or (request.exact and found != wanted):
             how = "at" if request.exact else "not older than"
             yield (
-                f"{answered.process} lists {request.kind} {how} {wanted} and is told the state at "
-                f"{found}"
+                f"a LIST of {request.kind} by {answered.process} requested a resourceVersion "
+                f"{how} {wanted}, but returned resourceVersion {found}"
             )
 
 
@@ -160,7 +160,7 @@ def a_list_shows_one_state(
         request, response = answered.request, answered.response
         if isinstance(request, List) and response.ok:
             for difference in _find_list_differences(after.store, request, response):
-                yield f"{answered.process} lists {request.kind}: {difference}"
+                yield f"a LIST of {request.kind} by {answered.process} {difference}"
 
 
 def _find_list_differences(store: Store, request: List, response: Response) -> Iterator[str]:
@@ -168,7 +168,7 @@ def _find_list_differences(store: Store, request: List, response: Response) -> I
     if revision < store.compact_revision:
         return
     if revision > store.revision:
-        yield f"it is told the state at {revision}, which is still to come"
+        yield f"returned resourceVersion {revision}, but etcd is only at {store.revision}"
         return
     expected = versions_at(store, store_prefix(request.kind) + request.key, revision)
     listed = {kv.key: kv.mod_revision for kv in response.obj}
@@ -176,8 +176,9 @@ def _find_list_differences(store: Store, request: List, response: Response) -> I
         if expected.get(key) != listed.get(key):
             stored_version, listed_version = expected.get(key, 0), listed.get(key, 0)
             yield (
-                f"at {revision} {key} was {_describe_version(stored_version)}, it is told "
-                f"{_describe_version(listed_version)}"
+                f"at resourceVersion {revision} returned {key} as "
+                f"{_describe_version(listed_version)}, but in etcd it was "
+                f"{_describe_version(stored_version)}"
             )
 
 

@@ -31,7 +31,7 @@ CONVENTIONS = "Kubernetes API conventions"
 def resource_versions_only_grow(before: Store, action: Action, after: Store) -> Iterator[str]:
     """The store's resourceVersion never decreases."""
     if after.revision < before.revision:
-        yield f"the objects went from resourceVersion {before.revision} to {after.revision}"
+        yield f"etcd's resourceVersion went backwards from {before.revision} to {after.revision}"
 
 
 @transition(
@@ -46,7 +46,10 @@ def a_resource_version_stands_for_one_state(
     if before is None or after is None or after.mod_revision > before.mod_revision:
         return
     if after.value != before.value:
-        yield f"{key} has changed from {before.mod_revision} to {after.mod_revision}"
+        yield (
+            f"{key} changed, but its resourceVersion did not increase (was {before.mod_revision}, "
+            f"now {after.mod_revision})"
+        )
 
 
 @transition("kube", source=f"{CONVENTIONS}: resourceVersion", sees=(Answered,))
@@ -73,8 +76,9 @@ def an_answer_tells_what_was_written(
             for each in events
         ):
             yield (
-                f"{answered.process} is told that {obj.kind} {key_of(obj)} is at {version}, where "
-                "it was never like that"
+                f"the response to {answered.process} has {obj.kind} {key_of(obj)} at "
+                f"resourceVersion {version}, but etcd did not store that content at that "
+                "resourceVersion"
             )
 
 
@@ -99,8 +103,9 @@ def no_update_is_lost(
         is_same_object = request.obj.kind == seen.kind and key_of(request.obj) == seen.key
         if is_same_object and current is not None and request.resource_version != current:
             yield (
-                f"{seen.sentence()}: based on version {request.resource_version}, "
-                f"but {current} was there"
+                f"{seen.sentence()}, but the update was based on resourceVersion "
+                f"{request.resource_version} and the object was at {current}; expected 409 "
+                "Conflict"
             )
     if seen.verb == "deleted":
         return versions.discard(key)

@@ -87,7 +87,7 @@ def uids_are_never_reused(
     The API server's internal objects have no UID.
     """
     if seen.verb == "created" and seen.uid and seen.uid in given:
-        yield f"{seen.sentence()}: uid {seen.uid} was given before"
+        yield f"{seen.sentence()} with UID {seen.uid}, which an earlier object already had"
 
 
 KeysByUid = FrozenMap[str, str]
@@ -128,4 +128,4 @@ def names_and_uids_are_unique(
     """No two existing objects have the same UID."""
     uid = None if after is None else after.value.metadata.uid
     if uid and bearers[uid] != key:
-        yield f"{bearers[uid]} and {key} both have uid {uid}"
+        yield f"{bearers[uid]} and {key} have the same UID {uid}"

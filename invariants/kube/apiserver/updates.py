@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Bind, Update, UpdateStatus
@@ -29,7 +30,10 @@ def an_identity_never_changes(
         for name in ("uid", "name", "namespace", "creation_timestamp"):
             old, new = getattr(was.metadata, name), getattr(now.metadata, name)
             if old != new:
-                yield f"{event.kind} {event.key}: {name} went from {old} to {new}"
+                yield (
+                    f"an update of {event.kind} {event.key} changed the immutable field "
+                    f"metadata.{json_field_name(name)} from {old} to {new}"
+                )
 
 
 @transition("kube", source=f"{CONVENTIONS}: generation", sees=(ApiEvent,))
@@ -52,8 +56,11 @@ def the_generation_counts_changes_of_the_spec(
         if event.kind == "Deployment":
             marked |= was.metadata.annotations != now.metadata.annotations
         if new != old + 1 if has_changed else new != old and not (marked and new == old + 1):
-            what = "has changed" if has_changed else "is the same"
-            yield f"{event.kind} {event.key}: generation {old} became {new}, the spec {what}"
+            what = "its spec changed" if has_changed else "its spec did not change"
+            yield (
+                f"{event.kind} {event.key} went from generation {old} to {new}; expected "
+                f"{old + has_changed}, because {what}"
+            )
 
 
 def _spec_of(obj: Any) -> Any:
@@ -74,8 +81,8 @@ def spec_and_status_are_written_apart(
     """
     for event in observed:
         if event.verb == "created" and event.kind == "Pod" and event.obj.status.phase != "Pending":
-            yield f"{event.sentence()}: it begins as {event.obj.status.phase}"
+            yield f"{event.sentence()} in phase {event.obj.status.phase}; a new pod must be Pending"
     for event, was, now in updated_objects(observed):
         written, kept = _WRITTEN_AND_KEPT.get(type(event.request), ("", ""))
         if kept and getattr(was, kept, None) != getattr(now, kept, None):
-            yield f"{event.sentence()}: its {written} was to be updated, its {kept} has changed"
+            yield f"{event.sentence()}: a {written} update also changed the {kept}"

@@ -56,8 +56,11 @@ def a_watch_cache_shows_a_state_that_was(
         else:
             differs = _compare_increment(after.store, was, cache)
         for key, version in differs:
-            how = f"not at {version}" if version else "still there"
-            yield f"{name} has seen everything up to {cache.revision}, and {key} is {how}"
+            how = f"at resourceVersion {version}" if version else "absent, as in etcd"
+            yield (
+                f"the watch cache of {name} is at resourceVersion {cache.revision}, but its entry "
+                f"for {key} is wrong; expected it to be {how}"
+            )
 
 
 def _compare_snapshot(store: Store, cache: WatchCache) -> Iterator[tuple[str, int]]:
@@ -103,9 +106,7 @@ def an_api_server_lags(plane: ControlPlane) -> bool:
     return any(plane.is_behind(name) for name in plane.servers)
 
 
-STALE_CACHE_ISSUE = (
-    "kubernetes/kubernetes issue 59848: each API server has a watch cache of its own"
-)
+STALE_CACHE_ISSUE = "kubernetes/kubernetes issue 59848: each API server has its own watch cache"
 
 
 def _kubelet_name(node: str) -> ProcessName:

@@ -31,7 +31,10 @@ def a_watch_leaves_nothing_out(
     was = before.informers[stream][process].position
     now = after.informers[stream][process].position
     if now <= was:
-        yield f"{process} is at {was} of {stream}, and is told of {now}"
+        yield (
+            f"the {stream} watch of {process} delivered resourceVersion {now} after {was}; "
+            "resourceVersions must increase"
+        )
     if was < before.store.compact_revision:
         return
     for event in before.store.events_after(was, now - 1):
@@ -40,6 +43,6 @@ def a_watch_leaves_nothing_out(
         if obj.kind == kind and node in ("", obj.spec.node_name if kind == "Pod" else key_of(obj)):
             verb = "deletion" if event.kind == "delete" else "change"
             yield (
-                f"{process} is told of {now} after {was}, and never of the {verb} of {obj.kind} "
-                f"{key_of(obj)} at {event.revision}"
+                f"the watch of {process} went from resourceVersion {was} to {now} and skipped the "
+                f"{verb} of {obj.kind} {key_of(obj)} at resourceVersion {event.revision}"
             )

@@ -103,10 +103,13 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
                 most += 1  # the old pod stays until the new one is ready, which is never
             if not fewest <= len(node_pods) <= most:
                 count = format_count(len(node_pods), "pod")
-                yield f"DaemonSet {key_of(owner)} has {count} for node {name}, not {most}"
+                yield f"DaemonSet {key_of(owner)} has {count} for node {name}; expected {most}"
             for pod in node_pods:
                 if rolls and [c.image for c in pod.spec.containers] != images:
-                    yield f"pod {key_of(pod)} is still of an old version"
+                    yield (
+                        f"pod {key_of(pod)} has not been updated to the current template of "
+                        f"DaemonSet {key_of(owner)}"
+                    )
 
 
 @always(
@@ -128,7 +131,10 @@ def one_daemon_a_node(store: Store) -> Iterator[str]:
             continue
         place = owner.uid, target_node(pod)
         if place in found:
-            yield f"pods {found[place]} and {key_of(pod)} are both for node {place[1]}"
+            yield (
+                f"DaemonSet {owner.name} has two pods for node {place[1]}: {found[place]} and "
+                f"{key_of(pod)}"
+            )
         found[place] = key_of(pod)
 
 
@@ -150,11 +156,14 @@ def a_daemon_is_made_for_a_node(nothing: None, seen: Asked) -> Generator[str, No
     terms = None if pod.spec.affinity is None else pod.spec.affinity.node
     targets = {field.values for term in terms or () for field in term.match_fields}
     if len(targets) != 1 or len(next(iter(targets))) != 1:
-        yield f"{seen.sentence()}: it is not for one node"
+        yield f"{seen.sentence()}, but the pod's node affinity does not select exactly one node"
     tolerated = {(each.key, each.effect) for each in pod.spec.tolerations}
     for key, effect in (("not-ready", "NoExecute"), ("unreachable", "NoExecute")):
         if (f"node.kubernetes.io/{key}", effect) not in tolerated:
-            yield f"{seen.sentence()}: it does not stand a node that is {key}"
+            yield (
+                f"{seen.sentence()}, but the pod does not tolerate the taint "
+                f"node.kubernetes.io/{key}:{effect}"
+            )
     revision = pod.metadata.labels.get(REVISION_HASH_LABEL)
     for other in seen.view.managed_by(Pod, owner.metadata.uid):
         affinity = other.spec.affinity
@@ -165,7 +174,10 @@ def a_daemon_is_made_for_a_node(nothing: None, seen: Asked) -> Generator[str, No
             and fields[:1] == [*targets][:1]
             and other.metadata.labels.get(REVISION_HASH_LABEL) == revision
         ):
-            yield f"{seen.sentence()}, though {other.metadata.name} is there for the same node"
+            yield (
+                f"{seen.sentence()}, although pod {other.metadata.name} of the same revision "
+                "already exists for that node"
+            )
 
 
 @history(
@@ -211,7 +223,10 @@ def daemons_are_replaced_within_bounds(
     most = _max_unavailable(owner, len(nodes))
     if target_node(pod) in nodes and len(waiting) >= most:
         names = ", ".join(sorted(waiting))
-        yield f"{seen.sentence()}: {most} may wait for their new one, and {names} do already"
+        yield (
+            f"{seen.sentence()}, exceeding maxUnavailable={most}; nodes that already lack an "
+            f"available pod: {names or 'none'}"
+        )
     return (*gone, target_node(pod)) if target_node(pod) in nodes else gone
 
 
@@ -241,14 +256,20 @@ def daemons_surge_within_bounds(
     node_pods = [each for each in pods if target_node(each) == target_node(pod)]
     nodes = [node.metadata.name for node in view.list(Node) if daemon_pod_range(owner, node)[0]]
     if not node_pods and target_node(pod) not in nodes and not view.managed_by(Pod, ORPHANS):
-        yield f"{seen.sentence()} for node {target_node(pod)}, which wants none"
+        yield (
+            f"{seen.sentence()} for node {target_node(pod)}, which should not run a pod of this "
+            "DaemonSet"
+        )
     if not any(_is_available(each, owner, view.now) for each in node_pods):
         return made
     update = owner.spec.update_strategy.rolling_update
     most = 0 if update is None else resolve_percentage(update.max_surge, len(nodes), up=True)
     surging = made + sum(_count_on_node(pods, node) > 1 for node in nodes)
     if surging >= most:
-        yield f"{seen.sentence()} beside another: {most} nodes may have two, and {surging} have"
+        yield (
+            f"{seen.sentence()} next to an available pod, exceeding maxSurge={most}; nodes that "
+            f"already have two pods: {surging}"
+        )
     return made + 1
 
 
@@ -291,7 +312,10 @@ def a_daemon_that_may_stay_is_left_alone(nothing: None, seen: Asked) -> Iterator
         pod
     ) == _revision_fields(owner.spec.template)
     if is_new and _count_on_node(view.managed_by(Pod, uid), target_node(pod)) == 1:
-        yield f"{seen.sentence()}, which is up to date and may stay on {target_node(pod)}"
+        yield (
+            f"{seen.sentence()}, although the pod is up to date and should keep running on node "
+            f"{target_node(pod)}"
+        )
 
 
 FailedPodDeletions = FrozenMap[str, tuple[int, int]]
@@ -335,7 +359,10 @@ def failed_daemons_are_replaced_ever_more_slowly(
         times = 0
     least = min(2 ** (times - 1), 900) if times else 0
     if now - last < least:
-        yield f"{seen.sentence()} {now - last} s after the last one that failed, not {least}"
+        yield (
+            f"{seen.sentence()} only {now - last} s after it deleted the previous failed pod on "
+            f"that node; the backoff is {least} s"
+        )
     return gone.set(place, (now, times + 1))
 
 

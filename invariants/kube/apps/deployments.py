@@ -82,13 +82,16 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
             continue
         count = sum(rs.spec.replicas for rs in new)
         if not new:
-            yield f"Deployment {key_of(deployment)} has no ReplicaSet for its template"
+            yield f"Deployment {key_of(deployment)} has no ReplicaSet for its current pod template"
         elif count != deployment.spec.replicas:
-            yield f"its new ReplicaSet has {count} of {deployment.spec.replicas} replicas"
+            yield (
+                f"the new ReplicaSet of Deployment {key_of(deployment)} has "
+                f"spec.replicas={count}; expected {deployment.spec.replicas}"
+            )
         for rs in owned:
             if rs not in new and rs.spec.replicas:
                 replicas = format_count(rs.spec.replicas, "replica")
-                yield f"old ReplicaSet {key_of(rs)} still has {replicas}"
+                yield f"old ReplicaSet {key_of(rs)} still has {replicas}; expected 0"
 
 
 @sometimes("kube", source="Deployment documentation: rolling update", reads=stored)
@@ -148,7 +151,10 @@ def a_rollout_stays_within_its_surge(
     if isinstance(seen, ReconcileRan):
         after = sum(sums.sizes.values())
         if after > max(sums.before, sums.most) and all(sums.sizes[name] for name in sums.largest):
-            yield f"{seen.sentence()}: {after} pods in all, {sums.most} may be"
+            yield (
+                f"{seen.sentence()}: the Deployment's ReplicaSets total {after} replicas, but "
+                f"replicas + maxSurge allows only {sums.most}"
+            )
         return SurgeTotals()
     owner = seen.view.get(Deployment, str(seen.key))
     if owner is None:
@@ -159,7 +165,7 @@ def a_rollout_stays_within_its_surge(
     if not isinstance(request, Create | Update) or not isinstance(request.obj, ReplicaSet):
         return sums
     if isinstance(request, Create) and owner.spec.paused:
-        yield f"{seen.sentence()}, though the Deployment is paused"
+        yield f"{seen.sentence()}, although the Deployment is paused"
     sizes = sums.sizes.set(request.obj.metadata.name, request.obj.spec.replicas)
     is_adopted = isinstance(request, Update) and request.obj.metadata.name not in sums.sizes
     adopted = request.obj.spec.replicas if is_adopted else 0
@@ -225,8 +231,8 @@ def scale_down_never_counts_on_unavailable_pods(
     left = sum(after.values())
     if shrinks and left - unavailable < least:
         yield (
-            f"{seen.sentence()}: {left} {'pod is' if left == 1 else 'pods are'} left, "
-            f"{unavailable} of them new and not available; {least} must be able to be"
+            f"{seen.sentence()}: the scale-down leaves {format_count(left, 'pod')}, {unavailable} "
+            f"of them new and unavailable; at least {least} must be available"
         )
     return resized
 
@@ -252,7 +258,10 @@ def recreate_waits_for_old_pods(nothing: None, seen: Asked) -> Generator[str, No
         if has_controller_uid(rs, owner.metadata.uid) and rs.metadata.name != wanted.metadata.name:
             for pod in seen.view.managed_by(Pod, rs.metadata.uid):
                 if pod.status.phase not in TERMINAL_PHASES:
-                    yield f"{seen.sentence()}, though pod {pod.metadata.name} is still there"
+                    yield (
+                        f"{seen.sentence()}, although the strategy is Recreate and old pod "
+                        f"{pod.metadata.name} has not terminated"
+                    )
 
 
 CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause"
@@ -274,7 +283,7 @@ def a_deployment_notes_what_it_scales_for(nothing: None, seen: Asked) -> Iterato
     if owner is not None and isinstance(obj, Deployment):
         increase = obj.status.collision_count - owner.status.collision_count
         if increase not in (0, 1):
-            yield f"{seen.sentence()}: it counts {increase} collisions at once"
+            yield f"{seen.sentence()}: status.collisionCount changes by {increase}; expected 0 or 1"
     if owner is None or not isinstance(obj, ReplicaSet):
         return
     cached = None if isinstance(seen.request, Create) else seen.view.get(ReplicaSet, key_of(obj))
@@ -288,14 +297,21 @@ def a_deployment_notes_what_it_scales_for(nothing: None, seen: Asked) -> Iterato
         str(owner.spec.replicas),
         str(rollout_bounds(owner).most),
     ]:
-        yield f"{seen.sentence()} for {owner.spec.replicas} replicas, and notes {recorded}"
+        yield (
+            f"{seen.sentence()} with the annotations desired-replicas={recorded[0]} and "
+            f"max-replicas={recorded[1]}; expected {owner.spec.replicas} and "
+            f"{rollout_bounds(owner).most}"
+        )
     if cached is None:
         cause = owner.metadata.annotations.get(CHANGE_CAUSE_ANNOTATION)
         if obj.spec.min_ready_seconds != owner.spec.min_ready_seconds or cause not in (
             None,
             annotations.get(CHANGE_CAUSE_ANNOTATION),
         ):
-            yield f"{seen.sentence()}, without what it has from the Deployment"
+            yield (
+                f"{seen.sentence()} without copying the Deployment's minReadySeconds or "
+                "change-cause annotation"
+            )
 
 
 @history(
@@ -321,7 +337,10 @@ def min_ready_seconds_are_handed_down(nothing: None, seen: Asked) -> Iterator[st
         return
     current = [rs.spec.min_ready_seconds for rs in sets if has_current_template(rs, owner)]
     if current and wanted not in current:
-        yield f"{seen.sentence()}: its minReadySeconds are {wanted}, its ReplicaSet's {current[0]}"
+        yield (
+            f"{seen.sentence()}, but its new ReplicaSet has minReadySeconds={current[0]}; "
+            f"expected the Deployment's minReadySeconds={wanted}"
+        )
 
 
 @history(
@@ -352,7 +371,10 @@ def a_deployment_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
     enough = available >= (owner.spec.replicas if recreates else rollout_bounds(owner).least)
     conditions = {each.type: each.status for each in owner.status.conditions}
     if conditions.get("Available") != str(enough):
-        yield f"{seen.sentence()}: {available} pods are available, Available {conditions}"
+        yield (
+            f"{seen.sentence()} with condition Available={conditions.get('Available', 'unset')}; "
+            f"expected Available={enough} for {format_count(available, 'available pod')}"
+        )
     yield from find_status_mismatches(
         seen,
         owner.status,
@@ -409,7 +431,10 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
     condition = _progressing_condition(updated.status)
     if condition is None or cached is None or is_deleting(cached):
         return  # the condition is not maintained without API clients, or during deletion
-    prefix = f"{seen.sentence()}: Progressing is {condition.status}, {condition.reason}"
+    prefix = (
+        f"{seen.sentence()} with condition Progressing={condition.status} (reason "
+        f"{condition.reason})"
+    )
     before = _progressing_condition(cached.status)
     if updated.status.collision_count != cached.status.collision_count:
         return  # this write updates nothing else
@@ -418,22 +443,25 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
         if not any(has_current_template(rs, cached) and not is_deleting(rs) for rs in sets):
             return
         if before is None or before.reason != condition.reason:
-            yield f"{prefix}, and its ReplicaSet was there before"
+            yield f"{prefix}, but the new ReplicaSet already existed"
     if updated.spec.paused:
         if condition.reason != (
             DEADLINE_EXCEEDED if before and before.reason == DEADLINE_EXCEEDED else PAUSED
         ):
-            yield f"{prefix}, and it is paused"
+            yield f"{prefix}, which is the wrong reason for a paused Deployment"
         return
     if condition.reason == PAUSED:
-        yield f"{prefix}, and it is not paused"
+        yield f"{prefix}, but the Deployment is not paused"
     if is_fully_rolled_out(updated):
         if (condition.status, condition.reason) != ("True", COMPLETE):
-            yield f"{prefix}, and it is complete"
+            yield (
+                f"{prefix}, but the rollout is complete; expected Progressing=True (reason "
+                f"{COMPLETE})"
+            )
         return
     if before is None or before.reason in (COMPLETE, PAUSED):
         if condition.reason == DEADLINE_EXCEEDED:
-            yield f"{prefix}, and it has only begun"
+            yield f"{prefix}, but the rollout has only just started or resumed"
         return
     since = parse_time(str(before.rest.get("lastUpdateTime", ""))) or 0
     waited, progressed = seen.view.now - since, _has_progressed(cached.status, updated.status)
@@ -441,15 +469,25 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
     if (condition.reason == DEADLINE_EXCEEDED) is not (
         is_late or (before.reason == DEADLINE_EXCEEDED and not progressed)
     ):
-        yield f"{prefix}; it {'moves' if progressed else f'has not moved for {waited} s'}"
+        yield (
+            f"{prefix}, but the rollout "
+            f"{'has just made progress' if progressed else f'has made no progress for {waited} s'} "
+            f"(progressDeadlineSeconds={updated.spec.progress_deadline_seconds})"
+        )
     if (condition.status == "False") is not (
         condition.reason in (DEADLINE_EXCEEDED, CREATE_FAILED)
     ):
-        yield f"{prefix}, which do not go together"
+        yield f"{prefix}, but that status contradicts that reason"
     if progressed and parse_time(str(condition.rest.get("lastUpdateTime", ""))) != seen.view.now:
-        yield f"{prefix}: it moves, and does not tell since when"
+        yield (
+            f"{prefix}: the rollout made progress, but lastUpdateTime was not set to the current "
+            "time"
+        )
     if not progressed and condition.reason == before.reason and condition != before:
-        yield f"{prefix}: it does not move, and its deadline begins anew"
+        yield (
+            f"{prefix}: the rollout made no progress, but the condition was updated, which "
+            "restarts the progress deadline"
+        )
 
 
 MAX_PROGRESS_DEADLINE = 300
@@ -474,7 +512,10 @@ def a_stuck_rollout_is_told(plane: ControlPlane) -> Iterator[str]:
         ):
             continue
         if condition.reason not in (DEADLINE_EXCEEDED, COMPLETE):
-            yield f"Deployment {key_of(deployment)} is not complete, and tells {condition.reason}"
+            yield (
+                f"the rollout of Deployment {key_of(deployment)} is stuck, but its Progressing "
+                f"condition has reason {condition.reason}; expected {DEADLINE_EXCEEDED}"
+            )
 
 
 def _selected_pods(plane: ControlPlane, owner: Any) -> list[Pod]:
@@ -507,7 +548,11 @@ def a_rollout_keeps_enough_pods_ready(
         for each in after.objects(Deployment.kind) if seen.by == "deployment-controller" else ():
             left, least = _ready_after_scaling(after, each), rollout_bounds(each).least
             if left < min(least, _ready_after_scaling(before, each)):
-                yield f"{seen.sentence()}: of {least} pods that have to be ready, {left} will be"
+                yield (
+                    f"{seen.sentence()}: this leaves Deployment {key_of(each)} with "
+                    f"{format_count(left, 'ready pod')}, but maxUnavailable requires at least "
+                    f"{least}"
+                )
 
 
 @transition(
@@ -524,7 +569,10 @@ def pods_on_their_way_out_count_as_surge(
         for each in after.objects(Deployment.kind) if seen.verb == "created" else ():
             pods, most = _selected_pods(after, each), rollout_bounds(each).most
             if len(pods) > most and len(set(map(controller_of, pods))) > 1:
-                yield f"{seen.sentence()}: {key_of(each)} has {len(pods)} pods, and may have {most}"
+                yield (
+                    f"{seen.sentence()}: Deployment {key_of(each)} now has {len(pods)} pods "
+                    f"including terminating ones, but replicas + maxSurge allows only {most}"
+                )
 
 
 @eventually(
@@ -539,4 +587,8 @@ def what_fits_can_be_rolled_out(plane: ControlPlane) -> Iterator[str]:
         pods = _selected_pods(plane, each)
         waiting = [pod for pod in pods if not pod.spec.node_name]
         if waiting and len(pods) > each.spec.replicas:
-            yield f"{key_of(waiting[0])} has no node, and no old pod may go before it is ready"
+            yield (
+                f"the rollout of Deployment {key_of(each)} is stuck: surge pod "
+                f"{key_of(waiting[0])} cannot be scheduled, and no old pod may be deleted until "
+                "it is ready"
+            )

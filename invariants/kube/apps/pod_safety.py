@@ -45,7 +45,10 @@ def one_pod_of_a_name_runs(
         return running.discard(seen.pod) if is_same else running
     if current is not None and current[0] != seen.node:
         node, uid = current
-        yield f"{seen.sentence()}, while node {node} runs {seen.pod} ({uid})"
+        yield (
+            f"{seen.sentence()}, but node {node} is still running a pod with the same name, "
+            f"{seen.pod} ({uid})"
+        )
     return running.set(seen.pod, (seen.node, seen.uid))
 
 
@@ -65,5 +68,8 @@ def one_pod_of_a_name_runs_by_force_too(
         is_same = current == (seen.node, seen.uid)
         return running.discard(seen.pod) if is_same else running
     if current is not None and current[0] != seen.node:
-        yield f"{seen.sentence()}, and node {current[0]} still runs {seen.pod} ({current[1]})"
+        yield (
+            f"{seen.sentence()}, but node {current[0]} is still running a pod with the same name, "
+            f"{seen.pod} ({current[1]})"
+        )
     return running.set(seen.pod, (seen.node, seen.uid))

@@ -16,6 +16,7 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import has_orphans
 from wavetank.invariants.kube.oracle.pods import is_active_for
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
@@ -121,9 +122,10 @@ def _check_creation(created: CreatedPods, seen: Observation) -> Generator[str, N
     ]
     if active + len(hidden) + 1 > rs.spec.replicas:
         yield (
-            f"{seen.process} creates a pod for {seen.key}: its cache shows {active}, "
-            f"it has created {len(hidden)} more ({', '.join(hidden)}), "
-            f"and the spec says {rs.spec.replicas}"
+            f"{seen.process} creates a surplus pod for ReplicaSet {seen.key} "
+            f"(spec.replicas={rs.spec.replicas}): its cache shows "
+            f"{format_count(active, 'active pod')}, and it has created {len(hidden)} more that "
+            f"the cache does not show yet ({', '.join(hidden) or 'none'})"
         )
     return created
 
@@ -179,7 +181,10 @@ def only_surplus_pods_are_deleted(
     uids = gone.uids | {pod.metadata.uid for pod in active if pod_key(pod) == seen.request.key}
     left = sum(pod.metadata.uid not in uids for pod in active)
     if left < rs.spec.replicas:
-        yield f"{seen.sentence()}: {left} pods are left for {seen.key}, not {rs.spec.replicas}"
+        yield (
+            f"{seen.sentence()}, which leaves ReplicaSet {seen.key} with "
+            f"{format_count(left, 'pod')}, below spec.replicas={rs.spec.replicas}"
+        )
     return DeletedPods(uids)
 
 
@@ -207,7 +212,10 @@ def who_deletes_a_pod_waits_for_it_to_go(
         if is_deleting(pod.obj) or owner is None or owner.uid != rs.obj.metadata.uid:
             continue
         if request.uid not in getattr(after.processes[name].memory.get(owner.uid), "deletions", ()):
-            yield f"{seen.sentence()}, and will count it again at its next look"
+            yield (
+                f"{seen.sentence()} without recording the deletion in its expectations, so the "
+                "next reconcile will still count the pod"
+            )
 
 
 def _controller_uid(pod: Any) -> str:
@@ -237,12 +245,18 @@ def expected_pods_are_counted_one_by_one(
             uid, due = _controller_uid(made.obj), int(not answered.response.ok)
         case [Notified(events=[event])] if event.type == "DELETED":
             if event.obj.metadata.uid in now:
-                yield f"{observed[0].sentence()}, and keeps what that has expected"
+                yield (
+                    f"{observed[0].sentence()}, but keeps the expectations of the deleted "
+                    "ReplicaSet"
+                )
             return
         case _:
             return
     if uid in was and uid in now and (fewer := was[uid].creations - now[uid].creations) != due:
-        yield f"{observed[0].sentence()}; it expects {fewer} pods fewer of {uid}, not {due}"
+        yield (
+            f"{observed[0].sentence()}; the pending creations in its expectations for ReplicaSet "
+            f"{uid} dropped by {fewer}, but should drop by {due}"
+        )
 
 
 PendingCreations = FrozenMap[str, int]
@@ -289,7 +303,11 @@ def only_pods_that_were_made_are_waited_for(
     uid, due = _controller_uid(last.request.obj), left.get(last.process, 0) + (not last.response.ok)
     was, now = (plane.processes[last.process].memory or {} for plane in (before, after))
     if uid in was and uid in now and (fewer := was[uid].creations - now[uid].creations) != due:
-        yield f"{last.sentence()}, and is the last; it expects {fewer} pods fewer, not {due}"
+        yield (
+            f"{last.sentence()}; after this last creation of the reconcile, the pending creations "
+            f"in its expectations dropped by {fewer}, but should drop by {due} (failed and "
+            "skipped creations)"
+        )
 
 
 @transition(
@@ -308,8 +326,8 @@ def a_deletion_is_waited_for_until_it_shows(
             expected = owner in was and uid in was[owner].deletions
             if expected and is_over == (uid in now[owner].deletions):
                 yield (
-                    f"{observation.sentence()}, and {'still' if is_over else 'no longer'} waits "
-                    "for it"
+                    f"{observation.sentence()}, but the controller "
+                    f"{'still' if is_over else 'no longer'} expects the deletion of pod {uid}"
                 )
 
 
@@ -344,11 +362,17 @@ def a_replica_set_is_looked_at_for_a_reason(
     match observed:
         case [*_, Asked(request=Get()) as asked]:
             if all(map(_controller_uid, asked.view.list(Pod))):
-                yield f"{asked.sentence()}, and knows of no orphan"
+                yield (
+                    f"{asked.sentence()}, but this live read is unnecessary: its cache has no "
+                    "orphan pod to adopt"
+                )
         case [*_, ReconcileRan(requeue_after=None) as ran] if ran.note.endswith("pods"):
             rs = after.informers[ReplicaSet.kind][name].objects.get(str(ran.key))
             expected = (
                 rs and ran.key not in process.queue and process.memory.get(rs.obj.metadata.uid)
             )
             if expected and (expected.creations > 0 or expected.deletions):
-                yield f"{ran.sentence()}; should its watch never show them, it waits for ever"
+                yield (
+                    f"{ran.sentence()}, but does not requeue the ReplicaSet; if the watch misses "
+                    "the expected pod events, it is never reconciled again"
+                )

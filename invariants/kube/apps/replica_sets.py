@@ -23,6 +23,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_active_for,
     is_ready,
 )
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -49,7 +50,10 @@ def replicas_converge(plane: ControlPlane) -> Iterator[str]:
         owned = [pod for pod in pods if is_active(pod) and has_controller_uid(pod, rs.metadata.uid)]
         may_grow = is_admissible(plane, rs.spec.template.spec, rs.metadata.namespace)
         if len(owned) > rs.spec.replicas or (len(owned) < rs.spec.replicas and may_grow):
-            yield f"ReplicaSet {key_of(rs)} has {len(owned)} of {rs.spec.replicas} pods"
+            yield (
+                f"ReplicaSet {key_of(rs)} has {format_count(len(owned), 'active pod')}, but "
+                f"spec.replicas={rs.spec.replicas}"
+            )
 
 
 @history(
@@ -76,9 +80,9 @@ def a_replica_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[s
     found = len(pods), len(ready), len(available)
     if reported != found:
         yield (
-            f"{seen.sentence()}: it tells {reported[0]} pods, {reported[1]} ready, {reported[2]} "
-            "available; it "
-            f"sees {found[0]}, {found[1]} and {found[2]}"
+            f"{seen.sentence()} with replicas={reported[0]}, readyReplicas={reported[1]}, "
+            f"availableReplicas={reported[2]}, but its cache shows {found[0]} active, {found[1]} "
+            f"ready and {found[2]} available pods"
         )
 
 
@@ -91,7 +95,7 @@ def who_is_deleted_makes_no_pods(nothing: None, seen: Asked) -> Generator[str, N
         return
     rs = seen.view.get(ReplicaSet, str(seen.key))
     if rs is not None and is_deleting(rs):
-        yield f"{seen.sentence()}, for the ReplicaSet {seen.key}, which is being deleted"
+        yield f"{seen.sentence()}, although ReplicaSet {seen.key} is being deleted"
 
 
 def _replica_set_key(pod: Pod | None) -> str | None:
@@ -151,12 +155,15 @@ def a_pod_wakes_its_replica_set(
                     and key in known
                     and _event_concerns(event, key, known[key].obj)
                 ):
-                    yield f"{notification.sentence()}, and does not look at {key}"
+                    yield (
+                        f"{notification.sentence()}, but does not enqueue the affected ReplicaSet "
+                        f"{key}"
+                    )
         for key in map(str, new_queue[len(old_queue) :]):
             if key in known and not any(
                 _event_concerns(e, key, known[key].obj) for e in notification.events
             ):
-                yield f"{notification.sentence()}, and looks at {key}, which that does not concern"
+                yield f"{notification.sentence()}, and enqueues the unrelated ReplicaSet {key}"
 
 
 @history(
@@ -184,7 +191,10 @@ def pods_that_serve_go_last(
     for other in seen.view.managed_by(Pod, rs.metadata.uid):
         stays = other.metadata.name not in gone and is_active_for(rs, other)
         if stays and _serving_rank(other) < _serving_rank(pod):
-            yield f"{seen.sentence()}, though {other.metadata.name} is of less use"
+            yield (
+                f"{seen.sentence()}, but should first delete pod {other.metadata.name}, which is "
+                "further from serving (order: unscheduled, not running, unready, ready)"
+            )
     return gone
 
 
@@ -210,17 +220,17 @@ def _deletion_rank(pod: Pod, related_nodes: list[str], now: int) -> dict[str, An
     status, cost = pod.status, pod.metadata.annotations.get(DELETION_COST_ANNOTATION, "0")
     ready = [each for each in status.conditions if (each.type, each.status) == ("Ready", "True")]
     return {
-        "it has no node": pod.spec.node_name != "",
-        "it is further from running": {"Unknown": 1, "Running": 2}.get(status.phase, 0),
-        "it is not ready": bool(ready),
-        "it costs less": int(cost) if cost.removeprefix("-").isdecimal() else 0,
-        "its node has more of its Deployment": -related_nodes.count(pod.spec.node_name),
-        "it is ready for a shorter time": ready and _log_age(ready[0].last_transition_time, now),
-        "it was restarted more often": -max(
+        "is not scheduled": pod.spec.node_name != "",
+        "is in an earlier phase": {"Unknown": 1, "Running": 2}.get(status.phase, 0),
+        "is not ready": bool(ready),
+        "has a lower pod-deletion-cost": int(cost) if cost.removeprefix("-").isdecimal() else 0,
+        "is on a node with more pods of the Deployment": -related_nodes.count(pod.spec.node_name),
+        "has been ready for less time": ready and _log_age(ready[0].last_transition_time, now),
+        "has more container restarts": -max(
             (each.restart_count for each in status.container_statuses), default=0
         ),
-        "it is younger": _log_age(pod.metadata.creation_timestamp, now),
-        "its uid comes first": pod.metadata.uid,
+        "is newer": _log_age(pod.metadata.creation_timestamp, now),
+        "has the lower UID": pod.metadata.uid,
     }
 
 
@@ -266,7 +276,10 @@ def the_least_useful_pods_go_first(nothing: None, seen: Asked) -> Iterator[str]:
         last, first = ranks[deleted[-1]], ranks[kept[0]]
         why = next(why for why in first if first[why] != last[why])
         if first[why] < last[why]:
-            yield f"{seen.process} deletes {deleted[-1]} and keeps {kept[0]}, though {why}"
+            yield (
+                f"{seen.process} deletes pod {deleted[-1]}, but should first delete pod "
+                f"{kept[0]}, which {why}"
+            )
 
 
 def _is_scale_down_deletion(seen: ApiEvent) -> bool:
@@ -289,7 +302,8 @@ def a_scale_down_keeps_pods_spread(
             per_node, node = Counter(pod.spec.node_name for pod in pods), seen.obj.spec.node_name
             for other in (name for name in per_node if per_node[name] > per_node[node]):
                 yield (
-                    f"{seen.key} goes: {node} keeps {per_node[node] - 1} pods, {other} "
+                    f"the scale-down deletes pod {seen.key} and unbalances the nodes: {node} "
+                    f"keeps {format_count(per_node[node] - 1, 'pod')}, but {other} keeps "
                     f"{per_node[other]}"
                 )
 
@@ -306,4 +320,7 @@ def a_replica_set_deletes_only_its_own(
     """The ReplicaSet controller does not delete a pod that has been orphaned."""
     for seen in observed:
         if _is_scale_down_deletion(seen) and controller_of(seen.before) is None:
-            yield f"{seen.by} deletes {seen.key}, which belongs to nobody any more"
+            yield (
+                f"{seen.by} deletes pod {seen.key}, which has been orphaned and no longer belongs "
+                "to the ReplicaSet"
+            )

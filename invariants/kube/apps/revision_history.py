@@ -14,6 +14,7 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER, REVISION_HASH_LABEL
 from wavetank.invariants.kube.oracle.ownership import has_orphans
 from wavetank.invariants.kube.oracle.rollouts import has_current_template, owned_replica_sets
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -71,14 +72,18 @@ def _check_replica_set_history(
         for other in sets:
             if other is not rs and _revision_number(other) >= _revision_number(rs):
                 yield (
-                    f"ReplicaSet {key_of(rs)} is the newest version of {key_of(deployment)}, "
-                    f"revision {_revision_number(rs)}; {key_of(other)} is revision "
+                    f"ReplicaSet {key_of(rs)} has the current template of Deployment "
+                    f"{key_of(deployment)} and should have the highest revision, but it has "
+                    f"revision {_revision_number(rs)} and {key_of(other)} has revision "
                     f"{_revision_number(other)}"
                 )
     empty = [rs for rs in sets if rs not in new and not rs.spec.replicas and not is_deleting(rs)]
     limit = deployment.spec.revision_history_limit
     if _is_complete(deployment) and len(empty) > limit:
-        yield f"Deployment {key_of(deployment)} keeps {len(empty)} old versions, not {limit}"
+        yield (
+            f"Deployment {key_of(deployment)} keeps {format_count(len(empty), 'old ReplicaSet')}, "
+            f"exceeding revisionHistoryLimit={limit}"
+        )
 
 
 def _is_complete(deployment: Deployment) -> bool:
@@ -129,7 +134,11 @@ def _check_controller_revisions(
     ]
     if len(old) > owner.spec.revision_history_limit:
         limit = owner.spec.revision_history_limit
-        yield f"{owner.kind} {key_of(owner)} keeps {len(old)} old versions, not {limit}"
+        yield (
+            f"{owner.kind} {key_of(owner)} keeps "
+            f"{format_count(len(old), 'old ControllerRevision')}, exceeding "
+            f"revisionHistoryLimit={limit}"
+        )
     labels = owner.spec.template.metadata.labels
     images = [container.image for container in owner.spec.template.spec.containers]
     newest_template = newest.data["spec"]["template"]
@@ -142,9 +151,15 @@ def _check_controller_revisions(
         )
         if images in map(_revision_images, leftovers):
             return
-        yield f"{key_of(newest)} is the newest version of {key_of(owner)}, and is not its template"
+        yield (
+            f"ControllerRevision {key_of(newest)} is the newest revision of {owner.kind} "
+            f"{key_of(owner)}, but its images differ from the current pod template"
+        )
     if newest_template["metadata"].get("labels") != labels:
-        yield f"{key_of(newest)} is the newest version of {key_of(owner)}, with other labels"
+        yield (
+            f"ControllerRevision {key_of(newest)} is the newest revision of {owner.kind} "
+            f"{key_of(owner)}, but its labels differ from the current pod template"
+        )
 
 
 @history(
@@ -172,11 +187,20 @@ def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None,
         limit = deployment.spec.revision_history_limit
         younger = [each for each in old if _revision_number(each) >= _revision_number(rs)]
         if rs.spec.replicas or rs.status.replicas or rs not in old:
-            yield f"{seen.sentence()}, which has pods, or is the one that is wanted"
+            yield (
+                f"{seen.sentence()}, although that ReplicaSet still has pods or is not an old "
+                "revision"
+            )
         elif len(younger) > limit and not (deployment.spec.paused or _is_complete(deployment)):
-            yield f"{seen.sentence()} while a rollout is under way, which may have to go back"
+            yield (
+                f"{seen.sentence()} before the rollout is complete; old revisions must be kept "
+                "until then for a rollback"
+            )
         elif len(younger) <= limit:
-            yield f"{seen.sentence()}: only {len(younger)} are as young"
+            yield (
+                f"{seen.sentence()}, although it is within revisionHistoryLimit={limit} (old "
+                f"revisions at least as recent: {len(younger)})"
+            )
     if request.kind == ControllerRevision.kind:
         revision = view.get(ControllerRevision, request.key)
         owner = None if revision is None else controller_of(revision)
@@ -185,4 +209,4 @@ def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None,
         names = (revision.metadata.name, revision.metadata.labels.get(REVISION_HASH_LABEL))
         for pod in view.managed_by(Pod, owner.uid):
             if pod.metadata.labels.get(REVISION_HASH_LABEL) in names and not is_deleting(pod):
-                yield f"{seen.sentence()}, and pod {key_of(pod)} is of that version"
+                yield f"{seen.sentence()}, although pod {key_of(pod)} still uses that revision"

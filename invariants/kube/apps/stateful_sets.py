@@ -28,6 +28,7 @@ from wavetank.invariants.kube.oracle.status_updates import (
     status_update_of,
 )
 from wavetank.invariants.kube.oracle.volumes import claim_keys
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -100,13 +101,19 @@ def a_stateful_pod_has_its_identity(nothing: None, seen: Asked) -> Generator[str
     name, spec, prefix = pod.metadata.name, owner.spec, seen.sentence()
     wanted = [f"{owner.metadata.name}-{spec.start + nth}" for nth in range(spec.replicas)]
     if name not in wanted:
-        yield f"{prefix}: it is none of {', '.join(wanted) or 'no pods'}"
+        yield (
+            f"{prefix}, but that name is outside the StatefulSet's ordinals (expected pods: "
+            f"{', '.join(wanted) or 'none'})"
+        )
         return
     rest = pod.spec.rest
     if pod.metadata.labels.get(POD_NAME_LABEL) != name or rest.get("hostname") != name:
-        yield f"{prefix}: its label or its host is not called {name}"
+        yield f"{prefix}, but its pod-name label or its hostname is not {name}"
     if rest.get("subdomain", "") != owner.spec.service_name:
-        yield f"{prefix}: its host is not in the domain of Service {owner.spec.service_name}"
+        yield (
+            f"{prefix}, but its subdomain is not the StatefulSet's serviceName "
+            f"{owner.spec.service_name}"
+        )
     claims = {
         each["name"]: each["persistentVolumeClaim"]["claimName"]
         for each in rest.get("volumes") or ()
@@ -116,10 +123,10 @@ def a_stateful_pod_has_its_identity(nothing: None, seen: Asked) -> Generator[str
         template = each["metadata"]["name"]
         claim = f"{template}-{name}"
         if claims.get(template) != claim:
-            yield f"{prefix}: its volume {template} is not claim {claim}"
+            yield f"{prefix}, but its volume {template} does not use PersistentVolumeClaim {claim}"
         cached = seen.view.get(PersistentVolumeClaim, f"{owner.metadata.namespace}/{claim}")
         if cached is not None and is_deleting(cached):
-            yield f"{prefix}, though its claim {claim} is being deleted"
+            yield f"{prefix}, although its PersistentVolumeClaim {claim} is being deleted"
     yield from _check_pod_revision(seen.view, owner, pod, prefix)
 
 
@@ -135,7 +142,10 @@ def _check_pod_revision(view: View, owner: StatefulSet, pod: Pod, prefix: str) -
     if is_new and not has_revision(view, owner, wanted):
         return  # the previous revision no longer exists
     if pod.metadata.labels.get(REVISION_HASH_LABEL) != wanted:
-        yield f"{prefix} of version {pod.metadata.labels.get(REVISION_HASH_LABEL)}, not {wanted}"
+        yield (
+            f"{prefix} at revision {pod.metadata.labels.get(REVISION_HASH_LABEL)}; expected "
+            f"revision {wanted}"
+        )
 
 
 @history(
@@ -162,7 +172,10 @@ def stateful_pods_come_and_go_in_order(nothing: None, seen: Asked) -> Generator[
         number = _ordinal(seen.request.obj.metadata.name)
         for before in range(first, number):
             if not _is_available(pods.get(before), owner, seen.view.now):
-                yield f"{seen.sentence()}, though {owner.metadata.name}-{before} is not up"
+                yield (
+                    f"{seen.sentence()}, but OrderedReady requires pod "
+                    f"{owner.metadata.name}-{before} to be available first"
+                )
     elif seen.request.kind == Pod.kind:
         number = _ordinal(seen.request.key)
         owned = seen.view.managed_by(Pod, owner.metadata.uid)
@@ -171,7 +184,10 @@ def stateful_pods_come_and_go_in_order(nothing: None, seen: Asked) -> Generator[
         ]
         higher = [each for each, pod in pods.items() if each > number and pod in selected]
         if higher and number >= first + owner.spec.replicas:
-            yield f"{seen.sentence()}, though {owner.metadata.name}-{max(higher)} is still there"
+            yield (
+                f"{seen.sentence()}, but OrderedReady requires pod "
+                f"{owner.metadata.name}-{max(higher)} to be removed first"
+            )
 
 
 @history(
@@ -203,7 +219,10 @@ def stateful_pods_are_replaced_from_the_top(
         return gone
     update = spec.update_strategy.rolling_update
     if update is not None and number < spec.start + update.partition:
-        yield f"{seen.sentence()}, though the partition begins at {spec.start + update.partition}"
+        yield (
+            f"{seen.sentence()}, although the partition allows updates only from ordinal "
+            f"{spec.start + update.partition} up"
+        )
     version = "controller-revision-hash"
     for other, other_pod in pods.items():
         same = other_pod.metadata.labels.get(version) == pod.metadata.labels.get(version)
@@ -211,14 +230,20 @@ def stateful_pods_are_replaced_from_the_top(
         is_ours = manager is None or manager.uid == owner.metadata.uid
         stays = is_ours and other not in gone and not is_deleting(other_pod)
         if other in wanted and other > number and same and stays:
-            yield f"{seen.sentence()}, though {other_pod.metadata.name} is as old"
+            yield (
+                f"{seen.sentence()}, but pod {other_pod.metadata.name} has a higher ordinal and "
+                "must be updated first"
+            )
     now = seen.view.now
     unavailable = [
         each for each in wanted if each in gone or not _is_available(pods.get(each), owner, now)
     ]
     most = _max_unavailable(owner)
     if number not in unavailable and len(unavailable) >= most:
-        yield f"{seen.sentence()}: {len(unavailable)} of them are not up already, {most} may be"
+        yield (
+            f"{seen.sentence()}, exceeding maxUnavailable={most}; pods already unavailable: "
+            f"{len(unavailable)}"
+        )
     return (*gone, number)
 
 
@@ -267,7 +292,10 @@ def a_stateful_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[
     is_over &= len(pods) == owner.spec.replicas
     rolls = owner.spec.update_strategy.type == "RollingUpdate"
     if rolls and is_over and status.current_revision != status.update_revision:
-        yield f"{seen.sentence()}: all its pods are updated, and it tells of two versions"
+        yield (
+            f"{seen.sentence()}: all pods are updated and ready, but currentRevision still "
+            "differs from updateRevision"
+        )
     previous = cached_status(seen, StatefulSet).current_revision
     if (
         not (rolls and is_over)
@@ -278,7 +306,7 @@ def a_stateful_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[
             status.update_revision if not has_revision(seen.view, owner, previous) else previous,
         )
     ):
-        yield f"{seen.sentence()}: its update is over, though not all of its pods are"
+        yield f"{seen.sentence()}: currentRevision changes before all pods are updated and ready"
 
 
 @eventually(
@@ -320,13 +348,22 @@ def _find_unconverged(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
     for number in wanted:
         pod = pods.get(number)
         if pod is None:
-            yield f"StatefulSet {key_of(owner)} has no pod {owner.metadata.name}-{number}"
+            yield f"StatefulSet {key_of(owner)} is missing pod {owner.metadata.name}-{number}"
         elif number >= updated_from and [c.image for c in pod.spec.containers] != images:
-            yield f"pod {key_of(pod)} is still of an old version"
+            yield (
+                f"pod {key_of(pod)} has not been updated to the current template of StatefulSet "
+                f"{key_of(owner)}"
+            )
     for number in sorted(pods.keys() - set(wanted)):
-        yield f"pod {key_of(pods[number])} is one too many"
+        yield (
+            f"surplus pod {key_of(pods[number])} still exists, although its StatefulSet has "
+            f"spec.replicas={spec.replicas}"
+        )
     if owner.status.replicas != len(pods):
-        yield f"StatefulSet {key_of(owner)} tells of {owner.status.replicas} pods, not {len(pods)}"
+        yield (
+            f"StatefulSet {key_of(owner)} reports status.replicas={owner.status.replicas}, but "
+            f"has {format_count(len(pods), 'pod')}"
+        )
 
 
 def _is_name_taken(plane: ControlPlane, owner: StatefulSet, number: int) -> bool:
@@ -386,7 +423,8 @@ def _may_have_waited_for_a_claim(plane: ControlPlane, owner: StatefulSet) -> boo
 
 @eventually(
     "kube",
-    source="pkg/controller/statefulset/stateful_set.go: no event of a claim is handled; KEP-1847",
+    source="pkg/controller/statefulset/stateful_set.go: PersistentVolumeClaim events are not "
+    "handled; KEP-1847",
     within=rounds_to_converge,
     anomaly="C10",
 )
@@ -426,7 +464,10 @@ def a_partition_is_an_ordinal(plane: ControlPlane) -> Iterator[str]:
         images = [container.image for container in owner.spec.template.spec.containers]
         for number, pod in _owned_pods(plane, owner).items():
             if number >= update.partition and [c.image for c in pod.spec.containers] != images:
-                yield f"pod {key_of(pod)} is of an old version: the partition is {update.partition}"
+                yield (
+                    f"pod {key_of(pod)} has not been updated, although its ordinal {number} is at "
+                    f"or above partition={update.partition}"
+                )
 
 
 @eventually(
@@ -440,7 +481,10 @@ def an_adopted_pod_gets_its_volumes(plane: ControlPlane) -> Iterator[str]:
     for owner in plane.objects(StatefulSet.kind):
         for pod in _owned_pods(plane, owner).values() if can_be_ready(plane, owner) else ():
             for name in _missing_claims(owner, pod):
-                yield f"pod {key_of(pod)} has no volume for the claim {name}"
+                yield (
+                    f"pod {key_of(pod)} has no volume for its StatefulSet's PersistentVolumeClaim "
+                    f"{name}"
+                )
 
 
 @history(
@@ -471,7 +515,10 @@ def a_claim_goes_with_whom_its_policy_names(
         wanted = [Pod.kind]
     owners = [each.kind for each in claim.metadata.owner_references]
     if [kind for kind in owners if kind in (Pod.kind, StatefulSet.kind)] != wanted:
-        yield f"{seen.sentence()}: it is given to {owners}, its policy says {wanted}"
+        yield (
+            f"{seen.sentence()} with ownerReferences of kind {', '.join(owners) or 'none'}, but "
+            f"persistentVolumeClaimRetentionPolicy requires {', '.join(wanted) or 'none'}"
+        )
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent, Asked))
@@ -532,4 +579,4 @@ def stateful_pods_have_their_claims(plane: ControlPlane, gone: frozenset[str]) -
                 key = f"{pod.metadata.namespace}/{name}-{pod.metadata.name}"
                 is_there = plane.object(PersistentVolumeClaim.kind, key) is not None
                 if not is_there and key not in configured | gone and not is_deleting(pod):
-                    yield f"pod {key_of(pod)} is there, and its claim {key} is not"
+                    yield f"pod {key_of(pod)} exists, but its PersistentVolumeClaim {key} does not"

@@ -297,7 +297,10 @@ def an_autoscaler_follows_its_metrics(
     if isinstance(seen, Answered) and isinstance(seen.request, Update):
         wanted, code = seen.request.obj.spec.replicas, seen.response.code
     if not book.may[0] <= wanted <= book.may[1]:
-        yield f"{seen.sentence()}: from {book.had} to {wanted} replicas, it takes {book.may[0]}"
+        yield (
+            f"{seen.sentence()}: the target goes from {book.had} to {wanted} replicas, but the "
+            f"metrics and scaling behavior require {book.may[0]}"
+        )
     if code == 409:
         return ScalingHistory(book.entries)
     wanted = wanted if code < 400 else book.had

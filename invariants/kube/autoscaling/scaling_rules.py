@@ -15,6 +15,7 @@ from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.operations.workload_lifecycle import an_apply_takes_no_pod_away
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -50,13 +51,16 @@ def an_autoscaler_keeps_within_its_bounds(nothing: None, seen: Asked) -> Generat
     scaler, target = found
     least, most, wanted = scaler.spec.min_replicas, scaler.spec.max_replicas, target.spec.replicas
     if not least <= wanted <= most:
-        yield f"{seen.sentence()}: {wanted} replicas, it may have {least} to {most}"
+        yield (
+            f"{seen.sentence()} with replicas={wanted}, outside minReplicas={least} and "
+            f"maxReplicas={most}"
+        )
     pods = seen.view.list(Pod, scaler.metadata.namespace)
     annotations = [*target.metadata.annotations, *scaler.metadata.annotations]
     annotations += [name for pod in pods for name in pod.metadata.annotations]
     is_measured = any(name.startswith((LOAD_PREFIX, USAGE_PREFIX)) for name in annotations)
     if not is_measured and wanted not in (least, most):
-        yield f"{seen.sentence()}: {wanted} replicas, though there is no metric to go by"
+        yield f"{seen.sentence()} with replicas={wanted}, although no metric is available"
 
 
 def cpu_utilization(target: Any, pods: list[Pod]) -> int | None:
@@ -111,9 +115,8 @@ def little_use_never_adds_pods(nothing: None, seen: Asked) -> Generator[str, Non
         return
     if used < goal:
         yield (
-            f"{seen.sentence()}: {wanted} replicas instead of {current}, though its pods use "
-            f"{used} % "
-            f"of their cpu and may use {goal} %"
+            f"{seen.sentence()}: it scales up from {current} to {wanted} replicas, although CPU "
+            f"utilization is {used}%, below the target of {goal}%"
         )
 
 
@@ -146,8 +149,11 @@ def autoscaled_pods_bear_their_load(plane: ControlPlane) -> Iterator[str]:
         too_few = used * 10 > goal * 11 + 10 and replicas < spec.max_replicas
         fewer_would_do = (used + 2) * replicas < goal * min(replicas - 1, 0.9 * replicas)
         if too_few or (fewer_would_do and replicas > spec.min_replicas and spec.behavior is None):
-            what = f"{reference.kind} {key} uses {used} % of its cpu"
-            yield f"{what}, {key_of(scaler)} wants {goal} %"
+            what = (
+                f"{reference.kind} {key} stays at {format_count(replicas, 'replica')} with "
+                f"{used}% CPU utilization"
+            )
+            yield f"{what}, but HorizontalPodAutoscaler {key_of(scaler)} targets {goal}%"
 
 
 DOWNSCALE_STABILIZATION = 300
@@ -212,18 +218,21 @@ def an_autoscaler_is_cautious(
         return looks
     (scaler, target), current, now = found, looks.current, seen.view.now
     uid, wanted, spec = scaler.metadata.uid, target.spec.replicas, scaler.spec
-    prefix = f"{seen.sentence()}: {wanted} replicas instead of {current}"
+    prefix = f"{seen.sentence()}: it scales from {current} to {wanted} replicas"
     if not current and spec.min_replicas:
-        yield f"{prefix}, though somebody has switched it off"
+        yield f"{prefix}, although autoscaling is disabled for a target with 0 replicas"
     if not spec.min_replicas <= current <= spec.max_replicas:
         return looks
     if wanted <= current:
         raised, at = looks.raised.get(uid, (0, now))
         if wanted < raised and now - at < DOWNSCALE_STABILIZATION:
-            yield f"{prefix}, {now - at} s after it has found that it takes {raised}"
+            yield (
+                f"{prefix} only {now - at} s after recommending {raised}, within the "
+                f"{DOWNSCALE_STABILIZATION} s downscale stabilization window"
+            )
         return looks
     if wanted > max(2 * current, 4):
-        yield f"{prefix}, at once"
+        yield f"{prefix}, above the limit of {max(2 * current, 4)} for a single scale-up"
     pods = _selected_pods(target, seen.view.list(Pod, scaler.metadata.namespace))
     shares = _usage_ratios(
         scaler, [p for p in pods if p.status.phase == "Running" and not is_deleting(p)]
@@ -232,7 +241,10 @@ def an_autoscaler_is_cautious(
     earlier = looks.memory[uid].recommended if uid in looks.memory else ()
     is_new = all(count < wanted for count, _ in earlier)
     if known and is_new and max(known) < 1.1 and (None in shares or min(known) > 0.9):
-        yield f"{prefix}, though no pod is known to use more than {max(known):.0%} of its target"
+        yield (
+            f"{prefix}, although the highest measured pod usage is only {max(known):.0%} of the "
+            "target"
+        )
     return evolve(looks, raised=looks.raised.set(uid, (wanted, now))) if is_new else looks
 
 

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.cron import (
     is_scheduled_at,
     latest_scheduled_time,
 )
+from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.jobs import true_condition
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.model.api.batch import CronJob, Job
@@ -57,17 +58,23 @@ def a_job_starts_when_its_schedule_says(nothing: None, seen: Asked) -> Generator
     cron, now, prefix = seen.view.get(CronJob, str(seen.key)), seen.view.now, seen.sentence()
     at = parse_time(request.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
     if cron is None or at is None:
-        yield f"{prefix}: nothing says for which time"
+        yield f"{prefix}, but the Job has no cronjob-scheduled-timestamp annotation or no CronJob"
         return
     spec, deadline = cron.spec, cron.spec.starting_deadline_seconds
     when, created = format_time(at), cron.metadata.creation_timestamp
     # clients can set lastScheduleTime
     if at > now or at <= min(created, cron.status.last_schedule_time or created):
-        yield f"{prefix} for {when}: it is {format_time(now)}, and the CronJob younger or not due"
+        yield (
+            f"{prefix} at {format_time(now)}, but its scheduled time {when} is in the future, or "
+            "not after the CronJob's creation or last run"
+        )
     if deadline is not None and at + deadline <= now:
-        yield f"{prefix} for {when}: it is {format_time(now)}, {deadline} s are the most"
+        yield (
+            f"{prefix} at {format_time(now)}, but startingDeadlineSeconds={deadline} has passed "
+            f"since its scheduled time {when}"
+        )
     if spec.suspend or is_deleting(cron):
-        yield f"{prefix}, though the CronJob is suspended or being deleted"
+        yield f"{prefix}, although the CronJob is suspended or being deleted"
     is_due = is_scheduled_at(spec.schedule, spec.time_zone, at)
     later = (
         latest_scheduled_time(spec.schedule, spec.time_zone, at, now)
@@ -75,8 +82,12 @@ def a_job_starts_when_its_schedule_says(nothing: None, seen: Asked) -> Generator
         else None
     )
     if is_due is False or later is not None:
-        instead = "no such time" if later is None else format_time(later)
-        yield f"{prefix} for {when}: {spec.schedule} names {instead}"
+        instead = (
+            "does not include that time"
+            if later is None
+            else f"has the more recent time {format_time(later)}"
+        )
+        yield f"{prefix} for {when}, but schedule {spec.schedule!r} {instead}"
 
 
 JobCounts = FrozenMap[str, int]
@@ -129,7 +140,10 @@ def a_time_has_one_job(
         time = _run_identifier(seen)
         if time is not None and started[time] > 1 and _keeps_history(after, seen):
             at = seen.obj.metadata.annotations[SCHEDULED_TIME_ANNOTATION]
-            yield f"{seen.sentence()}: it is Job number {started[time]} for {at}"
+            yield (
+                f"{seen.sentence()}: the CronJob has now created {started[time]} Jobs for the "
+                f"scheduled time {at}; expected 1"
+            )
 
 
 def _keeps_history(plane: ControlPlane, seen: ApiEvent) -> bool:
@@ -158,7 +172,10 @@ def jobs_that_may_not_overlap_do_not(nothing: None, seen: Asked) -> Generator[st
         if job.metadata.uid not in active:
             continue
         if not true_condition(job.status, "Complete") and not true_condition(job.status, "Failed"):
-            yield f"{seen.sentence()}, while Job {key_of(job)} still runs"
+            yield (
+                f"{seen.sentence()}, although concurrencyPolicy is Forbid and Job {key_of(job)} "
+                "is still running"
+            )
 
 
 @history(
@@ -193,7 +210,10 @@ def who_is_replaced_goes_first(
             if not true_condition(job.status, "Complete") and not true_condition(
                 job.status, "Failed"
             ):
-                yield f"{seen.sentence()}: Job {each.name} still runs"
+                yield (
+                    f"{seen.sentence()} without first deleting the running Job {each.name}, "
+                    "although concurrencyPolicy is Replace"
+                )
     return gone
 
 
@@ -216,7 +236,7 @@ def a_cron_job_tells_of_its_jobs(nothing: None, seen: Asked) -> Generator[str, N
         if job is not None and (
             true_condition(job.status, "Complete") or true_condition(job.status, "Failed")
         ):
-            yield f"{seen.sentence()}: it tells that {each.name} runs, which has ended"
+            yield f"{seen.sentence()}: status.active lists Job {each.name}, which has finished"
     listed = {each.uid for each in cron.status.active}
     for each in cached.status.active:
         job = jobs.get(each.uid)
@@ -226,14 +246,20 @@ def a_cron_job_tells_of_its_jobs(nothing: None, seen: Asked) -> Generator[str, N
             or true_condition(job.status, "Failed")
         )
         if not is_over and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
-            yield f"{seen.sentence()}: it does not tell of {each.name}, which runs"
+            yield f"{seen.sentence()}: status.active drops Job {each.name}, which is still running"
     for field in ("last_schedule_time", "last_successful_time"):
         old, new = getattr(cached.status, field) or 0, getattr(cron.status, field) or 0
         if new < old:
-            yield f"{seen.sentence()}: {field} goes from {format_time(old)} to {format_time(new)}"
+            yield (
+                f"{seen.sentence()}: status.{json_field_name(field)} goes backwards "
+                f"from {format_time(old)} to {format_time(new)}"
+            )
     ends = [job.status.completion_time or 0 for job in jobs.values()]
     if max(ends, default=0) > (cron.status.last_successful_time or 0):
-        yield f"{seen.sentence()}: it does not tell when a Job has succeeded last"
+        yield (
+            f"{seen.sentence()}: status.lastSuccessfulTime does not reflect the Job that "
+            f"completed at {format_time(max(ends))}"
+        )
 
 
 @history("kube", source=f"{DOCS}, jobs history limits", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
@@ -253,7 +279,7 @@ def jobs_that_run_are_kept(nothing: None, seen: Asked) -> Generator[str, None, N
     if is_listed and cron.spec.concurrency_policy == "Replace" and not is_controlled_by(job, cron):
         return  # it deletes by the names in its status, whichever CronJob owns those Jobs now
     if owner is None or owner.uid != cron.metadata.uid:
-        yield f"{seen.sentence()}, which is not its own"
+        yield f"{seen.sentence()}, but the CronJob does not own that Job"
     for type in ("Complete", "Failed"):
         if true_condition(job.status, type):
             jobs = seen.view.managed_by(Job, cron.metadata.uid)
@@ -261,12 +287,16 @@ def jobs_that_run_are_kept(nothing: None, seen: Asked) -> Generator[str, None, N
             younger = [each for each in same_outcome if _start_time(each) >= _start_time(job)]
             if len(younger) <= _history_limit(cron, type):
                 yield (
-                    f"{seen.sentence()}: {len(younger)} are {type}, {_history_limit(cron, type)} "
-                    "are kept"
+                    f"{seen.sentence()}, although it is within the history limit of "
+                    f"{_history_limit(cron, type)} ({type} Jobs at least as recent: "
+                    f"{len(younger)})"
                 )
             return
     if cron.spec.concurrency_policy != "Replace":
-        yield f"{seen.sentence()}, which runs"
+        yield (
+            f"{seen.sentence()}, although the Job is still running and concurrencyPolicy is not "
+            "Replace"
+        )
 
 
 def _start_time(job: Job) -> int:
@@ -298,7 +328,8 @@ def cron_jobs_keep_up(plane: ControlPlane) -> Iterator[str]:
         late = plane.clock - last
         if late > 2 * interval + 20:
             yield (
-                f"CronJob {key_of(cron)} runs every {interval} s, and has started none for {late} s"
+                f"CronJob {key_of(cron)} is scheduled every {interval} s, but has not started a "
+                f"Job for {late} s"
             )
 
 
@@ -317,7 +348,10 @@ def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
         for type in ("Complete", "Failed") if syncs_soon else ():
             ended = sum(true_condition(job.status, type) is not None for job in jobs)
             if ended > _history_limit(cron, type) + 1:  # the next sync may still be pending
-                yield f"CronJob {key_of(cron)} has {ended} Jobs that are {type}"
+                yield (
+                    f"CronJob {key_of(cron)} keeps {ended} {type} Jobs, exceeding its history "
+                    f"limit of {_history_limit(cron, type)}"
+                )
         is_blocked = spec.concurrency_policy == "Forbid" and status.active
         is_blocked = is_blocked or has_quota_on(plane, cron.metadata.namespace, "count/jobs.batch")
         deadline = spec.starting_deadline_seconds
@@ -330,7 +364,10 @@ def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
         existing = plane.object(Job.kind, f"{key_of(cron)}-{due // 60}")
         is_taken = existing is not None and not is_controlled_by(existing, cron)
         if not is_taken and not _may_be_overlooked(cron, since, due):
-            yield f"CronJob {key_of(cron)} has started nothing for {format_time(due)}"
+            yield (
+                f"CronJob {key_of(cron)} has not started a Job for the scheduled time "
+                f"{format_time(due)}"
+            )
 
 
 def _may_be_overlooked(cron: CronJob, since: int, due: int) -> bool:
@@ -373,7 +410,11 @@ def a_forbidden_run_is_left_out(
         due = _scheduled_time(seen)
         for job in before.objects(Job.kind):
             if due is not None and (job.status.completion_time or 0) > due:
-                yield f"{seen.sentence()}, {seen.at - due} s late: then {key_of(job)} still ran"
+                yield (
+                    f"{seen.sentence()}, {seen.at - due} s late; with concurrencyPolicy Forbid "
+                    f"this run should be skipped, because Job {key_of(job)} was still running at "
+                    "the scheduled time"
+                )
 
 
 @transition(
@@ -389,4 +430,7 @@ def no_job_starts_before_its_time(
     for seen in observed:
         due = _scheduled_time(seen)
         if due is not None and due > seen.at:
-            yield f"{seen.sentence()}, {due - seen.at} s early; until then no other one is made"
+            yield (
+                f"{seen.sentence()}, {due - seen.at} s before its scheduled time; no other Job "
+                "will be created until then"
+            )

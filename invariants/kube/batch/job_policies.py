@@ -20,6 +20,7 @@ from wavetank.invariants.kube.oracle.ownership import (
     is_controlled_by,
     selected_dependents,
 )
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job, JobStatus, PodFailurePolicyRule, UncountedTerminatedPods
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -131,9 +132,15 @@ def _check_termination(seen: Asked, *, may_go_on: bool) -> Iterator[str]:
     )
     if condition is None:
         for reason in () if may_go_on else reasons:
-            yield f"{prefix}: it goes on, though it is over: {reason}, {reasons[reason]}"
+            yield (
+                f"{prefix}: the Job keeps running, but should end with reason {reason}, because "
+                f"{reasons[reason]}"
+            )
     elif condition[1] in CHECKED_REASONS and condition[1] not in reasons:
-        yield f"{prefix}: it is {condition[0]} for {condition[1]}, which is not so"
+        yield (
+            f"{prefix} with condition {condition[0]} and reason {condition[1]}, but that reason "
+            "does not apply"
+        )
 
 
 CHECKED_REASONS = (
@@ -150,10 +157,13 @@ def _termination_reasons(job: Job, pods: list[Pod], now: int) -> Iterator[tuple[
     spec, status = job.spec, job.status
     for pod in _failed_pods(pods):
         if spec.pod_failure_policy is not None and failure_action(job, pod) == "FailJob":
-            yield "PodFailurePolicy", f"pod {key_of(pod)} has failed for good"
+            yield "PodFailurePolicy", f"failed pod {key_of(pod)} matches a FailJob rule"
     since, deadline = status.start_time, spec.active_deadline_seconds
     if deadline is not None and since is not None and not spec.suspend and now - since >= deadline:
-        yield "DeadlineExceeded", f"it runs for {now - since} s, {deadline} are the most"
+        yield (
+            "DeadlineExceeded",
+            f"it has run for {now - since} s and activeDeadlineSeconds={deadline}",
+        )
     if spec.template.spec.restart_policy == "OnFailure":
         live = (pod.status for pod in pods if pod.status.phase in ("Pending", "Running"))
         statuses = (
@@ -161,7 +171,13 @@ def _termination_reasons(job: Job, pods: list[Pod], now: int) -> Iterator[tuple[
         )
         restarts = sum(each.restart_count for each in statuses)
         if restarts and restarts >= spec.backoff_limit:
-            yield "BackoffLimitExceeded", f"its containers were started again {restarts} times"
+            yield (
+                "BackoffLimitExceeded",
+                (
+                    f"its containers have {format_count(restarts, 'restart')} and "
+                    f"backoffLimit={spec.backoff_limit}"
+                ),
+            )
     if not spec.is_indexed:
         return
     done = parse_indexes(status.completed_indexes)
@@ -170,12 +186,18 @@ def _termination_reasons(job: Job, pods: list[Pod], now: int) -> Iterator[tuple[
     }
     lost = parse_indexes(status.failed_indexes) | _failed_indexes(job, pods)
     if spec.max_failed_indexes is not None and len(lost) > spec.max_failed_indexes:
-        yield "MaxFailedIndexesExceeded", f"{len(lost)} numbers have failed"
+        yield (
+            "MaxFailedIndexesExceeded",
+            (
+                f"it has {format_count(len(lost), 'failed index', 'failed indexes')} and "
+                f"maxFailedIndexes={spec.max_failed_indexes}"
+            ),
+        )
     for rule in () if spec.success_policy is None else spec.success_policy.rules:
         indexes = parse_indexes(rule.succeeded_indexes) if rule.succeeded_indexes else set(done)
         enough = len(indexes) if rule.succeeded_count is None else rule.succeeded_count
         if len(done & indexes) >= enough:
-            yield "SuccessPolicy", f"{sorted(done & indexes)} have succeeded"
+            yield "SuccessPolicy", f"indexes {sorted(done & indexes)} have succeeded"
 
 
 def _completion_index(pod: Pod) -> int:
@@ -264,7 +286,7 @@ def _check_backoff(known: BackoffPods, seen: Asked) -> Iterator[str]:
     pods, now, prefix = selected_dependents(seen.view, job, Pod), seen.view.now, seen.sentence()
     index = _completion_index(request.obj)
     if index in parse_indexes(job.status.failed_indexes) | _failed_indexes(job, pods):
-        yield f"{prefix}: number {index} has failed for good"
+        yield f"{prefix} for index {index}, which has permanently failed and must not be retried"
     if job.spec.backoff_limit_per_index is None:
         failed = [pod for pod in pods if pod.metadata.uid in known.get(job.metadata.uid, ())]
     else:
@@ -273,7 +295,10 @@ def _check_backoff(known: BackoffPods, seen: Asked) -> Iterator[str]:
         ]
     last = max((_finish_time(pod) for pod in failed), default=None)
     if last is not None and 0 <= now - last < INITIAL_BACKOFF:
-        yield f"{prefix} {now - last} s after a failure, not {INITIAL_BACKOFF}"
+        yield (
+            f"{prefix} only {now - last} s after a pod failed; the backoff is at least "
+            f"{INITIAL_BACKOFF} s"
+        )
 
 
 def _finish_time(pod: Pod) -> int:
@@ -314,10 +339,16 @@ def a_job_that_cannot_end_well_fails(plane: ControlPlane) -> Iterator[str]:
             and all_scheduled
             and spec.backoff_limit <= 6
         ):
-            yield f"Job {key_of(job)} is not over, though its pods end with {code}"
+            yield (
+                f"Job {key_of(job)} has not failed, although its pods always exit with code "
+                f"{code} (backoffLimit={spec.backoff_limit})"
+            )
         if code == HANGS and spec.active_deadline_seconds is not None:
             deadline = spec.active_deadline_seconds
-            yield f"Job {key_of(job)} is not over, though it may run for {deadline} s"
+            yield (
+                f"Job {key_of(job)} has not failed, although its pods hang and "
+                f"activeDeadlineSeconds={deadline}"
+            )
 
 
 def _is_finished(status: JobStatus) -> bool:

@@ -31,6 +31,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import machines, stored
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -185,7 +186,9 @@ def a_job_counts_each_pod_once(
         ):
             actual = sum(owner == uid for owner, _ in pods)
             if count > actual:
-                yield f"{name} tells that {count} pods have {what}, there were {actual}"
+                yield (
+                    f"{name} reports {format_count(count, f'{what} pod')}, but only {actual} {what}"
+                )
 
 
 @transition(
@@ -207,13 +210,13 @@ def what_a_job_has_counted_stays_counted(
             ("succeeded", "failed"), _reported_counts(was), _reported_counts(now), strict=True
         ):
             if new < old:
-                yield f"{name} told that {old} pods had {what}, and now tells {new}"
+                yield f"the {what} count of {name} decreased from {old} to {new}"
         ends = [type for type in ("Complete", "Failed") if _has_condition(now, type)]
         if len(ends) > 1:
-            yield f"{name} is complete and has failed"
+            yield f"{name} has both the Complete and the Failed condition"
         for type in ("Complete", "Failed"):
             if _has_condition(was, type) and type not in ends:
-                yield f"{name} was {type}, and is so no longer"
+                yield f"{name} lost its {type} condition, which is final"
 
 
 @transition(
@@ -244,16 +247,19 @@ def a_job_ends_for_a_reason(
             wanted = 1 if spec.completions is None else spec.completions
             actual = sum(owner == uid for owner, _ in ended.well)
             if actual < wanted:
-                yield f"{name} is complete with {actual} of {wanted} completions"
+                yield f"{name} is marked Complete with only {actual} of {wanted} completions"
         if failed is None:
             continue
         restarts = spec.template.spec.restart_policy == "OnFailure"
         if failed.reason == "BackoffLimitExceeded" and not restarts:
             actual = sum(owner == uid for owner, _ in ended.badly)
             if actual <= spec.backoff_limit:
-                yield f"{name} has failed after {actual} failures, it stands {spec.backoff_limit}"
+                yield (
+                    f"{name} failed with reason BackoffLimitExceeded after only "
+                    f"{format_count(actual, 'pod failure')}, but backoffLimit={spec.backoff_limit}"
+                )
         if failed.reason == "DeadlineExceeded" and spec.active_deadline_seconds is None:
-            yield f"{name} has passed a deadline that it does not have"
+            yield f"{name} failed with reason DeadlineExceeded, but has no activeDeadlineSeconds"
 
 
 EXPECTATIONS_TIMEOUT = 300
@@ -309,8 +315,9 @@ def a_job_has_no_pods_too_many(
         most = 1 if job.spec.parallelism is None else job.spec.parallelism
         if len(running) + unseen >= most:
             yield (
-                f"{seen.sentence()}: {len(running)} of its pods run and {unseen} more are on their "
-                f"way, {most} may run at once"
+                f"{seen.sentence()}, exceeding parallelism={most}: its cache shows "
+                f"{format_count(len(running), 'active pod')}, and it has created {unseen} more "
+                "that the cache does not show yet"
             )
     return hidden
 
@@ -333,19 +340,25 @@ def a_job_pod_has_work_of_its_own(nothing: None, seen: Asked) -> Generator[str, 
     job, pod = found
     prefix, spec = seen.sentence(), job.spec
     if JOB_TRACKING_FINALIZER not in pod.metadata.finalizers:
-        yield f"{prefix}: nobody waits until it is counted"
+        yield (
+            f"{prefix} without the finalizer {JOB_TRACKING_FINALIZER}, so the pod may never be "
+            "counted"
+        )
     if spec.suspend or is_deleting(job):
-        yield f"{prefix}, though the Job is suspended or being deleted"
+        yield f"{prefix}, although the Job is suspended or being deleted"
     index = pod.metadata.annotations.get(COMPLETION_INDEX_ANNOTATION, "")
     if not spec.is_indexed:
         if index:
-            yield f"{prefix}: it has number {index}, and the Job counts no numbers"
+            yield f"{prefix} with completion index {index}, but the Job is not Indexed"
         return
     if not index.isdecimal() or int(index) >= (spec.completions or 0):
-        yield f"{prefix}: {index or 'none'} is no number of its"
+        yield (
+            f"{prefix} with invalid completion index {index or '(unset)'} "
+            f"(completions={spec.completions})"
+        )
         return
     if pod.metadata.generate_name != f"{job.metadata.name}-{index}-":
-        yield f"{prefix}: it is not called by its number, {index}"
+        yield f"{prefix}, but the pod's generateName does not contain its completion index {index}"
     is_done = int(index) in parse_indexes(job.status.completed_indexes)
     for other in selected_dependents(seen.view, job, Pod):
         if other.metadata.annotations.get(COMPLETION_INDEX_ANNOTATION) != index:
@@ -355,7 +368,10 @@ def a_job_pod_has_work_of_its_own(nothing: None, seen: Asked) -> Generator[str, 
         if (phase == "Succeeded" and not was_given_up) or (
             phase not in TERMINAL_PHASES and not is_deleting(other)
         ):
-            yield f"{prefix}: {other.metadata.name} has number {index}, and is {phase}"
+            yield (
+                f"{prefix} for completion index {index}, but pod {other.metadata.name} already "
+                f"has that index and is {phase}"
+            )
 
 
 @frozen
@@ -412,13 +428,20 @@ def a_job_tells_what_runs(
     expected = len(staying) + done.made, sum(map(is_ready, staying)), len(pods) - len(staying)
     reported = status.active, status.ready, status.terminating
     if reported != expected:
-        yield f"{seen.sentence()}: active, ready and terminating are {expected}, it says {reported}"
+        yield (
+            f"{seen.sentence()} with active={status.active}, ready={status.ready}, "
+            f"terminating={status.terminating}; expected active={expected[0]}, "
+            f"ready={expected[1]}, terminating={expected[2]}"
+        )
     if _finish_time(job) is not None and any(expected):
-        yield f"{seen.sentence()}: it is over, and not all of its pods are"
+        yield (
+            f"{seen.sentence()}: the Job is marked finished while it still has active or "
+            "terminating pods"
+        )
     if (status.completion_time is None) != (true_condition(status, "Complete") is None):
-        yield f"{seen.sentence()}: a completionTime is for Jobs that are complete, and all of them"
+        yield f"{seen.sentence()}: completionTime must be set if and only if the Job is Complete"
     if status.start_time is None and not job.spec.suspend:
-        yield f"{seen.sentence()}: it has begun, and does not say when"
+        yield f"{seen.sentence()}: the Job is not suspended, but has no startTime"
     return syncs
 
 
@@ -455,7 +478,7 @@ def a_job_is_kept_for_its_time(
         elif isinstance(seen.request, Delete) and not (
             isinstance(job, Job) and _is_expired(job, seen.view.now)
         ):
-            yield f"{seen.sentence()} before its time"
+            yield f"{seen.sentence()} before ttlSecondsAfterFinished has expired"
 
 
 @eventually(
@@ -476,15 +499,24 @@ def a_job_leaves_nothing_behind(plane: ControlPlane) -> Iterator[str]:
         if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and (
             owner is None or owner.uid not in jobs
         ):
-            yield f"pod {key_of(pod)} waits to be counted, and has no Job"
+            yield (
+                f"pod {key_of(pod)} still has the finalizer {JOB_TRACKING_FINALIZER}, but no Job "
+                "owns it"
+            )
     for job in (each for each in jobs.values() if not is_deleting(each)):
         if TTL_CONTROLLER in plane.processes and _is_expired(job, plane.clock):
-            yield f"Job {key_of(job)} is still there after its time"
+            yield (
+                f"Job {key_of(job)} still exists, although "
+                f"ttlSecondsAfterFinished={job.spec.ttl_seconds_after_finished} has expired"
+            )
         is_suspended = true_condition(job.status, "Suspended") is not None
         if _finish_time(job) is None and (
             is_suspended != job.spec.suspend or (is_suspended and job.status.active)
         ):
-            yield f"Job {key_of(job)} has suspend {job.spec.suspend}, and its status says otherwise"
+            yield (
+                f"Job {key_of(job)} has suspend={str(job.spec.suspend).lower()}, but its status "
+                f"has Suspended={is_suspended} and active={job.status.active}"
+            )
 
 
 def _rounds_to_complete(plane: ControlPlane) -> int:
@@ -509,9 +541,12 @@ def a_job_comes_to_its_end(plane: ControlPlane) -> Iterator[str]:
         if any(_has_condition(job.status, type) for type in ("Complete", "Failed")):
             for pod in owned:
                 if JOB_TRACKING_FINALIZER in pod.metadata.finalizers:
-                    yield f"Job {key_of(job)} is over, and pod {key_of(pod)} waits to be counted"
+                    yield (
+                        f"Job {key_of(job)} has finished, but its pod {key_of(pod)} still has the "
+                        f"finalizer {JOB_TRACKING_FINALIZER}"
+                    )
         elif _can_complete(plane, job) and not any(not pod.spec.node_name for pod in owned):
-            yield f"Job {key_of(job)} is not over, though its containers end well"
+            yield f"Job {key_of(job)} has not completed, although its containers exit successfully"
 
 
 def _can_complete(plane: ControlPlane, job: Job) -> bool:
@@ -545,4 +580,7 @@ def a_job_of_one_pod_runs_once(plane: ControlPlane) -> Iterator[str]:
             if sandbox.state == "running" and sandbox.key.startswith(f"{key_of(job)}-")
         ]
         if job.spec.completions == 1 and len(set(nodes)) > 1:
-            yield f"Job {key_of(job)} is at work on {' and on '.join(nodes)}"
+            yield (
+                f"Job {key_of(job)} has completions=1, but runs on nodes {' and '.join(nodes)} at "
+                "the same time"
+            )

@@ -55,11 +55,16 @@ def what_is_made_is_as_its_owner_says(nothing: None, seen: Asked) -> Generator[s
     metadata, prefix = obj.metadata, seen.sentence()
     references = [(each.uid, each.controller) for each in metadata.owner_references]
     if references != [(owner.metadata.uid, True)]:
-        yield f"{prefix}: it is not managed by {owner.kind} {seen.key}"
+        yield (
+            f"{prefix}, but its ownerReferences are not exactly one controller reference to "
+            f"{owner.kind} {seen.key}"
+        )
     elif not metadata.owner_references[0].block_owner_deletion:
-        yield f"{prefix}: {owner.kind} {seen.key} can go before it"
+        yield (
+            f"{prefix} without blockOwnerDeletion in its ownerReference to {owner.kind} {seen.key}"
+        )
     if metadata.namespace != owner.metadata.namespace:
-        yield f"{prefix}: it is not in the namespace of {owner.kind} {seen.key}"
+        yield f"{prefix} outside the namespace of its owner {owner.kind} {seen.key}"
     template: Any
     if isinstance(owner, CronJob):
         template, same = owner.spec.job_template, obj.spec == owner.spec.job_template.spec
@@ -73,14 +78,14 @@ def what_is_made_is_as_its_owner_says(nothing: None, seen: Asked) -> Generator[s
             map(_without_completion_index, obj.spec.containers)
         ) == list(map(_without_completion_index, template.spec.containers))
     if not same:
-        yield f"{prefix}: it is not of the template of {owner.kind} {seen.key}"
+        yield f"{prefix}, but its spec does not match the template of {owner.kind} {seen.key}"
     labels = template.metadata.labels.items()
     if not labels <= metadata.labels.items():
-        yield f"{prefix}: it lacks labels of its template"
+        yield f"{prefix} without all the labels of its template"
     if not isinstance(owner, CronJob) and not selector_matches(
         owner.spec.selector, metadata.labels
     ):
-        yield f"{prefix}: {owner.kind} {seen.key} does not select it"
+        yield f"{prefix}, but its labels do not match the selector of {owner.kind} {seen.key}"
 
 
 SLOW_START_CONTROLLERS = ("replicaset-controller", "daemonset-controller", "job-controller")
@@ -122,7 +127,10 @@ def pods_are_made_slowly_at_first(
     so_far = making.get(seen.process, SlowStart())
     asked, most = so_far.asked + 1, so_far.most
     if most and asked > most:
-        yield f"{seen.sentence()}: pod number {asked}, and one of the first {most} was refused"
+        yield (
+            f"{seen.sentence()}: this is pod creation {asked} of the reconcile, but slow start "
+            f"must stop after {most}, because a creation in that batch failed"
+        )
     if not most and not seen.response.ok:
         most = 2 ** asked.bit_length() - 1
     return making.set(seen.process, SlowStart(asked, most))
@@ -149,15 +157,24 @@ def only_orphans_are_taken_in(nothing: None, seen: Asked) -> Iterator[str]:
     assert reference is not None
     owner = view.get(reference.kind, f"{cached.metadata.namespace}/{reference.name}")
     if owner is None or is_deleting(owner):
-        yield f"{seen.sentence()} for {reference.name}, which is elsewhere or on its way out"
+        yield (
+            f"{seen.sentence()} to adopt or release it for {reference.kind} {reference.name}, "
+            "which is being deleted or is not in that namespace"
+        )
     elif new is None and selector_matches(owner.spec.selector, cached.metadata.labels):
-        yield f"{seen.sentence()}: {reference.name} selects it, and lets it go"
+        yield (
+            f"{seen.sentence()} to release it from {reference.kind} {reference.name}, although "
+            "the selector still matches"
+        )
     elif new and (
         old
         or is_deleting(cached)
         or not selector_matches(owner.spec.selector, cached.metadata.labels)
     ):
-        yield f"{seen.sentence()}: it is not for {reference.name} to take in"
+        yield (
+            f"{seen.sentence()} to adopt it for {reference.kind} {reference.name}, although it "
+            "already has a controller, is being deleted or does not match the selector"
+        )
 
 
 @history(
@@ -197,7 +214,10 @@ def who_takes_in_orphans_is_there(
         and controller_of(before) is None
         and owner.uid not in found.get(name, ())
     ):
-        yield f"{seen.sentence()}: nobody has said that {owner.kind} {owner.name} is still there"
+        yield (
+            f"{seen.sentence()} to adopt it, without a live read to confirm that {owner.kind} "
+            f"{owner.name} still exists"
+        )
     return found
 
 
@@ -238,12 +258,15 @@ def orphans_find_their_owner(
                 for owner in owners.values():
                     if _selects_object(owner, obj) and (process, key_of(owner)) not in asleep:
                         what = f"{kind.kind} {key_of(obj)}"
-                        yield f"{what} is an orphan that {_describe_owner(owner)} selects"
+                        yield (
+                            f"orphan {what} matches the selector of {_describe_owner(owner)}, but "
+                            "has not been adopted"
+                        )
             elif manager.uid in owners and not _selects_object(owners[manager.uid], obj):
                 owner = owners[manager.uid]
                 yield (
-                    f"{kind.kind} {key_of(obj)} is of {_describe_owner(owner)}, which selects "
-                    "others"
+                    f"{kind.kind} {key_of(obj)} no longer matches the selector of "
+                    f"{_describe_owner(owner)}, but has not been released"
                 )
 
 

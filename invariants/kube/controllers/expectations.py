@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create
@@ -47,7 +48,9 @@ def who_makes_a_pod_waits_for_its_version(
             recorded = after.processes[seen.process].written.values()
             if all(each.get(Pod.kind, 0) < response.resource_version for each in recorded):
                 yield (
-                    f"{seen.sentence()} at {response.resource_version}, for which it will not wait"
+                    f"{seen.sentence()}, but the controller does not record the new pod's "
+                    f"resourceVersion {response.resource_version}, so it will not wait for its "
+                    "cache to catch up"
                 )
 
 
@@ -88,5 +91,8 @@ def nobody_waits_for_what_has_happened(
         for uid, expected in (memory or {}).items():
             gone = [pod for pod in getattr(expected, "deletions", ()) if pod not in uids]
             if uid not in excused and (getattr(expected, "creations", 0) > 0 or gone):
-                waits = f"{expected.creations} pods of {uid} to appear and {len(gone)} to go"
-                yield f"{name} waits for {waits}"
+                waits = (
+                    f"{format_count(expected.creations, 'pod creation')} and "
+                    f"{format_count(len(gone), 'pod deletion')} for owner {uid}"
+                )
+                yield f"{name} still expects {waits}, although its cache is up to date"

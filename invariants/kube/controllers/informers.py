@@ -14,6 +14,7 @@ from wavetank.invariants.invariant import eventually, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.kube.oracle.state import informers, no_state
+from wavetank.invariants.plurals import format_count
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Notified
@@ -38,7 +39,10 @@ def an_informer_never_goes_back(
         was = before.informers[stream][process].position
         now = after.informers[stream][process].position
         if now < was:
-            yield f"{process} has seen {stream} at {was}, and now lists it as of {now}"
+            yield (
+                f"the {stream} informer of {process} relisted at resourceVersion {now}, although "
+                f"it had already seen resourceVersion {was}"
+            )
 
 
 @transition(
@@ -65,23 +69,28 @@ def handlers_are_told_what_has_changed(
             old, new = changed.pop(key, (None, None))
             why = _find_event_mismatch(event, old, new)
             if why:
-                yield f"{notification.process} is told {event.type} {event.kind} {event.key}: {why}"
+                yield (
+                    f"the event handlers of {notification.process} received {event.type} for "
+                    f"{event.kind} {event.key}, but {why}"
+                )
         for key, (old, new) in changed.items():
             if old != new:
                 yield (
-                    f"{notification.process} has another {notification.stream} {key}, and is told "
-                    "nothing"
+                    f"{notification.stream} {key} changed in the cache of {notification.process}, "
+                    "but its event handlers were not notified"
                 )
 
 
 def _find_event_mismatch(event: WatchEvent, old: object, new: object) -> str:
     """Return why the notification does not match the change, or "" if it does."""
     if old is None and new is None:
-        return "nothing has changed, or it was told before"
+        return "the cache did not change, or the event is a duplicate"
     expected_type = "ADDED" if old is None else "DELETED" if new is None else "MODIFIED"
     if expected_type != event.type:
-        return f"it was {expected_type}"
-    return "" if new is None or event.obj == new else "it shows another state"
+        return f"the event type should be {expected_type}"
+    return (
+        "" if new is None or event.obj == new else "the event's object differs from the cached one"
+    )
 
 
 @eventually("kube", source="client-go reflector: the store catches up", within=rounds_to_converge)
@@ -96,12 +105,12 @@ def informers_catch_up(plane: ControlPlane) -> Iterator[str]:
             for key, cached in informer.objects.items():
                 now = plane.object(kind, key)
                 if now is None:
-                    yield f"{name} still shows {kind} {key}, which is gone"
+                    yield f"the cache of {name} still has the deleted {kind} {key}"
                 elif now != cached.obj:
-                    yield f"{name} shows an old {kind} {key}"
+                    yield f"the cache of {name} still has a stale copy of {kind} {key}"
             missing = len(plane.objects(kind)) - len(informer.objects)
             if missing > 0:
-                yield f"{name} does not show {missing} objects of kind {kind}"
+                yield f"the cache of {name} is missing {format_count(missing, f'{kind} object')}"
 
 
 def _has_pending_events(plane: ControlPlane, process: ProcessName, stream: str) -> bool:
@@ -146,7 +155,7 @@ def a_name_was_taken_over(
 
 @sometimes(
     "kube",
-    source="kubernetes/kubernetes pull request 133565: one name, two uids",
+    source="kubernetes/kubernetes pull request 133565: an object is recreated with a new UID",
     ghosts=(a_name_was_taken_over,),
     when=lambda plane: None,
 )
@@ -170,7 +179,7 @@ def a_pod_got_ready_unseen(
 
 @sometimes(
     "kube",
-    source="client-go reflector: a list tells only what there is now",
+    source="client-go reflector: a list returns only the current state",
     ghosts=(a_pod_got_ready_unseen,),
     reads=no_state,
     needs=lambda plane: plane.config.faults.get("break watch", 0) > 0,

@@ -63,15 +63,18 @@ def one_leader_while_answers_are_quick(plane: ControlPlane) -> Iterator[str]:
         if MISS_DEADLINE in plane.config.faults and any(e.again == e.until for e in rivals):
             continue
         if all(each.response_delay <= MAX_SAFE_RESPONSE_DELAY for each in rivals):
-            yield f"{_join_names(rivals)} both lead, and no answer to either was slow"
+            yield (
+                f"{_join_names(rivals)} are both leader, although no Lease response took longer "
+                f"than {MAX_SAFE_RESPONSE_DELAY} s"
+            )
 
 
 @always("kube", source="kubernetes/kubernetes issue 44887: no fencing", anomaly="K1")
 def one_leader_at_any_time(plane: ControlPlane) -> Iterator[str]:
     """A component has at most one leader at any time."""
     for rivals in _concurrent_leaders(plane):
-        ends = ", ".join(f"{each.name} until {each.until}" for each in rivals)
-        yield f"{_join_names(rivals)} both lead at {plane.clock}: {ends}"
+        ends = ", ".join(f"{each.name} until t={each.until} s" for each in rivals)
+        yield f"{_join_names(rivals)} are both leader at t={plane.clock} s ({ends})"
 
 
 def _lease_change(event: ApiEvent) -> tuple[LeaseSpec, LeaseSpec] | None:
@@ -104,9 +107,10 @@ def lease_transitions_count_the_holders(
         is_taken = now.holder_identity not in ("", was.holder_identity)
         if now.lease_transitions != was.lease_transitions + is_taken:
             yield (
-                f"Lease {event.key} went from {was.holder_identity or 'nobody'} to "
-                f"{now.holder_identity or 'nobody'}, its transitions from "
-                f"{was.lease_transitions} to {now.lease_transitions}"
+                f"holderIdentity of Lease {event.key} went from "
+                f"{was.holder_identity or '(empty)'} to {now.holder_identity or '(empty)'} and "
+                f"leaseTransitions from {was.lease_transitions} to {now.lease_transitions}; "
+                f"expected leaseTransitions={was.lease_transitions + is_taken}"
             )
 
 
@@ -139,7 +143,10 @@ def only_who_has_the_lease_writes(
     if holder in ("", seen.by):
         return deposed
     deposed = LeaseHolders(deposed.holders, deposed.writes + 1)
-    yield f"{seen.sentence()}, but {holder} has the lease: write {deposed.writes} of this kind"
+    yield (
+        f"{seen.sentence()}, although {holder} now holds the leader Lease (writes by a former "
+        f"leader so far: {deposed.writes})"
+    )
     return deposed
 
 
@@ -155,7 +162,7 @@ def each_component_has_a_leader(plane: ControlPlane) -> Generator[str, None, tup
     found = leaders(plane)
     led = {each.component for each in found}
     for component in sorted({each.component for each in candidates(plane)} - led):
-        yield f"nobody leads of {component}"
+        yield f"{component} has no leader"
     return tuple(each.identity for each in found)
 
 

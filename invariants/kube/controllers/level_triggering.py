@@ -107,4 +107,7 @@ def a_restart_finds_nothing_undone(
                 if _is_missed_upstream(before, each.name, seen):
                     continue
                 write = f"{seen.kind} {seen.key} {seen.verb}"
-                yield f"{each.name} does nothing more, and would if it started again: {write}"
+                yield (
+                    f"{each.name} is idle but has unfinished work; after a restart it would make "
+                    f"this write: {write}"
+                )

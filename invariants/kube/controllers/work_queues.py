@@ -81,7 +81,7 @@ NO_ERRORS = SyncErrors()
 
 @history(
     "kube",
-    source="client-go: workqueue, AddRateLimited after a failed sync alone",
+    source="client-go workqueue: AddRateLimited only after a failed sync",
     start=FrozenMap(),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=CHECKED_CONTROLLERS,
@@ -114,16 +114,22 @@ def who_was_refused_tries_again(
     if isinstance(seen, ReconcileRan):
         sync = syncs.get(process, NO_ERRORS)
         if sync.vain is not None and seen.requeue_after is None:
-            yield f"{sync.said}; {seen.sentence()}, and never looks again"
+            yield (
+                f"{sync.said}; {seen.sentence()}, but does not requeue the key after this server "
+                "error"
+            )
         elif (
             sync.vain is not None
             and (seen.requeue_after or 0) > MAX_RETRY_DELAY
             and process not in SLOW_TO_RETRY
         ):
-            yield f"{sync.said}; {seen.sentence()}, and sleeps for {seen.requeue_after} s"
+            yield (
+                f"{sync.said}; {seen.sentence()}, and retries only after {seen.requeue_after} s; "
+                f"expected at most {MAX_RETRY_DELAY} s"
+            )
         is_behind = seen.note.startswith("Conflict")  # a read showed that its cache is stale
         if not sync.refused and not is_behind and seen.requeue_after == 0:
-            yield f"{seen.sentence()}: it looks again at once, and nothing was refused"
+            yield f"{seen.sentence()}, and requeues the key immediately, although no request failed"
     return syncs.discard(process) if process in syncs else syncs
 
 
@@ -146,7 +152,10 @@ def who_looks_regularly_keeps_the_period(nothing: None, seen: ReconcileRan) -> I
     """A periodic controller syncs again after its period, or immediately after a failure."""
     period = SYNC_PERIODS.get(seen.process)
     if period is not None and seen.requeue_after not in (None, 0, period):
-        yield f"{seen.sentence()}, and looks again after {seen.requeue_after} s, not {period}"
+        yield (
+            f"{seen.sentence()}, and requeues after {seen.requeue_after} s; its sync period is "
+            f"{period} s"
+        )
 
 
 POD_SELECTING_KINDS = {
@@ -190,11 +199,17 @@ def a_pod_wakes_those_that_select_it(
                 event.old and _selects_pod(each.obj, event.old) for event in notification.events
             )
             if selects_now and key not in new_queue:
-                yield f"{notification.sentence()}, and does not look at {key}"
+                yield (
+                    f"{notification.sentence()}, but does not enqueue {POD_SELECTING_KINDS[name]} "
+                    f"{key}, which selects the pod"
+                )
             elif (
                 not selects_now
                 and not selected_before
                 and key in new_queue
                 and key not in old_queue
             ):
-                yield f"{notification.sentence()}, and looks at {key}, which selects others"
+                yield (
+                    f"{notification.sentence()}, and enqueues {POD_SELECTING_KINDS[name]} {key}, "
+                    "which does not select the pod"
+                )

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.controllers.work_queues import CHECKED_CONTROLLERS
+from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, TTL_CONTROLLER
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -46,7 +47,7 @@ def a_write_tells_something_new(nothing: None, seen: Asked) -> Iterator[str]:
         and obj.kind != PodDisruptionBudget.kind
         and getattr(obj, "endpoints", None) != ()
     ):
-        yield f"{seen.sentence()} to what it is"
+        yield f"{seen.sentence()}, but the update changes nothing"
     if isinstance(request, UpdateStatus):
         before = {each.type: each for each in getattr(cached.status, "conditions", ())}
         for each in getattr(obj.status, "conditions", ()):
@@ -54,7 +55,10 @@ def a_write_tells_something_new(nothing: None, seen: Asked) -> Iterator[str]:
                 continue  # copied from a ReplicaSet, with its timestamp
             old, since = before.get(each.type), each.last_transition_time
             if (old is None or old.status != each.status) and since != view.now:
-                yield f"{seen.sentence()}: {each.type} turns at {view.now}, and it says {since}"
+                yield (
+                    f"{seen.sentence()}: condition {each.type} changes at t={view.now} s, but its "
+                    f"lastTransitionTime is {since}"
+                )
 
 
 BaseObjects = FrozenMap[str, Any]
@@ -88,7 +92,10 @@ def nobody_takes_back_what_he_has_not_seen(
         return based
     for name, old, concurrent in _changed_fields(read.spec, seen.before.spec):
         if (name, concurrent, old) in _changed_fields(seen.before.spec, seen.obj.spec):
-            yield f"{seen.sentence()}: {name} was {concurrent} by then, and is {old} again"
+            yield (
+                f"{seen.sentence()}: this update has no resourceVersion and reverts a concurrent "
+                f"change of spec.{json_field_name(name)} from {concurrent} back to {old}"
+            )
     return based.discard(writer)
 
 
@@ -115,7 +122,10 @@ def _spec_fields(spec: Any) -> dict[str, Any]:
 def what_has_ended_is_deleted_by_uid(nothing: None, seen: Asked) -> Iterator[str]:
     """The kubelet and the TTL-after-finished controller always delete with a UID precondition."""
     if isinstance(seen.request, Delete) and not seen.request.uid:
-        yield f"{seen.sentence()}, whatever bears that name by now"
+        yield (
+            f"{seen.sentence()} without a UID precondition, so it may delete a recreated object "
+            "of the same name"
+        )
 
 
 @history(
@@ -144,5 +154,8 @@ def delete_removes_the_observed_uid(
         key = f"{seen.by} {seen.kind} {seen.key}"
         uid = wanted.get(key)
         if uid is not None and uid != seen.uid:
-            yield f"{seen.by} meant to delete {seen.kind} {seen.key} ({uid}), and hit {seen.uid}"
+            yield (
+                f"{seen.by} intended to delete {seen.kind} {seen.key} with UID {uid}, but deleted "
+                f"the recreated object of that name with UID {seen.uid}"
+            )
     return wanted

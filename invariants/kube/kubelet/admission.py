@@ -19,6 +19,7 @@ from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.quantity import format_amount
 from wavetank.model.api.selectors import Taint
 from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Answered, ReconcileBegan
@@ -74,8 +75,9 @@ def a_machine_has_what_it_promises(name: str, machine: Machine) -> Iterator[str]
         allocatable = machine.node.status.allocatable.get(resource, 0)
         if amount > allocatable:
             yield (
-                f"the pods that run on {name} were promised {resource} {amount}, it has "
-                f"{allocatable}"
+                f"node {name} is overcommitted: its running pods request "
+                f"{resource}={format_amount(resource, amount)}, but allocatable is "
+                f"{format_amount(resource, allocatable)}"
             )
 
 
@@ -132,12 +134,18 @@ def kubelets_refuse_what_does_not_fit(
             if matches_node_affinity(
                 pod.spec.node_selector, required, node.metadata.labels, seen.node
             ):
-                yield f"{seen.sentence()}, though the node has the labels that the pod asks for"
+                yield (
+                    f"{seen.sentence()}, although the node's labels match the pod's nodeSelector "
+                    "and node affinity"
+                )
         elif seen.reason.startswith(OUT_OF_RESOURCE_PREFIX) and seen.uid not in without_room:
             cached = {each.metadata.uid: each for each in _cached_live_pods(before, seen.node)}
             gone = [uid for uid in machine.pods if uid not in cached]
             if not gone and _fit_together({**cached, pod.metadata.uid: pod}.values(), machine.node):
-                yield f"{seen.sentence()}, though it fits beside all that run there"
+                yield (
+                    f"{seen.sentence()}, although the pod fits alongside all pods running on the "
+                    "node"
+                )
 
 
 @transition(
@@ -179,14 +187,20 @@ def a_node_takes_what_it_has_room_for(
         )
         if isinstance(seen, PodStarted):
             if is_blocked:
-                yield f"{seen.sentence()}, which is short of something"
+                yield (
+                    f"{seen.sentence()}, but the kubelet should reject the pod, because the node "
+                    "is under memory or disk pressure"
+                )
         elif seen.reason == "Evicted":
             if not is_blocked:
-                yield f"{seen.sentence()}, which is short of nothing that matters to it"
+                yield (
+                    f"{seen.sentence()}, although the node has no pressure condition that applies "
+                    "to the pod"
+                )
         elif seen.reason != "NodeAffinity" and not (
             seen.uid in without_room or _is_full(after, node, pod)
         ):
-            yield f"{seen.sentence()}, and there is room"
+            yield f"{seen.sentence()}, although the node has enough free resources"
 
 
 def _is_full(plane: ControlPlane, node: NodeName, pod: Pod) -> bool:
@@ -230,7 +244,10 @@ def kubelets_have_room_for_what_is_sent(
             if pod.spec.node_name == seen.node and not is_terminal(pod)
         ]
         if _fit_together(bound, before.machines[seen.node].node):
-            yield f"{seen.sentence()}, though all that are bound to it have room there"
+            yield (
+                f"{seen.sentence()}, although all pods bound to the node fit within its "
+                "allocatable resources"
+            )
 
 
 @transition(
@@ -246,4 +263,7 @@ def pods_that_run_are_left_alone(
     for seen in observed:
         sandbox = before.machines[seen.node].pods.get(seen.uid)
         if sandbox is not None and sandbox.state == "running":
-            yield f"{seen.sentence()}, which runs there since {sandbox.start_time}"
+            yield (
+                f"{seen.sentence()}, although the pod has been running on the node since "
+                f"t={sandbox.start_time} s"
+            )

@@ -81,24 +81,27 @@ def containers_are_started_in_their_turn(
         if cached is None or cached.obj.metadata.uid != sandbox.uid:
             continue
         pod = cached.obj
-        name = f"container {run.name} of {sandbox.key}"
+        name = f"container {run.name} of pod {sandbox.key}"
         if sandbox.state != "running":
-            yield f"{name} is started, while its pod is {sandbox.state}"
+            yield f"{name} was started while its pod is {sandbox.state}"
         last = previous or _run_from_status(pod, run.name)
         if not should_start(pod, last):
-            yield f"{name} has ended with {last.exit_code}, and runs again"
+            yield (
+                f"{name} exited with code {last.exit_code} and was restarted, although its "
+                "restart policy does not allow that"
+            )
         if previous is None:
             on_disk = after.machines[node].restarts.get(sandbox.uid, FrozenMap[str, int]())
             yield from _check_lost_container(pod, run, name, on_disk.get(run.name, 0))
         early = known.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
         if early and not has_crashed and previous is not None and previous.finished_at is not None:
-            yield f"{name} runs again {early} seconds before its time"
+            yield f"{name} was restarted {early} s before its CrashLoopBackOff delay ended"
         if previous is not None and run.restarts != previous.restarts + (
             previous.state == "running" or previous.exit_code is not None
         ):
             yield (
-                f"{name} has run {run.restarts} times before, it is said, and {previous.restarts} "
-                "then"
+                f"{name} was started with the wrong restartCount={run.restarts}; its previous run "
+                f"had restartCount={previous.restarts}"
             )
         for container in pod.spec.init_containers:
             if container.name == run.name:
@@ -106,7 +109,10 @@ def containers_are_started_in_their_turn(
             first = next(each for each in sandbox.containers if each.name == container.name)
             is_sidecar = container.restart_policy == "Always"
             if not has_started(first) if is_sidecar else first.exit_code != 0:
-                yield f"{name} is started before {first.name} has done its work"
+                yield (
+                    f"{name} was started before init container {first.name} had "
+                    f"{'started' if is_sidecar else 'completed'}"
+                )
 
 
 def _check_lost_container(pod: Pod, run: ContainerRun, name: str, on_disk: int) -> Iterator[str]:
@@ -116,10 +122,15 @@ def _check_lost_container(pod: Pod, run: ContainerRun, name: str, on_disk: int) 
     for status in pod.status.container_statuses:
         if status.name == run.name and status.state.running is not None:
             if pod.spec.restart_policy == "Never":
-                yield f"{name} was lost, is never to be restarted, and runs again"
+                yield (
+                    f"{name} was lost by the node and then restarted, although restartPolicy is "
+                    "Never"
+                )
             elif run.restarts != max(on_disk, status.restart_count) + 1:
                 yield (
-                    f"{name} was lost after {status.restart_count} restarts, and has {run.restarts}"
+                    f"{name} was lost by the node and then restarted with "
+                    f"restartCount={run.restarts}; expected "
+                    f"{max(on_disk, status.restart_count) + 1}"
                 )
 
 
@@ -148,23 +159,39 @@ def what_should_run_is_started(
     """A pod sync starts every container that is due, and schedules a sync for the next one."""
     for sync in completed_syncs(after, observed, look):
         if sync.sandbox is None:
-            yield f"{sync.process.name} has done nothing about {sync.pod.metadata.name}"
+            yield (
+                f"{sync.process.name} synced pod {sync.pod.metadata.name}, but neither started "
+                "nor rejected it"
+            )
             continue
         if sync.sandbox.evicted:
             continue
         if (deadline := sync.pod.spec.rest.get("activeDeadlineSeconds")) and sync.runs:
             due = sync.sandbox.start_time + deadline
-            yield from () if sync.looks_again_by(due) else (f"{sync.sandbox.key} outlives {due}",)
+            yield from (
+                ()
+                if sync.looks_again_by(due)
+                else (
+                    f"pod {sync.sandbox.key} reaches activeDeadlineSeconds at t={due} s, but the "
+                    "kubelet has not scheduled a sync by then",
+                )
+            )
         for run in sync.runs:
-            name = f"container {run.name} of {sync.sandbox.key}"
+            name = f"container {run.name} of pod {sync.sandbox.key}"
             if run.state != "running" and not run.held_up_by and should_start(sync.pod, run):
                 due = earliest_restart(known, f"{sync.sandbox.uid}/{run.name}", run)
                 if due <= sync.now:
-                    yield f"{name} should run, and does not"
+                    yield f"{name} is due to start, but the pod sync did not start it"
                 elif not sync.looks_again_by(due):
-                    yield f"{name} is not started when it is due"
+                    yield (
+                        f"{name} is due to restart at t={due} s, but the kubelet has not "
+                        "scheduled a sync by then"
+                    )
             if run.held_up_by and run.exit_code is None and not sync.looks_again_by(sync.now + 10):
-                yield f"{name} is held up, and not tried again within ten seconds"
+                yield (
+                    f"{name} is waiting ({run.held_up_by}), but the kubelet does not retry within "
+                    "10 s"
+                )
             if run.stage == "init" and (run.state != "ended" or run.exit_code):
                 break  # later containers wait for it
             if run.starting == "postStart" or (run.stage == "sidecar" and not has_started(run)):

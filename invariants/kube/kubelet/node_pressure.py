@@ -154,7 +154,10 @@ def a_node_says_what_it_is_short_of(
             last = known.get(f"{name} {each}")
             expected = last is not None and known[name] < last + PRESSURE_TRANSITION_PERIOD
             if (each in conditions) != expected:
-                yield f"{seen.sentence()}: {each} is {each in conditions}, and should be {expected}"
+                yield (
+                    f"{seen.sentence()}: condition {each} is {each in conditions}; expected "
+                    f"{expected}"
+                )
 
 
 @transition(
@@ -188,12 +191,18 @@ def who_uses_most_beyond_its_request_goes_first(
                 if is_under_pressure(old_machine, each, now)
             ]
             if not scarce:
-                yield f"{sandbox.key} is evicted from {node}, which is short of nothing"
+                yield (
+                    f"pod {sandbox.key} was evicted from node {node}, which is not under memory "
+                    "or disk pressure"
+                )
                 continue
             ranks = dict(_eviction_ranks(after, node, old_machine, scarce[0], now))
             first = min(ranks, key=lambda each: (ranks[each], each), default=None)
             if first != uid:
-                yield f"{sandbox.key} is evicted from {node}, and another pod uses more"
+                yield (
+                    f"pod {sandbox.key} was evicted from node {node}, although it does not rank "
+                    f"first for {scarce[0]} eviction (by usage above requests and priority)"
+                )
 
 
 def _eviction_ranks(
@@ -246,4 +255,4 @@ def a_node_that_is_short_evicts(
         ]
         for resource in scarce[:1]:  # one resource at a time, memory first
             if dict(_eviction_ranks(after, node, machine, resource, now)):
-                yield f"{node} is short of {resource}, and evicts nobody"
+                yield f"node {node} is low on {resource}, but the kubelet evicts no pod"

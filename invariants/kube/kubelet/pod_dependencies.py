@@ -44,9 +44,9 @@ def containers_start_with_what_they_need(
         container = None if pod is None else container_of(pod, run.name)
         if pod is None or container is None:
             continue
-        name = f"container {run.name} of {sandbox.key}"
+        name = f"container {run.name} of pod {sandbox.key}"
         if container.image in after.config.missing_images:
-            yield f"{name} runs, and nobody has its image {container.image}"
+            yield f"{name} was started, although its image {container.image} does not exist"
         namespace = pod.metadata.namespace
         from_volumes, from_env = volume_references(pod.spec), env_references(container)
         for references, versions in ((from_volumes, sandbox.mounted), (from_env, run.given)):
@@ -55,16 +55,19 @@ def containers_start_with_what_they_need(
                 if read in after.config.granted:
                     continue
                 if read not in versions:
-                    yield f"{name} runs without {read}"
+                    yield f"{name} was started without the required {read}"
                     continue
                 current = after.store.keys.get(store_key(kind, f"{namespace}/{wanted}"))
                 if not key or current is None or current.mod_revision != versions[read]:
                     continue
                 if key not in {*current.value.data, *(current.value.rest.get("binaryData") or ())}:
-                    yield f"{name} runs without {key} of {read}"
+                    yield f"{name} was started without the required key {key} of {read}"
         claims = sum(1 for _ in _claim_names(pod.spec))
         if after.machines[node].attaches and len(sandbox.volumes) != claims:
-            yield f"{name} runs with {len(sandbox.volumes)} of its {claims} volumes"
+            yield (
+                f"{name} was started with {len(sandbox.volumes)} of its {claims} persistent "
+                "volumes mounted"
+            )
 
 
 def _claim_names(spec: PodSpec) -> Iterator[str]:
@@ -99,7 +102,10 @@ def who_has_what_it_needs_starts(plane: ControlPlane) -> Iterator[str]:
                 or has_key(plane, kind, namespace, name, key)
                 for kind, name, key in required_references(pod.spec)
             ):
-                yield f"{sandbox.key} has all that it needs, and waits: {held[0].held_up_by}"
+                yield (
+                    f"pod {sandbox.key} is still waiting ({held[0].held_up_by}), although its "
+                    "images, ConfigMaps and Secrets all exist"
+                )
 
 
 @transition(
@@ -126,7 +132,10 @@ def what_cannot_be_read_is_not_missing(
         if KUBELET_PREFIX + node == seen.process and (was is None or was.started_at is None)
     ]
     if first and first.count(first[0]) == len(first[0].containers):
-        yield f"{seen.sentence()}, and {first[0].key} starts without it"
+        yield (
+            f"{seen.sentence()}, but pod {first[0].key} starts without that {kind}; a server "
+            "error must not be treated as NotFound"
+        )
 
 
 def has_sub_path_only_volume(pod: Pod) -> bool:
@@ -162,7 +171,7 @@ def kubelets_ask_for_a_reason(
             )
             is_current = pod and uid in (None, pod.metadata.annotations.get(MIRROR_ANNOTATION))
             if pod and is_current and not is_deleting(pod) and not is_terminal(pod):
-                yield f"{seen.sentence()}, and nobody wants it to go"
+                yield f"{seen.sentence()}, although the pod is active and is not being deleted"
         elif isinstance(request, Get) and request.kind in ("ConfigMap", "Secret"):
             pod = seen.view.get(Pod, str(seen.key))
             if (
@@ -172,7 +181,10 @@ def kubelets_ask_for_a_reason(
             ):
                 sandbox = after.machines[pod.spec.node_name].pods.get(pod.metadata.uid)
                 if sandbox and all(run.state == "running" for run in sandbox.containers):
-                    yield f"{seen.sentence()}, which {sandbox.key} has by subPath alone"
+                    yield (
+                        f"{seen.sentence()}, but pod {sandbox.key} mounts it only through "
+                        "subPath, which is never refreshed"
+                    )
 
 
 def _pods_with_mounts(plane: ControlPlane) -> Iterator[tuple[str, Sandbox, Pod]]:
@@ -203,8 +215,8 @@ def mounted_configuration_is_followed(plane: ControlPlane) -> Iterator[str]:
             now = plane.store.get(store_key(*name.split(" ", 1)))
             if now is not None and now.mod_revision != version:
                 yield (
-                    f"pod {sandbox.key} on {node} has {name} as of {version}, and it is of "
-                    f"{now.mod_revision} by now"
+                    f"pod {sandbox.key} on node {node} still mounts {name} at resourceVersion "
+                    f"{version}; the current resourceVersion is {now.mod_revision}"
                 )
 
 
@@ -221,9 +233,10 @@ def replicas_have_one_configuration(plane: ControlPlane) -> Iterator[str]:
         owner = controller_of(pod)
         for name, version in sandbox.mounted.items() if owner is not None else ():
             uid = "" if owner is None else owner.uid
-            first = seen.setdefault((uid, name), (version, f"{sandbox.key} on {node}"))
+            first = seen.setdefault((uid, name), (version, f"{sandbox.key} on node {node}"))
             if first[0] != version:
                 yield (
-                    f"pod {sandbox.key} on {node} has {name} as of {version}, and pod {first[1]} "
-                    f"as of {first[0]}"
+                    f"replicas see different versions of {name}: pod {sandbox.key} on node {node} "
+                    f"has resourceVersion {version}, but pod {first[1]} has resourceVersion "
+                    f"{first[0]}"
                 )

@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.state import (
     updated_objects,
     written_objects,
 )
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -58,7 +59,7 @@ def _find_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) ->
         is_early = any(r.state == "waiting" and r.exit_code is None for r in sandbox.containers)
         actual = "Pending" if is_early else "Running"
     if reported != actual:
-        yield f"it is {reported}, and it is {actual}"
+        yield f"the reported phase is {reported}; expected {actual}"
     inits = {each.name for each in pod.spec.init_containers if each.restart_policy != "Always"}
     ready = actual == "Running" and all(r.ready for r in sandbox.containers if r.name not in inits)
     conditions = {each.type for each in pod.status.conditions if each.status == "True"}
@@ -66,24 +67,28 @@ def _find_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) ->
         ready and not sandbox.overdue and conditions >= required_readiness_gates(pod.spec, granted)
     )
     if is_ready(pod) != ready:
-        yield f"it is{'' if is_ready(pod) else ' not'} ready, and it is{'' if ready else ' not'}"
+        yield f"the status reports Ready={is_ready(pod)}; expected Ready={ready}"
     runs = {run.name: run for run in sandbox.containers}
     statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
     if len(statuses) != len(runs):
-        yield f"it has {len(statuses)} containers, and there are {len(runs)}"
+        yield (
+            f"the status lists {format_count(len(statuses), 'container')}, but the pod has "
+            f"{len(runs)}"
+        )
     for each in statuses:
         run = runs[each.name]
         if (each.restart_count, each.ready, _state_and_exit_code(each.state)) != _actual_status(
             run
         ):
             yield (
-                f"container {each.name} is {_state_and_exit_code(each.state)}, and it is "
+                f"container {each.name} reports (restartCount, ready, (state, exitCode)) = "
+                f"{(each.restart_count, each.ready, _state_and_exit_code(each.state))}; expected "
                 f"{_actual_status(run)}"
             )
         elif _reported_details(each) != _actual_details(run, creating_reason):
             yield (
-                f"container {each.name} tells {_reported_details(each)}, and it is "
-                f"{_actual_details(run, creating_reason)}"
+                f"container {each.name} reports (reason, startedAt, last exitCode) = "
+                f"{_reported_details(each)}; expected {_actual_details(run, creating_reason)}"
             )
 
 
@@ -137,12 +142,15 @@ def a_pods_status_is_what_there_is(
             continue
         if sandbox is None or sandbox.state == "stopped":
             if not is_terminal(pod):
-                yield f"{seen.sentence()}: it is {pod.status.phase}, and nothing of it is there"
+                yield (
+                    f"{seen.sentence()} with phase {pod.status.phase}, but none of the pod's "
+                    "containers run on the node"
+                )
             continue
         if sandbox.evicted:
             continue
         for difference in _find_status_errors(pod, sandbox, after.config.granted):
-            yield f"{seen.sentence()}: {key_of(pod)}: {difference}"
+            yield f"{seen.sentence()}: {difference}"
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(Answered,))
@@ -158,7 +166,7 @@ def statuses_in_doubt(
 
 @transition(
     "kube",
-    source="pkg/kubelet/status: a status is written when it changes",
+    source="pkg/kubelet/status: a status is written only when it changes",
     sees=(Asked,),
     by=(KUBELET_PREFIX,),
     ghosts=(statuses_in_doubt,),
@@ -184,7 +192,7 @@ def kubelets_write_what_has_changed(
         if cached is None or current is None or not obj.metadata.uid:
             continue
         if cached.status == obj.status == current.status:
-            yield f"{seen.sentence()}, which says so already"
+            yield f"{seen.sentence()}, but the status has not changed"
 
 
 @transition(
@@ -213,7 +221,10 @@ def a_pod_that_has_ended_stays_so(
         if same and is_terminal(was) and was.status.phase != now.status.phase:
             if any(each.reason == "DeletionByPodGC" for each in was.status.conditions):
                 continue
-            yield f"pod {key_of(now)} went from {was.status.phase} to {now.status.phase}"
+            yield (
+                f"pod {key_of(now)} went from the terminal phase {was.status.phase} to "
+                f"{now.status.phase}"
+            )
 
 
 @transition("kube", source="Kubernetes documentation: Pod lifecycle", sees=(ApiEvent,), of=("Pod",))
@@ -232,8 +243,8 @@ def restarts_are_not_forgotten(
         for each in now.status.container_statuses:
             if each.restart_count < counts.get(each.name, 0):
                 yield (
-                    f"pod {event.key}: {each.name} was restarted {counts[each.name]} times, and "
-                    f"now {each.restart_count}"
+                    f"restartCount of container {each.name} in pod {event.key} decreased from "
+                    f"{counts[each.name]} to {each.restart_count}"
                 )
 
 

@@ -48,16 +48,28 @@ def probes_are_heeded(
             may_be_ready = timeline.is_ready(sync.now) or timeline.is_over(sync.now)
             if run.started_at == sync.now and (not run.ready or may_be_ready):
                 continue  # it started after this sync evaluated the probes
-            name = f"container {run.name} of {sync.sandbox and sync.sandbox.key}"
+            name = f"container {run.name} of pod {sync.sandbox and sync.sandbox.key}"
             if run.ready != timeline.is_ready(sync.now):
-                yield f"{name} is{'' if run.ready else ' not'} ready, against its probes"
+                yield (
+                    f"{name} is{'' if run.ready else ' not'} marked ready, which contradicts its "
+                    "probe results"
+                )
             if has_started(run) != (timeline.up is not None and timeline.up <= sync.now):
-                yield f"{name} has{'' if has_started(run) else ' not'} started, against its probes"
+                yield (
+                    f"{name} is{'' if has_started(run) else ' not'} marked started, which "
+                    "contradicts its probe results"
+                )
             if timeline.killed is None or not timeline.is_over(sync.now):
                 if run.stopped_for:
-                    yield f"{name} is stopped, and no probe has failed"
+                    yield (
+                        f"{name} is being killed, although no probe has reached its "
+                        "failureThreshold"
+                    )
             elif run.stopped_for != timeline.killed[1]:
-                yield f"{name} goes on, though its {timeline.killed[1]} probe has failed"
+                yield (
+                    f"{name} keeps running, although its {timeline.killed[1]} probe has reached "
+                    "its failureThreshold"
+                )
 
 
 @transition(
@@ -86,7 +98,8 @@ def no_turn_of_a_probe_is_slept_through(
                 and not sync.looks_again_by(next_change)
             ):
                 yield (
-                    f"{sync.process.name} sleeps while container {run.name} turns at {next_change}"
+                    f"a probe result of container {run.name} changes at t={next_change} s, but "
+                    f"{sync.process.name} has not scheduled a sync by then"
                 )
 
 
@@ -113,8 +126,8 @@ def containers_are_ready_once_they_answer(
                         continue
                     if pod.metadata.uid == uid and _has_readiness_probe(pod, run.name):
                         yield (
-                            f"container {run.name} of pod {key_of(pod)} counts as ready on {name}, "
-                            "though its probe has not succeeded"
+                            f"container {run.name} of pod {key_of(pod)} is marked ready on node "
+                            f"{name}, although its readiness probe has not succeeded"
                         )
 
 
@@ -148,4 +161,4 @@ def one_failure_leaves_the_others_serving(plane: ControlPlane) -> Iterator[str]:
     """When one of several pods fails, at least one pod stays ready."""
     pods = [each for machine in plane.machines.values() for each in machine.pods.values()]
     if len(pods) > 1 and not any(each.ready for each in pods):
-        yield f"none of {len(pods)} pods is ready"
+        yield f"none of the {len(pods)} pods is ready; expected at least one to keep serving"

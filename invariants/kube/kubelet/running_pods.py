@@ -39,9 +39,12 @@ def only_pods_of_the_node_are_started(
             if running.key == seen.pod:
                 pod = running.waiting.arguments[0].get(Pod, seen.pod)
         if pod is None or pod.metadata.uid != seen.uid or pod.spec.node_name != seen.node:
-            yield f"{seen.sentence()}, which its kubelet was not told to run"
+            yield (
+                f"{seen.sentence()}, but the kubelet's cache does not show that pod as bound to "
+                "the node"
+            )
         elif is_terminal(pod):
-            yield f"{seen.sentence()}, which has {pod.status.phase.lower()}"
+            yield f"{seen.sentence()}, although the pod is in the terminal phase {pod.status.phase}"
 
 
 @eventually("kube", source="Kubernetes documentation: Nodes", within=rounds_to_converge)
@@ -58,15 +61,18 @@ def machines_run_what_the_api_says(plane: ControlPlane) -> Iterator[str]:
         static_uids = {key_of(pod): pod.metadata.uid for pod in machine.static}
         for key, static_uid in static_uids.items():
             if static_uid not in runs:
-                yield f"node {name} does not run {key}, as its files say"
+                yield f"node {name} does not run its static pod {key}"
         for uid, each in runs.items():
             if each.key in static_uids:
                 continue
             if uid not in bound[name]:
-                yield f"node {name} runs {each.key} ({uid}), which is not bound to it"
+                yield (
+                    f"node {name} runs pod {each.key} ({uid}), which is not an active pod bound "
+                    "to that node"
+                )
         for uid, pod in bound[name].items():
             if uid not in runs and key_of(pod) not in static_uids:
-                yield f"node {name} does not run {key_of(pod)} ({uid})"
+                yield f"node {name} does not run pod {key_of(pod)} ({uid}), which is bound to it"
 
 
 @eventually("kube", source="Kubernetes documentation: Static Pods", within=rounds_to_converge)
@@ -83,6 +89,9 @@ def a_static_pod_runs_and_is_seen(plane: ControlPlane) -> Iterator[str]:
             continue
         mirror = plane.object(Pod.kind, key)
         if not any(each.key == key for each in machine.pods.values()):
-            yield f"the static pod {key} does not run"
+            yield f"static pod {key} is not running on node {node}"
         elif mirror is None or is_deleting(mirror) or mirror.status.phase == "Pending":
-            yield f"the static pod {key} runs, and the API does not show it"
+            yield (
+                f"static pod {key} is running, but its mirror pod is missing, terminating or "
+                "Pending"
+            )

@@ -62,10 +62,16 @@ def nothing_is_killed_before_its_time(
             sandbox = after.machines[seen.node].pods.get(seen.uid, sandbox)
         deadline = kill_deadline(pod, sandbox)
         if deadline is None:
-            yield f"{seen.sentence()}, and nobody wants it to go"
+            yield (
+                f"{seen.sentence()}, although the pod is not being deleted and has no reason to "
+                "terminate"
+            )
             continue
         if sandbox.state != "stopped" and after.now(process) < deadline:
-            yield f"{seen.sentence()}, {deadline - after.now(process)} seconds too early"
+            yield (
+                f"{seen.sentence()}, {deadline - after.now(process)} s before the pod's grace "
+                "period ends"
+            )
 
 
 @transition(
@@ -95,12 +101,21 @@ def deleted_pods_stop_in_time(
         if deadline is None:
             runs = any(run.state == "running" for run in sync.sandbox.containers)
             if runs and must_stop(sync.pod, sync.sandbox, sync.now):
-                yield f"{sync.sandbox.key} is at its end, and nobody stops it"
+                yield (
+                    f"pod {sync.sandbox.key} should be terminating, but the kubelet does not stop "
+                    "its containers"
+                )
             continue
         if sync.now >= deadline:
-            yield f"{sync.sandbox.key} still runs, {sync.now - deadline} seconds after its time"
+            yield (
+                f"pod {sync.sandbox.key} is still running {sync.now - deadline} s after its grace "
+                "period ended"
+            )
         elif not sync.looks_again_by(deadline):
-            yield f"{sync.process.name} does not see to it that {sync.sandbox.key} stops"
+            yield (
+                f"the grace period of pod {sync.sandbox.key} ends at t={deadline} s, but "
+                f"{sync.process.name} has not scheduled a sync by then"
+            )
 
 
 @transition(
@@ -143,7 +158,7 @@ def _check_container_stop(
     container = None if pod is None else container_of(pod, run.name)
     if pod is None or container is None or run.behaviour is None or run.ends_at is None:
         return
-    name = f"container {run.name} of {sandbox.key}"
+    name = f"container {run.name} of pod {sandbox.key}"
     left = pod.spec.termination_grace_period_seconds
     hook, since = hook_duration(container, "preStop", run), termination_start(pod, sandbox)
     if since is not None and not run.stopped_for:
@@ -156,22 +171,30 @@ def _check_container_stop(
         }
         others = [r.name for r in sandbox.containers if r.state == "running"]
         if run.name in sidecars and (set(others) - sidecars or others[-1] != run.name):
-            yield f"{name} is stopped, and of {', '.join(others)} it is not its turn"
+            yield (
+                f"sidecar {name} is stopped too early: sidecars stop last, in reverse order "
+                f"(still running: {', '.join(others)})"
+            )
     elif run.stopped_for:
         probe_grace = simulate_probes(container, run).grace
         ends_pod = pod.spec.restart_policy == "Never" and pod.spec.containers == (container,)
         left = left if probe_grace is None or ends_pod else probe_grace
     else:
-        yield f"{name} is told to stop, and nobody wants it to"
+        yield (
+            f"{name} is being stopped, although its pod is not terminating and no probe has failed"
+        )
         return
     left = max(0, left)
     hook = min(hook, left)
     takes, lasts = run.behaviour.stops_in, run.ends_at - now
     if takes is not None and hook + takes <= left:
         if lasts != hook + takes or run.ends_with:
-            yield f"{name} stops by itself in {hook + takes} seconds, and ends in {lasts}"
+            yield (
+                f"{name} would exit cleanly after {hook + takes} s, within its grace period, but "
+                f"ends after {lasts} s with exit code {run.ends_with or 0}"
+            )
     elif not left <= lasts <= left + MIN_GRACE_AFTER_HOOK:
-        yield f"{name} has {left} seconds to stop, and ends in {lasts}"
+        yield f"{name} has a grace period of {left} s, but is killed after {lasts} s"
 
 
 @transition("kube", source="Container Lifecycle Hooks; Termination of Pods", when=machines)
@@ -199,7 +222,10 @@ def hooks_end_before_the_pod_is_told_to_stop(
             now = after.now(after.processes[ProcessName(KUBELET_PREFIX + node)])
             grace = grace_period(pod)
             if now < begins + min(grace, longest_pre_stop(pod, sandbox)):
-                yield f"{sandbox.key} is told to stop at {now}, its hook began at {begins}"
+                yield (
+                    f"pod {sandbox.key} received SIGTERM at t={now} s, before the end of its "
+                    f"preStop hook, which began at t={begins} s"
+                )
 
 
 @transition("kube", source="status_manager.go: canBeDeleted", sees=(ApiEvent,), of=("Pod",))
@@ -217,4 +243,4 @@ def a_pod_is_removed_when_nothing_of_it_runs(
         machine = after.machines[seen.by.removeprefix(KUBELET_PREFIX).removesuffix(GIVEN_UP)]
         sandbox = machine.pods.get(seen.uid)
         if sandbox is not None and sandbox.state != "stopped":
-            yield f"{seen.sentence()}, while its containers are {sandbox.state}"
+            yield f"{seen.sentence()} while its containers are still {sandbox.state}"

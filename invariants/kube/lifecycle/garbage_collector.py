@@ -69,8 +69,8 @@ def what_an_owner_holds_is_not_collected(
             waits = owner is not None and FOREGROUND_FINALIZER in owner.metadata.finalizers
             if owner is not None and not (waits and is_deleting(owner)):
                 yield (
-                    f"{seen.kind} {seen.key} was deleted by the garbage collector, though its "
-                    f"owner {owner.kind} {key_of(owner)} ({reference.uid}) is there"
+                    f"the garbage collector deleted {seen.kind} {seen.key}, although its owner "
+                    f"{owner.kind} {key_of(owner)} ({reference.uid}) still exists"
                 )
 
 
@@ -90,7 +90,10 @@ def a_dependent_keeps_the_owners_that_hold_it(
             for each in seen.before.metadata.owner_references:
                 owner = None if each.uid in kept else _find_owner(before, seen.before, each)
                 if owner is not None and not is_deleting(owner):
-                    yield f"{seen.sentence()}: it has lost its owner {key_of(owner)}"
+                    yield (
+                        f"{seen.sentence()}: the ownerReference to {owner.kind} {key_of(owner)} "
+                        "was removed, although that owner still exists"
+                    )
 
 
 @history(
@@ -103,7 +106,10 @@ def the_collector_deletes_whom_it_saw(nothing: None, seen: Asked) -> Generator[s
     """The garbage collector always deletes with a UID precondition."""
     request = seen.request
     if isinstance(request, Delete) and seen.process in GARBAGE_COLLECTORS and request.uid is None:
-        yield f"{seen.sentence()}, whoever bears that name by now"
+        yield (
+            f"{seen.sentence()} without a UID precondition, so it may delete a recreated object "
+            "of the same name"
+        )
 
 
 @eventually(
@@ -128,7 +134,10 @@ def nothing_outlives_all_its_owners(plane: ControlPlane) -> Iterator[str]:
             continue
         if all(_can_be_looked_up(plane, watched, obj, owner) for owner in owners):
             names = ", ".join(f"{owner.kind} {owner.name} ({owner.uid})" for owner in owners)
-            yield f"{obj.kind} {key_of(obj)} is still there, and its owner is gone: {names}"
+            yield (
+                f"{obj.kind} {key_of(obj)} has not been garbage collected, although all its "
+                f"owners are gone: {names}"
+            )
 
 
 def _can_be_looked_up(
@@ -175,7 +184,10 @@ def garbage_does_not_outrun_the_collector(
     due, cached = attempts[name]
     sent = type(seen.request).__name__ if isinstance(seen, Answered) else "nothing"
     if due and sent != due:
-        yield f"{seen.sentence()}: {due} was due"
+        yield (
+            f"{seen.sentence()}; expected the garbage collector's next request for this object to "
+            f"be: {due}"
+        )
     if isinstance(seen, ReconcileRan):
         return attempts.discard(name)
     if due == "Get":
@@ -219,7 +231,10 @@ def an_owner_that_no_cache_shows_is_asked_for_again(
         holds = seen.response.ok and found.metadata.uid in uids and not is_deleting(found)
         return looks.set(name, (uids, is_shown or holds))
     if isinstance(seen, ReconcileRan) and is_shown and seen.requeue_after is None:
-        yield f"{seen.sentence()}, and never asks for its owner again"
+        yield (
+            f"{seen.sentence()}, but does not requeue the object, although only a live read, and "
+            "not its cache, shows the owner"
+        )
     return looks.discard(name)
 
 
@@ -259,13 +274,16 @@ def the_collector_looks_at_what_may_be_garbage(
                 obj, item = each.obj, f"{stream} {key}"
                 owners = obj.metadata.owner_references
                 if item not in new_queue and any(owner.uid in lost for owner in owners):
-                    yield f"{notification.sentence()}, and does not look at {item}"
+                    yield f"{notification.sentence()}, but does not enqueue the dependent {item}"
                 if (
                     item in new_queue - old_queue
                     and not is_deleting(obj)
                     and all(_has_cached_live_owner(after, name, obj, owner) for owner in owners)
                 ):
-                    yield f"{notification.sentence()}, and looks at {item}, which its owners hold"
+                    yield (
+                        f"{notification.sentence()}, and enqueues {item}, although all its owners "
+                        "exist"
+                    )
 
 
 @history(
@@ -296,7 +314,10 @@ def foreground_waits_for_what_blocks(nothing: None, seen: Observation) -> Iterat
         if owner.uid == uid and owner.block_owner_deletion
     ]
     if blocking:
-        yield f"{seen.sentence()}: let go, though {', '.join(blocking)} is still there"
+        yield (
+            f"{seen.sentence()} to remove the foregroundDeletion finalizer, although blocking "
+            f"dependents still exist: {', '.join(blocking)}"
+        )
 
 
 @frozen
@@ -392,8 +413,9 @@ def orphans_stay(
         for owner in seen.before.metadata.owner_references:
             if owner.uid in gone:
                 yield (
-                    f"{seen.kind} {seen.key} was deleted by the garbage collector, though the "
-                    f"deletion of {owner.kind} {owner.name} ({owner.uid}) was to leave it"
+                    f"the garbage collector deleted {seen.kind} {seen.key}, although its owner "
+                    f"{owner.kind} {owner.name} ({owner.uid}) was deleted with "
+                    "propagationPolicy=Orphan"
                 )
 
 
@@ -418,7 +440,10 @@ def an_owner_stays_until_its_orphans_are_free(
     item: Any = seen.key
     obj = seen.request.obj
     if seen.process in refused and (obj.kind, key_of(obj)) == (item.kind, item.key):
-        yield f"{seen.sentence()}, though a dependent may still name it"
+        yield (
+            f"{seen.sentence()} to remove the orphan finalizer, although it failed to remove a "
+            "dependent's ownerReference"
+        )
     return refused
 
 
@@ -448,7 +473,10 @@ def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
         if any(each not in COLLECTOR_FINALIZERS for each in finalizers):
             continue
         if not any(_blocks_deletion(each, obj, objects) for each in objects):
-            yield f"{obj.kind} {key_of(obj)} is still there, and nothing holds it: {finalizers}"
+            yield (
+                f"the deletion of {obj.kind} {key_of(obj)} is stuck: it still has finalizer "
+                f"{', '.join(finalizers)}, although no dependent has a reason to remain"
+            )
 
 
 def _blocks_deletion(obj: Any, owner: Any, objects: tuple[Any, ...]) -> bool:
@@ -499,7 +527,7 @@ def an_owner_came_again(
 
 @sometimes(
     "kube",
-    source="garbagecollector.go: an owner is its uid",
+    source="garbagecollector.go: owners are identified by UID",
     ghosts=(an_owner_came_again,),
     reads=no_state,
     needs=lambda plane: plane.wishes > 1,
@@ -511,7 +539,7 @@ def an_owner_has_a_successor(nothing: None, came_again: bool) -> bool:
 
 @sometimes(
     "kube",
-    source="garbagecollector.go: attemptToDeleteItem, the live look",
+    source="garbagecollector.go: attemptToDeleteItem, live read of the owner",
     each=processes,
 )
 def an_owner_is_looked_for(name: str, process: Process) -> bool:

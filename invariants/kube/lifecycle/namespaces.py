@@ -43,7 +43,10 @@ def a_deleted_namespace_goes(plane: ControlPlane) -> Iterator[str]:
         inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
         others = [each for each in namespace.spec.finalizers if each != "kubernetes"]
         if not others and not any(obj.metadata.finalizers for obj in inside):
-            yield f"the namespace {name} is still there, with {format_count(len(inside), 'object')}"
+            yield (
+                f"namespace {name} is stuck in Terminating with "
+                f"{format_count(len(inside), 'object')}, although no finalizer blocks it"
+            )
 
 
 @transition(
@@ -62,7 +65,7 @@ def a_namespace_goes_last(
         inside = [obj for obj in all_objects(after) if obj.metadata.namespace == seen.key]
         if inside:
             first = f"{inside[0].kind} {key_of(inside[0])}"
-            yield f"the namespace {seen.key} is gone, and {first} is in it"
+            yield f"namespace {seen.key} was removed while it still contains {first}"
 
 
 @transition("kube", source="admission plugin NamespaceLifecycle", sees=(ApiEvent,))
@@ -83,7 +86,7 @@ def nothing_new_in_a_terminating_namespace(
         cache = None if server is None else before.servers[server].cache
         known = None if cache is None else cache.objects.get(Namespace.kind, {}).get(namespace)
         if known is not None and is_deleting(known.obj):
-            yield f"{seen.sentence()}, though the namespace {namespace} is on its way out"
+            yield f"{seen.sentence()}, although namespace {namespace} is terminating"
 
 
 @transition(
@@ -101,7 +104,10 @@ def what_guards_pods_outlives_them(
         namespace = seen.obj.metadata.namespace
         for pod in before.objects("Pod"):
             if pod.metadata.namespace == namespace and is_deleting(pod):
-                yield f"{seen.sentence()}, while the pod {key_of(pod)} has not ended"
+                yield (
+                    f"{seen.sentence()} while pod {key_of(pod)} is still terminating; pods must "
+                    "be removed before other resources"
+                )
                 break
 
 
@@ -131,7 +137,10 @@ def a_namespace_is_looked_at_again_half_way(
             return left
         kind = seen.request.kind
         if left.get(kind) == 0 or not kind_named(kind).namespaced:
-            yield f"{seen.sentence()}, though none of them can be there"
+            yield (
+                f"{seen.sentence()}, but this LIST is unnecessary: the kind is cluster-scoped or "
+                "was already found empty"
+            )
         graces = (kv.value.metadata.deletion_grace_period_seconds for kv in seen.response.obj)
         return left.set(kind, max((each or FINALIZER_ESTIMATE for each in graces), default=0))
     longest = max(left.values(), default=0)
@@ -140,7 +149,10 @@ def a_namespace_is_looked_at_again_half_way(
         and longest
         and seen.requeue_after not in (0, longest // 2 + 1)
     ):
-        yield f"{seen.sentence()}: that may take {longest} s, it waits for {seen.requeue_after}"
+        yield (
+            f"{seen.sentence()}, and requeues after {seen.requeue_after} s; expected "
+            f"{longest // 2 + 1} s for a remaining grace period of {longest} s"
+        )
     return FrozenMap()
 
 
@@ -158,4 +170,4 @@ def every_namespace_has_its_account(plane: ControlPlane, asleep: MissedKeys) -> 
             if is_deleting(each) or (SERVICE_ACCOUNT_CONTROLLER, name) in asleep:
                 continue
             if plane.object("ServiceAccount", f"{name}/default") is None:
-                yield f"namespace {name} has no account"
+                yield f"namespace {name} has no default ServiceAccount"

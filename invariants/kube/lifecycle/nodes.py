@@ -176,18 +176,30 @@ def _required_writes(
         name, ready = node.metadata.name, _ready_status(node)
         zones.setdefault(_zone_of(node), []).append(node)
         if name in health.silent and ready != "Unknown":
-            yield f"status of Node {name}", "it was not heard of for longer than the grace"
+            yield (
+                f"status update of Node {name}",
+                "the node sent no heartbeat within its grace period",
+            )
         keys = {taint.key for taint in node.spec.taints}
         if keys & set(CONDITION_TAINTS.values()) != (
             {CONDITION_TAINTS[ready]} if ready in CONDITION_TAINTS else set()
         ):
-            yield f"Node {name}", f"its taints are not those of a node whose Ready is {ready}"
+            yield (
+                f"taint update of Node {name}",
+                f"the node's taints do not match its condition Ready={ready}",
+            )
         for pod in view.on_node(Pod, name) if ready == "Unknown" else ():
             if is_ready(pod):
-                yield f"status of Pod {key_of(pod)}", f"it is ready, on {name}, which is not"
+                yield (
+                    f"status update of Pod {key_of(pod)}",
+                    f"the pod is marked ready, but its node {name} is unreachable",
+                )
     for key, each in health.leaving.items():
         if view.now - each.since >= each.seconds:
-            yield f"deletion of Pod {key}", f"it stands its node's taints for {each.seconds} s only"
+            yield (
+                f"deletion of Pod {key}",
+                f"the pod tolerates its node's taints for only {each.seconds} s",
+            )
     for zone, zone_nodes in zones.items():
         waiting = [
             each
@@ -201,7 +213,10 @@ def _required_writes(
             else None
         )
         if pause is not None and (last is None or view.now - last >= pause):
-            yield f"eviction from zone {zone}", "a node of it is lost, and its pods may stay"
+            yield (
+                f"NoExecute taint in zone {zone}",
+                "a node in the zone is not ready, and its pods are not being evicted",
+            )
 
 
 def _eviction_interval(view: View, nodes: list[Node], lost: set[str]) -> int | None:
@@ -224,37 +239,52 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
     if isinstance(request, Delete):
         eviction = health.leaving.get(request.key)
         if eviction is None:
-            yield f"{seen.sentence()}: it may stay on its node"
+            yield (
+                f"{seen.sentence()}, although the pod's node has no NoExecute taint that requires "
+                "its eviction"
+            )
         elif now - eviction.since < eviction.seconds:
             yield (
-                f"{seen.sentence()} after {now - eviction.since} s, it may stay for "
-                f"{eviction.seconds} s"
+                f"{seen.sentence()} only {now - eviction.since} s after its node was tainted, but "
+                f"the pod has tolerationSeconds={eviction.seconds}"
             )
         return _mark_done(health, f"deletion of Pod {request.key}")
     if isinstance(request, UpdateStatus):
         obj = request.obj
         if isinstance(obj, Node) and obj.metadata.name not in health.silent:
-            yield f"{seen.sentence()}: node {obj.metadata.name} was heard of within its grace"
-        return _mark_done(health, f"status of {obj.kind} {key_of(obj)}")
+            yield (
+                f"{seen.sentence()}, although node {obj.metadata.name} sent a heartbeat within "
+                "its grace period"
+            )
+        return _mark_done(health, f"status update of {obj.kind} {key_of(obj)}")
     if not isinstance(request, Update) or not isinstance(request.obj, Node):
         return health
     name = request.obj.metadata.name
-    health, cached = _mark_done(health, f"Node {name}"), view.get(Node, name)
+    health, cached = _mark_done(health, f"taint update of Node {name}"), view.get(Node, name)
     if cached is None or _has_eviction_taint(cached) or not _has_eviction_taint(request.obj):
         return health
     zone = _zone_of(cached)
     last = health.emptied.get(zone)
     if health.is_cut_off:
-        yield f"{seen.sentence()}: its pods have to leave, though no node at all is heard of"
+        yield (
+            f"{seen.sentence()} to add a NoExecute taint, although every node is unreachable or "
+            "not ready, so evictions must stop"
+        )
     zone_nodes = [eviction for eviction in view.list(Node) if _zone_of(eviction) == zone]
     lost = {n.metadata.name for n in zone_nodes if _ready_status(n) != "True"} | health.silent
     pause = _eviction_interval(view, zone_nodes, lost)
     if pause is None:
-        yield f"{seen.sentence()}: its pods have to leave, though most of its zone is lost at once"
+        yield (
+            f"{seen.sentence()} to add a NoExecute taint, although most nodes of this small zone "
+            "are not ready, so evictions must stop"
+        )
     elif last is not None and now - last < pause:
-        yield f"{seen.sentence()}: its pods have to leave {now - last} s after those of another"
+        yield (
+            f"{seen.sentence()} to add a NoExecute taint only {now - last} s after tainting "
+            f"another node of the zone; the eviction rate limit requires {pause} s"
+        )
     return _mark_done(
-        evolve(health, emptied=health.emptied.set(zone, now)), f"eviction from zone {zone}"
+        evolve(health, emptied=health.emptied.set(zone, now)), f"NoExecute taint in zone {zone}"
     )
 
 
@@ -294,7 +324,7 @@ def silent_nodes_are_emptied_in_time(
     if isinstance(seen, Asked):
         return books.set(name, (yield from _check_request(health, seen)))
     for what, why in health.due.items():
-        yield f"{name} is done with its look, without the {what}: {why}"
+        yield f"{name} finished its sync without the required {what}: {why}"
     return books.set(name, evolve(health, due=FrozenMap())) if health.due else books
 
 
@@ -320,7 +350,10 @@ def pods_leave_for_taints_that_are_there(
             continue
         node = before.object(Node.kind, pod.spec.node_name)
         if node is not None and not _no_execute_taints(node):
-            yield f"{seen.sentence()}, which was to leave node {node.metadata.name}, free of taints"
+            yield (
+                f"{seen.sentence()}: this is a taint eviction, but node {node.metadata.name} has "
+                "no NoExecute taint"
+            )
 
 
 @transition(
@@ -342,7 +375,10 @@ def a_silent_zone_is_left_alone(
                 n for n in after.objects(Node.kind) if n.metadata.labels.get(ZONE_LABEL) == zone
             )
             if all(node.status.ready == "Unknown" for node in nodes):
-                yield f"all of {zone} is silent, and the pods of {seen.key} have to leave"
+                yield (
+                    f"node {seen.key} got a NoExecute taint that evicts its pods, although every "
+                    f"node in zone {zone} is unreachable, as in a network partition"
+                )
 
 
 @transition("kube", source="KEP-5647, circuit breaking", sees=(ApiEvent,), anomaly="H11")
@@ -354,7 +390,10 @@ def a_node_that_renews_its_lease_stays_ready(
         if seen.kind == Node.kind and seen.obj.status.ready == "Unknown":
             lease = after.object(Lease.kind, f"{NODE_LEASES}/{seen.key}")
             if lease is not None and lease.spec.renew_time == seen.at:
-                yield f"{seen.key} is taken for lost in the second in which it has told otherwise"
+                yield (
+                    f"node {seen.key} was marked Ready=Unknown in the same second in which it "
+                    "renewed its Lease"
+                )
 
 
 @sometimes("kube", source="node lifecycle controller: taints", each=stored_keys)

@@ -14,6 +14,7 @@ from attrs import evolve, frozen
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -67,7 +68,10 @@ def only_pods_left_over_are_collected(
     if not (too_many and is_terminal(pod)) and not _is_stuck(
         pod, seen.view.get(Node, pod.spec.node_name)
     ):
-        yield f"{seen.sentence()}, which is not left over"
+        yield (
+            f"{seen.sentence()}, but the pod is not a surplus terminated pod, on a deleted node, "
+            "or stuck terminating"
+        )
     return gone
 
 
@@ -81,10 +85,16 @@ def no_pod_is_left_over(plane: ControlPlane) -> Iterator[str]:
     pods = [pod for pod in plane.objects(Pod.kind) if not pod.metadata.finalizers]
     for pod in pods:
         if pod.spec.node_name and plane.object(Node.kind, pod.spec.node_name) is None:
-            yield f"pod {key_of(pod)} is still on {pod.spec.node_name}, which is gone"
+            yield (
+                f"pod {key_of(pod)} has not been garbage collected, although its node "
+                f"{pod.spec.node_name} was deleted"
+            )
     ended = sum(map(is_terminal, pods))
     if ended > plane.config.flags.get(THRESHOLD_FLAG, ended):
-        yield f"{ended} pods that have ended are kept"
+        yield (
+            f"the cluster keeps {format_count(ended, 'terminated pod')}, exceeding "
+            f"--{THRESHOLD_FLAG}={plane.config.flags[THRESHOLD_FLAG]}"
+        )
 
 
 QUARANTINE_SECONDS = 40
@@ -130,15 +140,25 @@ def pods_are_collected_with_care(
         due = frozenset(name for name, at in missed.items() if view.now - at >= QUARANTINE_SECONDS)
         return PodGcPass(FrozenMap(missed), due)
     if isinstance(seen, ReconcileRan):
-        yield from (f"{seen.sentence()}, and has not asked for {n}" for n in sorted(sweep.due))
+        yield from (
+            f"{seen.sentence()}, but has not checked whether node {n} exists, although it has "
+            f"been missing from the cache for {QUARANTINE_SECONDS} s"
+            for n in sorted(sweep.due)
+        )
         return sweep
     match seen.request:
         case Get(key=name):
             if name not in sweep.due:
-                yield f"{seen.sentence()}: it was not missed for {QUARANTINE_SECONDS} s"
+                yield (
+                    f"{seen.sentence()}, although the node has been missing from the cache for "
+                    f"less than {QUARANTINE_SECONDS} s"
+                )
             return evolve(sweep, due=sweep.due - {name})
         case UpdateStatus(obj=pod) if not seen.response.ok:
             return evolve(sweep, untold=key_of(pod))
         case Delete(key=key) if key == sweep.untold:
-            yield f"{seen.sentence()}, and nobody was told that it has failed"
+            yield (
+                f"{seen.sentence()}, although the preceding update to mark the pod Failed did not "
+                "succeed"
+            )
     return sweep

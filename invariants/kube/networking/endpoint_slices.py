@@ -61,13 +61,13 @@ def endpoints_converge(plane: ControlPlane) -> Iterator[str]:
         actual = _count_endpoints(endpoint for each in owned for endpoint in each.endpoints)
         if actual != expected:
             yield (
-                f"Service {key_of(service)} has the endpoints {_describe_endpoints(owned)}, "
-                f"its pods are {_describe_pods(service, pods)}"
+                f"the endpoints of Service {key_of(service)} do not match its pods (endpoints: "
+                f"{_describe_endpoints(owned)}; pods: {_describe_pods(service, pods)})"
             )
         elif not owned:
-            yield f"Service {key_of(service)} has no EndpointSlice, not even an empty one"
+            yield f"Service {key_of(service)} has no EndpointSlice; expected an empty placeholder"
         elif len(owned) > 1 and not all(each.endpoints for each in owned):
-            yield f"Service {key_of(service)} keeps an empty EndpointSlice beside others"
+            yield f"Service {key_of(service)} keeps an empty EndpointSlice, although it has others"
 
 
 def _describe_endpoints(slices: Iterable[EndpointSlice]) -> str:
@@ -101,13 +101,19 @@ def an_endpoint_is_what_its_pod_is(nothing: None, seen: Asked) -> Generator[str,
         return
     most = seen.view.flags.get("max-endpoints-per-slice", 100)
     if len(each.endpoints) > most:
-        yield f"{seen.sentence()} with {len(each.endpoints)} endpoints, {most} are allowed"
+        yield (
+            f"{seen.sentence()} with {len(each.endpoints)} endpoints, exceeding "
+            f"--max-endpoints-per-slice={most}"
+        )
     service = seen.view.get(Service, str(seen.key))
     if service is None:
-        yield f"{seen.sentence()}, for a Service that it does not know"
+        yield f"{seen.sentence()}, but Service {seen.key} is not in its cache"
         return
     if not is_controlled_by(each, service):
-        yield f"{seen.sentence()}, which is of an earlier Service of that name"
+        yield (
+            f"{seen.sentence()}, but the EndpointSlice belongs to a deleted Service of the same "
+            "name"
+        )
     pods = backend_pods(service, seen.view.list(Pod, service.metadata.namespace))
     yield from (f"{seen.sentence()}: {why}" for why in _find_target_mismatches(service, each, pods))
     shown: dict[tuple[str, str], EndpointConditions] = {
@@ -115,7 +121,10 @@ def an_endpoint_is_what_its_pod_is(nothing: None, seen: Asked) -> Generator[str,
     }
     for uid, address, conditions in _count_endpoints(each.endpoints):
         if shown.get((uid, address)) != conditions:
-            yield f"{seen.sentence()} with {address}, which its cache does not show like that"
+            yield (
+                f"{seen.sentence()} with endpoint {address}, but no pod in its cache has that "
+                "address and those conditions"
+            )
 
 
 def _find_target_mismatches(
@@ -138,11 +147,11 @@ def _find_target_mismatches(
             or (to, port.protocol) in numbers
         }
         if ports != {port.name: port.port for port in each.ports}:
-            yield f"{pod.metadata.name} has other ports, {ports}"
+            yield f"the ports do not match those of pod {pod.metadata.name}; expected {ports}"
         extra, endpoint = pod.spec.rest, by_pod[pod.metadata.name]
         name = extra.get("hostname") if extra.get("subdomain") == service.metadata.name else None
         if (endpoint.node_name, endpoint.rest.get("hostname")) != (pod.spec.node_name, name):
-            yield f"{pod.metadata.name} has another node or hostname"
+            yield f"the endpoint's nodeName or hostname does not match pod {pod.metadata.name}"
 
 
 @always(
@@ -161,8 +170,8 @@ def an_endpoint_is_in_one_slice(plane: ControlPlane) -> Iterator[str]:
                 first = found.setdefault((service, address), meta.name)
                 if first != meta.name:
                     yield (
-                        f"{endpoint.pod or address} is in EndpointSlices {first} and {meta.name} "
-                        f"of Service {service}"
+                        f"endpoint {endpoint.pod or address} of Service {service} is duplicated "
+                        f"in EndpointSlices {first} and {meta.name}"
                     )
 
 
@@ -186,6 +195,6 @@ def no_request_goes_to_a_pod_that_has_stopped(plane: ControlPlane) -> Iterator[s
             uid = Uid("") if endpoint.target_ref is None else endpoint.target_ref.uid
             if endpoint.ready and uid in stopped:
                 yield (
-                    f"Service {each.metadata.name} still sends requests to {endpoint.pod}, which "
-                    f"has stopped on {stopped[uid]}"
+                    f"EndpointSlice {each.metadata.name} still lists pod {endpoint.pod} as ready, "
+                    f"although its containers have stopped on node {stopped[uid]}"
                 )

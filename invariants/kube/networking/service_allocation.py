@@ -15,6 +15,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.service import Service
 from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS, PORTS
 from wavetank.model.apiserver.requests import Get, List, Update
@@ -75,7 +76,7 @@ def each_service_has_an_address_of_its_own(
     for each in sorted(new - old):
         holder = holders.get(each, seen.key)
         if holder != seen.key:
-            yield f"{seen.sentence()} with {each}, which Service {holder} has"
+            yield f"{seen.sentence()} with {each}, which is already allocated to Service {holder}"
         holders = holders.set(each, seen.key)
     return holders
 
@@ -92,7 +93,7 @@ def a_service_keeps_its_address(
         if seen.kind == Service.kind and seen.verb == "updated":
             old, new = seen.before.spec.cluster_ip, seen.obj.spec.cluster_ip
             if old and new and old != new:
-                yield f"{seen.sentence()}: it had {old}, and has {new}"
+                yield f"{seen.sentence()}: the immutable clusterIP changed from {old} to {new}"
 
 
 REPAIR_CONTROLLER = ProcessName("address-repair")
@@ -113,7 +114,10 @@ def no_address_is_lost(plane: ControlPlane) -> Iterator[str]:
     wanted = {address for address in addresses if "." in address}
     for each in plane.objects("RangeAllocation"):
         if each.metadata.name == ADDRESSES["IPv4"] and len(each.given) != len(wanted):
-            yield f"{len(each.given)} addresses are given away, and Services have {len(wanted)}"
+            yield (
+                f"the allocator has {format_count(len(each.given), 'cluster IP')} allocated, but "
+                f"Services use {len(wanted)}"
+            )
 
 
 PASSES_BEFORE_RELEASE = 3
@@ -165,11 +169,17 @@ def what_is_missed_three_times_is_given_back(
         return RepairPass(repair.misses if seen.memory else FrozenMap(), str(seen.key))
     if isinstance(seen, ReconcileRan):
         if not repair.range and not seen.requeue_after:
-            yield f"{seen.sentence()}: it takes it for a failure that nothing was given yet"
+            yield (
+                f"{seen.sentence()}: the repair loop fails, although it is not an error that no "
+                "allocation exists yet"
+            )
         if repair.used is None or not seen.requeue_after:
             return repair
         if repair.given != repair.left:
-            yield f"{seen.sentence()}: {sorted(repair.left)} are to be left"
+            yield (
+                f"{seen.sentence()}, leaving {sorted(repair.given)} allocated; expected "
+                f"{sorted(repair.left)}"
+            )
         missed = repair.given - repair.used
         earlier = (each for each in repair.misses.get(repair.range, ()) if each in missed)
         return RepairPass(repair.misses.set(repair.range, tuple(sorted((*earlier, *missed)))))
@@ -182,5 +192,9 @@ def what_is_missed_three_times_is_given_back(
         return evolve(repair, used=frozenset(each for each in taken if mark in each))
     given = _allocated_values(seen.response.obj)
     if isinstance(seen.request, Update) and (given != repair.left or given == repair.given):
-        yield f"{seen.sentence()}: of {sorted(repair.given)} it leaves {sorted(given)}"
+        yield (
+            f"{seen.sentence()}: the allocations go from {sorted(repair.given)} to "
+            f"{sorted(given)}; expected "
+            f"{'no update' if repair.left == repair.given else sorted(repair.left)}"
+        )
     return evolve(repair, given=given)

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import eventually, history, sometimes
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Delete, List, Update
@@ -54,14 +55,17 @@ def a_database_has_its_volumes(plane: ControlPlane) -> Iterator[str]:
         size = wanted.pop((owner.uid, claim.metadata.name), None)
         requested = claim.spec.resources.requests["storage"]
         if size is None:
-            yield f"claim {key_of(claim)} is still there, and no member of {owner.name} needs it"
+            yield (
+                f"PersistentVolumeClaim {key_of(claim)} still exists, although no member of "
+                f"Database {owner.name} needs it"
+            )
         elif requested < size:
             yield (
-                f"claim {key_of(claim)} asks for {requested // GIB} GiB, {owner.name} for "
-                f"{size // GIB}"
+                f"PersistentVolumeClaim {key_of(claim)} requests {requested // GIB} GiB, but "
+                f"Database {owner.name} specifies {size // GIB} GiB"
             )
     for _, name in wanted:
-        yield f"the member {name} has no claim"
+        yield f"Database member {name} has no PersistentVolumeClaim"
 
 
 def _is_owned_by(obj: Any, database: Any) -> bool:
@@ -80,14 +84,19 @@ def a_database_has_its_pods(plane: ControlPlane) -> Iterator[str]:
             continue  # a user has hidden a pod from the operator by removing its labels
         if is_deleting(database):
             if "example.com/volumes" in database.metadata.finalizers:
-                yield f"database {key_of(database)} is not let go"
+                yield (
+                    f"Database {key_of(database)} is stuck terminating: the operator has not "
+                    "removed its finalizer"
+                )
         elif (
             len(pods) != database.spec["members"]
             or database.status.get("gigabytes") != database.spec["gigabytes"]
         ):
             yield (
-                f"database {key_of(database)} has {len(pods)} pods, and tells "
-                f"{dict(database.status)}"
+                f"Database {key_of(database)} has {format_count(len(pods), 'pod')} and status "
+                f"{dict(database.status)}; expected "
+                f"{format_count(database.spec['members'], 'pod')} and "
+                f"gigabytes={database.spec['gigabytes']}"
             )
 
 
@@ -105,24 +114,30 @@ def an_operator_asks_for_what_is_needed(nothing: None, seen: Asked) -> Iterator[
         obj: Any = request.obj
         existing = view.get(obj.kind, key_of(obj))
         if existing is not None and existing.metadata.labels == obj.metadata.labels:
-            yield f"{seen.sentence()}, which is there"
+            yield f"{seen.sentence()}, although that object already exists"
         size = database.spec["gigabytes"] * GIB
         if (
             isinstance(obj, PersistentVolumeClaim)
             and obj.spec.resources.requests["storage"] != size
         ):
-            yield f"{seen.sentence()}, of another size than {seen.key} says"
+            yield (
+                f"{seen.sentence()} with the wrong size; Database {seen.key} specifies "
+                f"{size // GIB} GiB"
+            )
     elif isinstance(request, Delete):
         name, _, nth = request.key.rpartition("-")
         obj, pod = view.get(request.kind, request.key), view.get("Pod", request.key)
         if name != seen.key or (obj is pod and is_deleting(pod)):
-            yield f"{seen.sentence()}, which is another's, or on its way out"
+            yield (
+                f"{seen.sentence()}, but that object belongs to another Database or is already "
+                "terminating"
+            )
         elif not is_deleting(database) and int(nth) < database.spec["members"]:
-            yield f"{seen.sentence()}, which a member needs"
+            yield f"{seen.sentence()}, although a member of the Database still needs it"
         elif (
             not is_deleting(database) and pod is not None and obj is not pod and pod.metadata.labels
         ):
-            yield f"{seen.sentence()}, whose pod is still there"
+            yield f"{seen.sentence()}, although the pod that uses it still exists"
 
 
 @history(
@@ -148,7 +163,8 @@ def an_operator_deletes_for_the_owner_it_knows(
     owner = controller_of(seen.before)
     if owner is not None and owner.uid != acts_for and not is_deleting(seen.before):
         yield (
-            f"{seen.sentence()} for {owner.kind} {owner.name} ({acts_for}), and it was that of "
+            f"{seen.sentence()}: the operator was reconciling {owner.kind} {owner.name} with UID "
+            f"{acts_for}, but the object belongs to another {owner.kind} of that name, with UID "
             f"{owner.uid}"
         )
     return acts_for
@@ -164,7 +180,10 @@ def an_operator_holds_its_resource_first(nothing: None, seen: Asked) -> Iterator
     """The operator adds its finalizer to a Database before it creates anything for it."""
     database = seen.view.get(DATABASE_KIND, str(seen.key))
     if isinstance(seen.request, Create) and not database.metadata.finalizers:
-        yield f"{seen.sentence()}: if {seen.key} is deleted now, nobody clears that away"
+        yield (
+            f"{seen.sentence()} before adding its finalizer to Database {seen.key}; if the "
+            "Database is deleted now, the object leaks"
+        )
 
 
 @history(
@@ -186,7 +205,10 @@ def an_operator_lets_its_resource_go_last(
     if seen.process != DATABASE_OPERATOR:
         return owners
     if isinstance(request, Update) and request.obj.metadata.uid in owners:
-        yield f"{seen.sentence()}, and it was just told that something of it is left"
+        yield (
+            f"{seen.sentence()} to remove its finalizer, although its last LIST still returned a "
+            "dependent of the Database"
+        )
     listed = seen.response.obj if isinstance(request, List) and seen.response.ok else ()
     return owners.union(each.uid for kv in listed for each in kv.value.metadata.owner_references)
 

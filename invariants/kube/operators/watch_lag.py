@@ -75,7 +75,10 @@ def an_operator_deletes_nothing_long_wanted(
             members, since = wanted[owner.uid]
             age = after.clock - since
             if int(request.key.rpartition("-")[2]) < members and age >= LONG_LAG:
-                yield f"{seen.sentence()}; that it is wanted has waited in its queue for {age} s"
+                yield (
+                    f"{seen.sentence()}, although the Database requires that member; the event "
+                    f"that says so has waited in the operator's queue for {age} s"
+                )
 
 
 @sometimes("kube", source=WATCH_LAG_ISSUE, needs=has_operator)

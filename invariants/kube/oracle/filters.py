@@ -199,15 +199,15 @@ def _violates_topology_spread(
     return False
 
 
-INSUFFICIENT_RESOURCES = "it has no room left"
-MAX_SKEW_EXCEEDED = "there are too many of its like already"
-ANTI_AFFINITY_CONFLICT = "a pod there and this one must not be together"
+INSUFFICIENT_RESOURCES = "node(s) had insufficient resources"
+MAX_SKEW_EXCEEDED = "node(s) didn't match pod topology spread constraints"
+ANTI_AFFINITY_CONFLICT = "node(s) didn't match pod anti-affinity rules"
 _FILTERS: tuple[tuple[str, Callable[[Pod, Node, Mapping[str, Node], PlacedPods], bool]], ...] = (
-    ("it does not tolerate its taints", _has_untolerated_taint),
-    ("its labels are not those that it asks for", _violates_node_affinity),
+    ("node(s) had untolerated taint(s)", _has_untolerated_taint),
+    ("node(s) didn't match Pod's node affinity/selector", _violates_node_affinity),
     (INSUFFICIENT_RESOURCES, _lacks_resources),
-    ("a port of the node that it wants is taken", _has_host_port_conflict),
+    ("node(s) didn't have free ports for the requested pod ports", _has_host_port_conflict),
     (MAX_SKEW_EXCEEDED, _violates_topology_spread),
     (ANTI_AFFINITY_CONFLICT, _violates_anti_affinity),
-    ("a pod that it must be near to is not there", _violates_pod_affinity),
+    ("node(s) didn't match pod affinity rules", _violates_pod_affinity),
 )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 
@@ -29,4 +30,8 @@ def find_status_mismatches(
     """Yield evidence for each status field that differs from its value in ``counted``."""
     for field, count in counted.items():
         if getattr(status, field) != count:
-            yield f"{seen.sentence()}: {field} is {getattr(status, field)}, it sees {count}"
+            yield (
+                f"{seen.sentence()} with "
+                f"status.{json_field_name(field)}={getattr(status, field)}; expected {count} "
+                "according to its cache"
+            )

@@ -20,6 +20,7 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
 )
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import stored_keys
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -46,13 +47,16 @@ def _find_status_error(
     status = budget.status
     count = count_healthy(pods, evicted, now)
     if status.current_healthy != count:
-        return f"it tells {status.current_healthy} healthy pods, there are {count}"
+        return (
+            f"currentHealthy={status.current_healthy}, but it covers "
+            f"{format_count(count, 'healthy pod')}"
+        )
     least = desired_healthy(budget, status.expected_pods)
     if status.desired_healthy != least:
-        return f"it wants {status.desired_healthy} healthy pods, its spec says {least}"
+        return f"desiredHealthy={status.desired_healthy}, but its spec requires {least}"
     spare = max(0, count - least) if status.expected_pods else 0
     if status.disruptions_allowed != spare:
-        return f"it lets {status.disruptions_allowed} pods go, {spare} can be spared"
+        return f"disruptionsAllowed={status.disruptions_allowed}; expected {spare}"
     return ""
 
 
@@ -75,11 +79,17 @@ def a_budget_tells_what_can_be_spared(nothing: None, seen: Asked) -> Generator[s
     if not isinstance(budget, PodDisruptionBudget):
         return
     if request.resource_version is None:
-        yield f"{seen.sentence()}, whatever it is by now"
+        yield (
+            f"{seen.sentence()} without a resourceVersion, so it may overwrite a concurrent "
+            "eviction"
+        )
         return
     cached = view.get(PodDisruptionBudget, key_of(budget))
     if cached is not None and request.resource_version != view.resource_version(budget):
-        yield f"{seen.sentence()} as it is since, by what was counted before"
+        yield (
+            f"{seen.sentence()}: it combines a newer resourceVersion with counts computed from "
+            "the older cached version"
+        )
         return
     if cached is None or not budget.status.observed_generation:
         return
@@ -89,7 +99,10 @@ def a_budget_tells_what_can_be_spared(nothing: None, seen: Asked) -> Generator[s
         at = cached.status.disrupted_pods.get(name)
         is_awaited = at is not None and view.now - at < DELETION_TIMEOUT and not is_deleting(pod)
         if is_awaited and name not in budget.status.disrupted_pods:
-            yield f"{seen.sentence()}, and forgets {name}, which is still to go"
+            yield (
+                f"{seen.sentence()} and drops pod {name} from disruptedPods, although its "
+                "eviction is still pending"
+            )
     if budget.status == evolve(cached.status, disruptions_allowed=0):
         return  # fail-safe: if the expected number of pods is unknown, no disruption is allowed
     wrong = _find_status_error(budget, pods, view.now, cached.status.disrupted_pods)
@@ -152,12 +165,18 @@ def a_budget_expects_what_workloads_ask_for(
     wanted, status = sum(size or 0 for size in sizes.values()), budget.status
     if None in sizes.values():
         if status.disruptions_allowed:
-            yield f"{seen.sentence()}: it lets pods go, and cannot know how many there should be"
+            yield (
+                f"{seen.sentence()} with disruptionsAllowed={status.disruptions_allowed}; "
+                "expected 0, because the replica count of a workload is unknown"
+            )
     elif status.expected_pods != wanted and (
         budget.spec.min_available,
         budget.spec.max_unavailable,
     ) != (None, None):
-        yield f"{seen.sentence()}: it expects {status.expected_pods} pods, {wanted} are wanted"
+        yield (
+            f"{seen.sentence()} with expectedPods={status.expected_pods}, but its workloads "
+            f"specify {format_count(wanted, 'replica')}"
+        )
     return read
 
 
@@ -178,9 +197,12 @@ def budgets_are_counted(plane: ControlPlane) -> Iterator[str]:
         pods = pods_covered_by(budget, plane.objects(Pod.kind))
         if not isinstance(budget.spec.min_available, int) and not _have_replica_sets(plane, pods):
             continue  # the expected number of pods is unknown
-        name, status = f"the budget {key_of(budget)}", budget.status
+        name, status = f"PodDisruptionBudget {key_of(budget)}", budget.status
         if status.observed_generation != budget.metadata.generation:
-            yield f"{name} was not counted since its spec has changed"
+            yield (
+                f"{name} has a stale status: observedGeneration={status.observed_generation}, but "
+                f"generation={budget.metadata.generation}"
+            )
             continue
         wrong = _find_status_error(budget, pods, plane.clock, status.disrupted_pods)
         if wrong:
@@ -231,8 +253,8 @@ def an_eviction_is_paid_for(
             )
             if allowed_before < 1 or allowed_now != allowed_before - 1:
                 yield (
-                    f"{seen.sentence()}: it let {allowed_before} pods go before, and lets "
-                    f"{allowed_now} go now"
+                    f"{seen.sentence()}: an eviction changed disruptionsAllowed from "
+                    f"{allowed_before} to {allowed_now}; it must be positive and drop by exactly 1"
                 )
             continue
         pod = before.object(Pod.kind, seen.request.key)
@@ -249,9 +271,15 @@ def an_eviction_is_paid_for(
         is_free = not is_ready(pod) and (always_allows or has_enough)
         if isinstance(seen, Answered):
             if is_free and seen.response.code == 429:
-                yield f"{seen.sentence()}, though it is not ready, and enough others are"
+                yield (
+                    f"{seen.sentence()}, but the eviction should be allowed: the pod is not "
+                    "ready, and unhealthyPodEvictionPolicy permits evicting it"
+                )
         elif not is_free and seen.request.key not in paid and seen.verb == "updated":
-            yield f"{seen.sentence()}, and {key_of(covering[0])} was not charged for it"
+            yield (
+                f"{seen.sentence()}: the pod was evicted without decrementing disruptionsAllowed "
+                f"of PodDisruptionBudget {key_of(covering[0])}"
+            )
 
 
 @transition(
@@ -280,7 +308,10 @@ def evictions_are_not_forgotten(
                 continue
             is_selected = selector_matches(seen.obj.spec.selector, pod.metadata.labels)
             if is_selected and key_of(pod) in paid and pod.metadata.creation_timestamp <= at:
-                yield f"{seen.sentence()}, and forgets that {name} was evicted {now - at} s ago"
+                yield (
+                    f"{seen.sentence()}: pod {name} was dropped from disruptedPods only "
+                    f"{now - at} s after its eviction, although it is not terminating yet"
+                )
 
 
 @history(
@@ -314,7 +345,10 @@ def an_eviction_is_not_awaited_for_ever(
         if seen.response.ok:
             return due
     elif name in due and (seen.requeue_after is None or seen.requeue_after > due[name]):
-        yield f"{seen.sentence()}, and sleeps when an eviction is overdue in {due[name]} s"
+        yield (
+            f"{seen.sentence()}, but does not requeue the PodDisruptionBudget for when a "
+            f"disruptedPods entry expires in {due[name]} s"
+        )
     return due.discard(name) if name in due else due
 
 
@@ -330,7 +364,10 @@ def drains_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
         left = sum(
             not is_terminal(pod) for pod in plane.objects(Pod.kind) if _is_on_node(pod, node)
         )
-        yield f"the drain of node {node} goes on: {left} of its pods are left"
+        yield (
+            f"the drain of node {node} has not finished: the node still has "
+            f"{format_count(left, 'pod')}"
+        )
 
 
 def _is_on_node(pod: Pod, node: str) -> bool:
@@ -357,7 +394,11 @@ def an_eviction_is_counted_until_it_lands(
         for budget in _budgets_of_evicted_pod(after, seen):
             status = budget.status
             if status.disruptions_allowed and seen.obj.metadata.name not in status.disrupted_pods:
-                yield f"{seen.key} is evicted; {key_of(budget)} has forgotten, and lets another go"
+                yield (
+                    f"pod {seen.key} was evicted, but PodDisruptionBudget {key_of(budget)} no "
+                    "longer counts that eviction and allows another "
+                    f"(disruptionsAllowed={status.disruptions_allowed})"
+                )
 
 
 @transition("kube", source="kubernetes/kubernetes issue 105326", sees=(ApiEvent,), anomaly="F4")
@@ -370,7 +411,10 @@ def an_eviction_leaves_enough_pods_ready(
             left = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, seen.at)
             least = desired_healthy(budget, budget.status.expected_pods)
             if left < least:
-                yield f"{seen.key} is evicted: {left} pods are ready, its budget wants {least}"
+                yield (
+                    f"the eviction of pod {seen.key} leaves {format_count(left, 'ready pod')}, "
+                    f"but PodDisruptionBudget {key_of(budget)} requires {least}"
+                )
 
 
 def _has_budgets(plane: ControlPlane) -> bool:

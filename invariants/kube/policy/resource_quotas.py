@@ -41,7 +41,10 @@ def no_quota_is_overdrawn(
                 for each, part in ((seen.before, "used"), (seen.obj, "used"), (seen.obj, "hard"))
             )
             if (old + new + hard).isdecimal() and not int(old) + 1 == int(new) <= int(hard):
-                yield f"{seen.sentence()}: it counted {old} pods of {hard}, and now {new}"
+                yield (
+                    f"{seen.sentence()}: admitting one pod changed used.pods from {old} to {new}; "
+                    f"it must rise by exactly 1 and stay within hard.pods={hard}"
+                )
 
 
 @transition(
@@ -66,7 +69,10 @@ def no_quota_is_charged_beyond_its_limit(
         used_before = seen.before.status.rest.get("used") or {}
         for name in (each for each in used if each in hard and used[each] != used_before.get(each)):
             if parse_quantity(str(used[name]), 1000) > parse_quantity(str(hard[name]), 1000):
-                yield f"{seen.sentence()}: {used[name]} of {name} are used, {hard[name]} allowed"
+                yield (
+                    f"{seen.sentence()}: usage of {name} is now {used[name]}, above the hard "
+                    f"limit of {hard[name]}"
+                )
 
 
 QUOTA_CONTROLLER = ProcessName("resourcequota-controller")
@@ -108,8 +114,11 @@ def a_quota_tells_what_is_used(plane: ControlPlane) -> Iterator[str]:
             actual = {}
         hard, used = (quota.status.rest.get(name) or {} for name in ("hard", "used"))
         if hard != (quota.spec.rest.get("hard") or {}):
-            yield f"ResourceQuota {key_of(quota)} tells of other limits than it has"
+            yield f"status.hard of ResourceQuota {key_of(quota)} does not match its spec.hard"
         for name in hard:
             if name in actual and (name not in used or _parse_milli(used[name]) != actual[name]):
                 expected = actual[name] / 1000
-                yield f"ResourceQuota {key_of(quota)}: {name} {used.get(name)}, not {expected:g}"
+                yield (
+                    f"ResourceQuota {key_of(quota)} reports {name}={used.get(name)} as used, but "
+                    f"the actual usage is {expected:g}"
+                )

@@ -38,12 +38,15 @@ def one_binding_a_pod_is_under_way(name: str, process: Process) -> Iterator[str]
     pods = [(each.key, each.uid) for each in binds]
     for place, each in enumerate(binds):
         if pods[place] in pods[:place]:
-            yield f"{name} binds {each.key} to {each.node_name} while it is already binding it"
+            yield (
+                f"{name} binds pod {each.key} to node {each.node_name} while an earlier binding "
+                "of that pod is still in flight"
+            )
 
 
 @transition(
     "kube",
-    source="kubernetes/kubernetes pull request 133565: one name, two uids",
+    source="kubernetes/kubernetes pull request 133565: an object is recreated with a new UID",
     sees=(ReconcileRan,),
 )
 def a_new_pod_is_not_taken_for_an_old_one(
@@ -57,8 +60,9 @@ def a_new_pod_is_not_taken_for_an_old_one(
         cached = after.informers[Pod.kind][SCHEDULER_PROCESS].objects.get(str(ran.key))
         if assumed is not None and cached is not None and assumed.uid != cached.obj.metadata.uid:
             yield (
-                f"scheduler is done with {ran.key} ({cached.obj.metadata.uid}), and still goes by "
-                f"what it knows of {assumed.uid}: {ran.note}"
+                f"scheduler finished the scheduling cycle of pod {ran.key} (UID "
+                f"{cached.obj.metadata.uid}), but still assumes the deleted pod of that name (UID "
+                f"{assumed.uid}): {ran.note}"
             )
 
 
@@ -70,7 +74,10 @@ def no_room_is_held_for_nothing(plane: ControlPlane) -> Iterator[str]:
             pod = plane.object(Pod.kind, key)
             is_same = pod is not None and pod.metadata.uid == assumed.uid
             if is_same and not pod.spec.node_name and not assumed.waits_for:
-                yield f"{name} holds room for {key} on {assumed.node_name}, and does not bind it"
+                yield (
+                    f"{name} has assumed pod {key} on node {assumed.node_name} and reserves "
+                    "resources for it, but never binds or forgets it"
+                )
 
 
 @sometimes("kube", source="Kubernetes scheduler: assume, then bind", each=stored_keys)

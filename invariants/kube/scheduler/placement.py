@@ -40,10 +40,12 @@ from wavetank.invariants.kube.oracle.volumes import (
     find_driver_over_limit,
     violates_volume_affinity,
 )
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node, NodeSpec
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.quantity import format_amount
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Answered, Asked, Reserves
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
@@ -72,14 +74,20 @@ def the_scheduler_binds_where_the_pod_fits(
     view, (key, name) = seen.view, choice
     node, pod = view.get(Node, name), view.get(Pod, key)
     if node is None or pod is None:
-        yield f"{seen.sentence()}: it knows no {'node' if node is None else 'pod'} like that"
+        yield (
+            f"{seen.sentence()}, but that {'node' if node is None else 'pod'} is not in the "
+            "scheduler's cache"
+        )
         return
     nodes = {each.metadata.name: each for each in view.list(Node)}
     why = find_unfit_reason(
         pod, node, nodes, tuple(placed_in_snapshot(view, seen.memory.assumed, key))
     )
     if why is not None:
-        yield f"{seen.sentence()}, but {why}, in its own snapshot"
+        yield (
+            f"{seen.sentence()}, although the node fails a filter in the scheduler's own "
+            f"snapshot: {why}"
+        )
 
 
 @history(
@@ -99,11 +107,17 @@ def pods_go_where_their_volumes_are(nothing: None, seen: Asked) -> Generator[str
         name = "" if claim is None else claim.spec.rest.get("volumeName", "")
         volume = view.get(VOLUME, name)
         if node is not None and volume is not None and violates_volume_affinity(volume, node):
-            yield f"{seen.sentence()}, which cannot have its volume {name}"
+            yield (
+                f"{seen.sentence()}, but the node does not match the node affinity of "
+                f"PersistentVolume {name}"
+            )
     if pod is not None and node is not None and "CSINode" in view.kinds:
         driver = find_driver_over_limit(view.get, pod, node, view.on_node(Pod, request.node_name))
         if driver:
-            yield f"{seen.sentence()}, which can attach no more volumes of {driver}"
+            yield (
+                f"{seen.sentence()}, but the node has reached its max volume count for CSI driver "
+                f"{driver}"
+            )
 
 
 @eventually(
@@ -116,7 +130,10 @@ def pods_are_bound_where_they_fit(plane: ControlPlane) -> Iterator[str]:
             continue
         fitting = feasible_nodes(plane, pod)
         if fitting:
-            yield f"pod {key_of(pod)} is pending, though {', '.join(fitting)} could take it"
+            yield (
+                f"pod {key_of(pod)} is still Pending, although it fits on these nodes: "
+                f"{', '.join(fitting)}"
+            )
 
 
 def _initially_prebound(plane: ControlPlane) -> frozenset[str]:
@@ -229,7 +246,11 @@ def node_is_not_overcommitted(
         for resource, amount in sorted(total.items()):
             allocatable = node.status.allocatable.get(resource, 0)
             if amount > allocatable:
-                yield f"the pods bound to {name} request {resource} {amount}, it has {allocatable}"
+                yield (
+                    f"node {name} is overcommitted: its bound pods request "
+                    f"{resource}={format_amount(resource, amount)}, but allocatable is "
+                    f"{format_amount(resource, allocatable)}"
+                )
 
 
 def find_conflict(plane: ControlPlane, pod: Pod, name: str) -> str | None:
@@ -251,7 +272,7 @@ def _check_bindings(plane: ControlPlane, observed: tuple[Bound, ...], reason: st
         if pod is None or (reason == ANTI_AFFINITY_CONFLICT and pod.spec.affinity is None):
             continue
         if find_conflict(plane, pod, seen.node) == reason:
-            yield f"{seen.sentence()}, though {reason}"
+            yield f"{seen.sentence()}, although the node should have been filtered out: {reason}"
 
 
 @transition(
@@ -296,7 +317,10 @@ def whoever_leads_keeps_pods_apart(
         late = tuple(each for each in observed if each.by == old.name)
         for wrong in _check_bindings(after, late, ANTI_AFFINITY_CONFLICT):
             yield wrong
-            yield f"{old.name} and {new.name} both lead; the lease is that of {new.name}"
+            yield (
+                f"{old.name} and {new.name} are both acting as leader, but {new.name} holds the "
+                "Lease"
+            )
 
 
 @transition("kube", source="kubernetes/kubernetes issue 60469", sees=(Bound,), anomaly="G9")
@@ -327,7 +351,7 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
         answer = first_fit(problem)
         if answer is not None:
             (_, node), *_ = answer.assignment
-            yield f"pod {key_of(pod)} is pending, though it fits on {node}"
+            yield f"pod {key_of(pod)} is still Pending, although it fits on node {node}"
 
 
 @eventually(
@@ -374,7 +398,10 @@ def what_is_bound_is_a_placement(
     answer = decide_feasibility(build_problem(open_nodes, bound))
     if not isinstance(answer, Feasible):
         reasons = getattr(answer, "reasons", (getattr(answer, "why", ""),))
-        yield f"the {len(bound)} pods that are bound cannot be placed: {'; '.join(reasons)}"
+        yield (
+            f"no valid placement exists for the {format_count(len(bound), 'bound pod')}: "
+            f"{'; '.join(reasons)}"
+        )
 
 
 def _has_indirect_terms(plane: ControlPlane) -> bool:

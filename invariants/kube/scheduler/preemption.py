@@ -81,7 +81,10 @@ def only_less_important_pods_make_room(
     for key in seen.victims:
         victim = seen.view.get(Pod, key)
         if pod is None or victim is None or victim.spec.priority >= pod.spec.priority:
-            yield f"{seen.sentence()}, though {key} is no less important"
+            yield (
+                f"{seen.sentence()}, although victim {key} does not have a lower priority than "
+                "the preemptor"
+            )
 
 
 @history(
@@ -99,14 +102,17 @@ def victims_are_what_it_takes(nothing: None, seen: MakesRoom) -> Generator[str, 
     left = [(each, name) for each, name in placed if key_of(each) not in seen.victims]
     why = find_unfit_reason(pod, node, nodes, left)
     if why is not None:
-        yield f"{seen.sentence()}, and then it does not fit: {why}"
+        yield f"{seen.sentence()}, but the preemptor still does not fit without the victims: {why}"
     for victim in (each for each in placed if key_of(each[0]) in seen.victims):
         if (
             _has_monotonic_fit(pod)
             and not seen.memory.plugins
             and find_unfit_reason(pod, node, nodes, [*left, victim]) is None
         ):
-            yield f"{seen.sentence()}, though it fits beside {key_of(victim[0])}"
+            yield (
+                f"{seen.sentence()}, although the preemptor would fit without evicting pod "
+                f"{key_of(victim[0])}"
+            )
 
 
 def _has_monotonic_fit(pod: Pod) -> bool:
@@ -150,7 +156,11 @@ def room_is_made_where_it_costs_least(nothing: None, seen: MakesRoom) -> Generat
     chosen_cost = costs[seen.node]
     for name, other in costs.items():
         if other is not None and (chosen_cost is None or other < chosen_cost):
-            yield f"{seen.sentence()}; on {name} it would cost less: {other} against {chosen_cost}"
+            yield (
+                f"{seen.sentence()}, although preempting on node {name} is cheaper: {other} "
+                f"versus {chosen_cost} (compared in order: PodDisruptionBudget violations, "
+                "highest victim priority, sum of priorities, number of victims, start time)"
+            )
 
 
 def preemption_cost(
@@ -220,7 +230,8 @@ class Nomination:
 
 @history(
     "kube",
-    source="kubernetes/kubernetes issue 72124: the room that a preemptor has made",
+    source="kubernetes/kubernetes issue 72124: capacity freed by preemption is reserved for the "
+    "preemptor",
     start=FrozenMap(),
     sees=(MakesRoom, ReconcileBegan, Notified, Asked, Reserves),
     by=(SCHEDULER_PROCESS,),
@@ -275,7 +286,10 @@ def room_that_is_made_is_kept(
     why = find_unfit_reason(bound, node, nodes, [*placed, *expected])
     if why is not None and find_unfit_reason(bound, node, nodes, placed) is None:
         preemptors = ", ".join(key_of(each) for each, name in expected if name == request.node_name)
-        yield f"{seen.sentence()}, where room was made for {preemptors}: {why}"
+        yield (
+            f"{seen.sentence()}, which takes capacity that preemption freed for the nominated pod "
+            f"{preemptors}: {why}"
+        )
     return rooms
 
 
@@ -323,7 +337,10 @@ def a_cascade_goes_down(so_far: Cascade, seen: MakesRoom) -> Generator[str, None
     """
     so_far, depth = _record_preemption(so_far, seen)
     if depth > len(so_far.priorities):
-        yield f"{seen.sentence()}: the preemption number {depth} that follows from another"
+        yield (
+            f"{seen.sentence()}: this is preemption {depth} in a chain, but the number of "
+            f"distinct preemptor priorities is only {len(so_far.priorities)}"
+        )
     return so_far
 
 
@@ -338,7 +355,10 @@ def one_arrival_drives_out_once(so_far: Cascade, seen: MakesRoom) -> Generator[s
     """The replacement of a preemption victim does not preempt other pods."""
     so_far, depth = _record_preemption(so_far, seen)
     if depth > 1:
-        yield f"{seen.sentence()}, which stands in for a pod that had to go itself"
+        yield (
+            f"{seen.sentence()}: the preemption cascades, because pod {seen.pod} is itself the "
+            "replacement of a preempted pod"
+        )
     return so_far
 
 
@@ -359,7 +379,10 @@ def preemption_keeps_within_budgets(nothing: None, seen: MakesRoom) -> Generator
         ]
         spare = budget.status.disruptions_allowed
         if len(pods_covered_by(budget, selected)) > spare:
-            yield f"{seen.sentence()}, though budget {key_of(budget)} can spare {spare}"
+            yield (
+                f"{seen.sentence()}, violating PodDisruptionBudget {key_of(budget)} "
+                f"(disruptionsAllowed={spare})"
+            )
 
 
 @history(
@@ -375,7 +398,10 @@ def preempting_comes_to_an_end(
     """The scheduler does not keep preempting new victims for the same pod."""
     so_far = victims.get(seen.pod, frozenset()) | set(seen.victims[:1])
     if len(so_far) >= LOOP_THRESHOLD:
-        yield f"{seen.sentence()}; for it have gone by now {', '.join(sorted(so_far))}"
+        yield (
+            f"{seen.sentence()}: preemption loop for pod {seen.pod} (victims so far: "
+            f"{', '.join(sorted(so_far))})"
+        )
     return victims.set(seen.pod, so_far)
 
 

@@ -72,7 +72,10 @@ def the_most_important_pod_is_next(
             if other is None or (failed is not None and failed.until > seen.view.now):
                 continue
             if other.spec.priority > pod.spec.priority and _schedulable_pod(seen, key):
-                yield f"{seen.sentence()}, while {key} is active and more important"
+                yield (
+                    f"{seen.sentence()}, although pod {key} has a higher priority and is in the "
+                    "active queue"
+                )
 
 
 @transition(
@@ -94,7 +97,10 @@ def a_pod_gets_a_node_or_rightly_waits(
         if key in memory.assumed or process.works_on(key):
             continue
         if key not in process.queue and all(key != each for _, each in process.later):
-            yield f"{seen.process} is done with {key}, which has no node and is in no queue"
+            yield (
+                f"{seen.process} lost track of pod {key}: after its scheduling cycle it has no "
+                "node and is in no queue"
+            )
         failed = memory.failed.get(key)
         if (
             failed is seen.memory.failed.get(key)
@@ -106,7 +112,9 @@ def a_pod_gets_a_node_or_rightly_waits(
         placed = tuple(placed_in_snapshot(seen.view, memory.assumed, key))
         for name, node in nodes.items():
             if find_unfit_reason(pod, node, nodes, placed) is None:
-                yield f"{seen.process} finds no node for {key}, though it fits on {name}"
+                yield (
+                    f"{seen.process} marks pod {key} unschedulable, although it fits on node {name}"
+                )
 
 
 def _has_extra_constraints(seen: ReconcileBegan, pod: Pod) -> bool:
@@ -134,7 +142,10 @@ def an_assumed_pod_has_no_further_cycle(
             before.processes[seen.process].running
         )
         if sent_request or now.failed.get(key) != was.failed.get(key):
-            yield f"{seen.process} schedules {key} again, assumed on {assumed.node_name}"
+            yield (
+                f"{seen.process} schedules pod {key} again, although it is already assumed on "
+                f"node {assumed.node_name}"
+            )
 
 
 @transition(
@@ -159,17 +170,25 @@ def a_cycle_tells_what_it_has_decided(
             scheduling_decision(each) for each in observed if isinstance(each, Asked | Reserves)
         )
         if key in now.assumed and key not in was.assumed and not any(choices):
-            yield f"{seen.process} assumes {key}, and neither binds it nor says so"
+            yield f"{seen.process} assumes pod {key} without binding it or reporting a reservation"
         if key in now.nominated and now.nominated[key] != was.nominated.get(key):
             requests = (each.request for each in observed if isinstance(each, Asked))
             is_in_status = now.nominated[key].node_name == pod.status.nominated_node_name
             if not any(isinstance(each, MakesRoom) for each in observed):
-                yield f"{seen.process} keeps room for {key}, and does not say at whose cost"
+                yield (
+                    f"{seen.process} nominates a node for pod {key} without reporting a preemption"
+                )
             elif not is_in_status and Get(Pod.kind, str(key)) not in requests:
-                yield f"{seen.process} keeps room for {key}, and does not tell the pod"
+                yield (
+                    f"{seen.process} nominates a node for pod {key}, but does not set the pod's "
+                    "status.nominatedNodeName"
+                )
         for other in now.assumed:
             if (shown := seen.view.get(Pod, other)) is None or shown.spec.node_name:
-                yield f"{seen.process} still assumes {other}, which it sees bound or gone"
+                yield (
+                    f"{seen.process} still assumes pod {other}, although its cache shows the pod "
+                    "as bound or deleted"
+                )
 
 
 @transition(
@@ -194,7 +213,10 @@ def only_pods_that_wait_are_queued(
             if failed and (
                 event.type == "DELETED" or pod.spec.node_name or failed.uid != pod.metadata.uid
             ):
-                yield f"{seen.sentence()}, and goes on holding a failure against {key}"
+                yield (
+                    f"{seen.sentence()}, but keeps the scheduling failure of pod {key}, which is "
+                    "now bound, deleted or recreated"
+                )
         for key in map(str, now.queue[len(was.queue) :]):
             waits = key in was.memory.assumed and was.memory.assumed[key].waits_for
             if not (
@@ -202,7 +224,10 @@ def only_pods_that_wait_are_queued(
                 or key in was.memory.failed
                 or (key in pods and not pods[key].obj.spec.node_name)
             ):
-                yield f"{seen.sentence()}, and queues {key}, which waits for no node"
+                yield (
+                    f"{seen.sentence()}, and enqueues pod {key}, which is not waiting to be "
+                    "scheduled"
+                )
 
 
 @ghost("kube", start=lambda plane: False, sees=(Asked,))
@@ -255,4 +280,7 @@ def no_pod_has_to_wait_for_the_flush(
         if is_checked and unlabelled:
             is_checked = not (pod.spec.topology_spread_constraints or pod.spec.affinity)
         if is_checked and (fitting := feasible_nodes(before, pod)):
-            yield f"pod {key} fits on {fitting[0]}, and nothing has woken it"
+            yield (
+                f"unschedulable pod {key} now fits on node {fitting[0]}, but no event has "
+                "requeued it"
+            )

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.scheduling import needs_scheduling
 from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.kube.scheduler.placement import find_conflict
 from wavetank.invariants.kube.scheduler.preemption import LOOP_THRESHOLD
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -53,8 +54,12 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
         per_domain = Counter(domain.get(pod.spec.node_name) for pod in matching)
         layout = {each: per_domain[each] for each in domain.values() if each is not None}
         if layout and max(layout.values()) - min(layout.values()) > spread.max_skew:
-            description = ", ".join(f"{number} in {name}" for name, number in layout.items())
-            yield f"maxSkew is {spread.max_skew}, and the pods stay {description}"
+            description = ", ".join(
+                f"{format_count(number, 'pod')} in {name}" for name, number in layout.items()
+            )
+            yield (
+                f"the pods remain spread with a skew above maxSkew={spread.max_skew}: {description}"
+            )
 
 
 @always(
@@ -90,7 +95,10 @@ def spreading_leaves_a_node(plane: ControlPlane) -> Iterator[str]:
     names = [node.metadata.name for node in plane.objects(Node.kind)]
     for pod in filter(needs_scheduling, plane.objects(Pod.kind)):
         if {find_conflict(plane, pod, name) for name in names} == {MAX_SKEW_EXCEEDED}:
-            yield f"pod {key_of(pod)} is pending: each node breaks one of its spread constraints"
+            yield (
+                f"pod {key_of(pod)} is still Pending: every node violates one of its topology "
+                "spread constraints"
+            )
 
 
 def _overfull_domains(view: View) -> Iterator[list[Pod]]:
@@ -136,7 +144,7 @@ def the_descheduler_evicts_from_the_fullest_domain(
         return is_due
     if isinstance(seen, ReconcileRan):
         if is_due:
-            yield f"{seen.sentence()}, and leaves pods as they are that are badly spread"
+            yield f"{seen.sentence()}, but evicts no pod, although maxSkew is exceeded"
         return False
     managed = [
         [key_of(pod) for pod in each if controller_of(pod)] for each in _overfull_domains(seen.view)
@@ -144,7 +152,10 @@ def the_descheduler_evicts_from_the_fullest_domain(
     if isinstance(seen, ReconcileBegan):
         return bool(managed) and all(managed)
     if isinstance(seen.request, Evict) and not any(seen.request.key in each for each in managed):
-        yield f"{seen.sentence()}, which is not one too many, or has no controller"
+        yield (
+            f"{seen.sentence()}, but that pod has no controller or is not in the fullest domain "
+            "of a violated spread constraint"
+        )
     return False
 
 
@@ -168,5 +179,8 @@ def descheduling_comes_to_an_end(
     node = pod.spec.node_name
     so_far = evicted.get(node, frozenset()) | {key_of(pod)}
     if len(so_far) >= LOOP_THRESHOLD:
-        yield f"{seen.sentence()}; off {node} it has taken by now {', '.join(sorted(so_far))}"
+        yield (
+            f"{seen.sentence()}: eviction loop on node {node} (pods evicted so far: "
+            f"{', '.join(sorted(so_far))})"
+        )
     return evicted.set(node, so_far)

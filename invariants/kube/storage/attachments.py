@@ -67,17 +67,20 @@ def a_volume_is_where_its_pods_are(nothing: None, seen: Asked) -> Generator[str,
         volume = view.get(PersistentVolume, name)
         modes = () if volume is None else volume.spec.rest.get("accessModes") or ()
         if name not in wanted:
-            yield f"{prefix}: no pod there wants {name}"
+            yield f"{prefix}: it attaches volume {name}, which no pod on that node needs"
         for other in view.list(Node) if not any(mode in MULTI_NODE_MODES for mode in modes) else ():
             if other.metadata.name != node.metadata.name and name in _attached_volumes(other):
-                yield f"{prefix}: {name} is on {other.metadata.name} still"
+                yield (
+                    f"{prefix}: it attaches single-node volume {name}, which is still attached to "
+                    f"node {other.metadata.name}"
+                )
     for name in sorted(_attached_volumes(cached) - _attached_volumes(node)):
         if name in wanted:
-            yield f"{prefix}: {name} is taken away, and a pod there wants it"
+            yield f"{prefix}: it detaches volume {name}, which a pod on that node still needs"
         elif (
             name in (cached.status.rest.get("volumesInUse") or ()) and cached.status.ready == "True"
         ):
-            yield f"{prefix}: {name} is taken away while the node uses it"
+            yield f"{prefix}: it detaches volume {name}, which is still in the node's volumesInUse"
 
 
 def _is_single_node(volume: Any) -> bool:
@@ -87,7 +90,7 @@ def _is_single_node(volume: Any) -> bool:
 
 @always(
     "kube",
-    source="attach_detach_controller.go: a volume of one node",
+    source="attach_detach_controller.go: single-node volumes",
     when=stored,
 )
 def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
@@ -101,7 +104,10 @@ def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
     for name, nodes in nodes_by_volume.items():
         volume = plane.object(VOLUME, name) if len(nodes) > 1 else None
         if volume is not None and _is_single_node(volume):
-            yield f"volume {name} is attached to {' and '.join(nodes)}"
+            yield (
+                f"single-node volume {name} is attached to nodes {' and '.join(nodes)} at the "
+                "same time"
+            )
 
 
 @always(
@@ -125,8 +131,8 @@ def one_node_writes_a_volume(plane: ControlPlane) -> Iterator[str]:
             continue
         volume = plane.object(VOLUME, name)
         if volume is None or _is_single_node(volume):
-            who = " and ".join(f"{key} on {node}" for node, key in users)
-            yield f"{who} write to volume {name} at once"
+            who = " and ".join(f"pod {key} on node {node}" for node, key in users)
+            yield f"{who} write to single-node volume {name} at the same time"
 
 
 class _StoreView:
@@ -148,7 +154,9 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
         wanted = by_node.get(name, set())
         in_use = nodes[name].status.rest.get("volumesInUse") or ()
         for volume in sorted(attached - wanted - set(in_use)):
-            yield f"{volume} is attached to {name}, where nobody wants it"
+            yield (
+                f"volume {volume} is still attached to node {name}, although no pod there needs it"
+            )
         for volume in sorted(wanted - attached):
             others = [
                 other
@@ -156,4 +164,7 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
                 if other != name and volume in volumes
             ]
             if not others:
-                yield f"{volume} is not attached to {name}, where a pod waits for it"
+                yield (
+                    f"volume {volume} is not attached to node {name}, although a pod there is "
+                    "waiting for it"
+                )

@@ -76,7 +76,10 @@ def a_volume_has_one_claim(
         if seen.by == BINDER and seen.kind == PersistentVolume.kind and seen.verb == "updated":
             was, now = _claim_uid(seen.before), _claim_uid(seen.obj)
             if was and was != now:
-                yield f"PersistentVolume {seen.key} went from claim {was} to {now or 'none'}"
+                yield (
+                    f"claimRef.uid of PersistentVolume {seen.key} changed from {was} to "
+                    f"{now or 'none'}; a binding is permanent"
+                )
         if seen.kind != PersistentVolumeClaim.kind or seen.verb == "deleted":
             continue
         name = seen.obj.spec.rest.get("volumeName")
@@ -86,7 +89,10 @@ def a_volume_has_one_claim(
             if _is_lost(other, lost) or _is_lost(seen.obj, lost):
                 continue
             if other.spec.rest.get("volumeName") == name and key_of(other) != seen.key:
-                yield f"claims {seen.key} and {key_of(other)} have the same volume, {name}"
+                yield (
+                    f"PersistentVolumeClaims {seen.key} and {key_of(other)} are both bound to "
+                    f"PersistentVolume {name}"
+                )
 
 
 @history("kube", source=f"{DOCS}, binding and provisioning", sees=(Asked,), by=(BINDER,))
@@ -101,16 +107,19 @@ def a_claim_gets_a_volume_that_fits(nothing: None, seen: Asked) -> Generator[str
     volume, view, prefix = request.obj, seen.view, seen.sentence()
     claim = view.get(PersistentVolumeClaim, str(seen.key))
     if claim is None or _claim_uid(volume) != claim.metadata.uid:
-        yield f"{prefix}: it is not for the claim {seen.key}"
+        yield f"{prefix}, but its claimRef does not refer to PersistentVolumeClaim {seen.key}"
         return
     cached = view.get(PersistentVolume, volume.metadata.name)
     if cached is not None and (kept := cached.spec.rest.get("claimRef")):
         if f"{kept.get('namespace')}/{kept.get('name')}" != seen.key:
-            yield f"{prefix}: it is kept for another claim"
+            yield f"{prefix}, but the volume is reserved for another claim"
         return
     classes = {each.metadata.name: each for each in view.list(StorageClass)}
     if not _satisfies_claim(volume, claim, classes):
-        yield f"{prefix}: it does not fit the claim {seen.key}"
+        yield (
+            f"{prefix}, but its capacity, class, access modes or volumeMode do not satisfy "
+            f"PersistentVolumeClaim {seen.key}"
+        )
     storage_class = classes.get(_class_of(claim, classes))
     waits_for_consumer = (
         storage_class is not None
@@ -135,10 +144,13 @@ def a_claim_gets_a_volume_that_fits(nothing: None, seen: Asked) -> Generator[str
             None if storage_class is None else storage_class.rest.get("reclaimPolicy", "Delete")
         )
         if volume.spec.rest.get("persistentVolumeReclaimPolicy") != policy:
-            yield f"{prefix}: its class says that it is to {policy}"
+            yield f"{prefix} with the wrong reclaim policy; its StorageClass specifies {policy}"
     better = [each for each in better if "nodeAffinity" not in each.spec.rest]
     if better and not (claim.spec.rest.get("volumeName") or claim.spec.rest.get("selector")):
-        yield f"{prefix}, though {better[0].metadata.name} would do"
+        yield (
+            f"{prefix}, although the free PersistentVolume {better[0].metadata.name} is a better "
+            "match for the claim"
+        )
 
 
 def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> Iterator[str]:
@@ -151,9 +163,15 @@ def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> 
     name = claim.metadata.annotations.get(SELECTED_NODE_ANNOTATION) or next(filter(None, users), "")
     node = view.get(Node, name)
     if not name:
-        yield f"{seen.sentence()}, though no pod of {seen.key} has a node in view"
+        yield (
+            f"{seen.sentence()}, although PersistentVolumeClaim {seen.key} is "
+            "WaitForFirstConsumer and no node has been selected for it"
+        )
     elif node and violates_volume_affinity(volume, node):
-        yield f"{seen.sentence()}, which {name} cannot have"
+        yield (
+            f"{seen.sentence()}, but the volume's node affinity does not match the selected node "
+            f"{name}"
+        )
     elif (
         node and isinstance(seen.request, Create) and (zone := node.metadata.labels.get(ZONE_LABEL))
     ):
@@ -161,7 +179,10 @@ def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> 
             if other.metadata.labels.get(ZONE_LABEL) != zone and not violates_volume_affinity(
                 volume, other
             ):
-                yield f"{seen.sentence()}, which is not tied to {zone}"
+                yield (
+                    f"{seen.sentence()}, but the volume's node affinity does not restrict it to "
+                    f"zone {zone}"
+                )
 
 
 def _match_rank(volume: PersistentVolume) -> tuple[int, int]:
@@ -206,9 +227,9 @@ def a_volume_in_use_is_kept(nothing: None, seen: Asked) -> Generator[str, None, 
         return
     uids = {each.metadata.uid for each in seen.view.list(PersistentVolumeClaim)}
     if _claim_uid(volume) in uids:
-        yield f"{seen.sentence()}, though its claim is there"
+        yield f"{seen.sentence()}, although its PersistentVolumeClaim still exists"
     if volume.spec.rest.get("persistentVolumeReclaimPolicy") != "Delete":
-        yield f"{seen.sentence()}, though it is to be kept"
+        yield f"{seen.sentence()}, although its reclaim policy is not Delete"
 
 
 @eventually("kube", source=f"{DOCS}, lifecycle", within=rounds_to_converge, ghosts=(lost_volumes,))
@@ -238,13 +259,16 @@ def volumes_find_their_places(
             if any(
                 _satisfies_claim(each, claim, classes) and not is_deleting(each) for each in free
             ):
-                yield f"claim {key_of(claim)} is {claim.status.phase}, and a volume would do"
+                yield (
+                    f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}, "
+                    "although a matching PersistentVolume is available"
+                )
             continue
         waits = storage_class.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
         if not waits or key_of(claim) in used:
             yield (
-                f"claim {key_of(claim)} is {claim.status.phase}, class "
-                f"{storage_class.metadata.name}"
+                f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}, although "
+                f"StorageClass {storage_class.metadata.name} should provision a volume for it"
             )
     for volume in plane.objects(PersistentVolume.kind):
         uid, name = _claim_uid(volume), volume.metadata.name
@@ -252,10 +276,19 @@ def volumes_find_their_places(
             continue
         if uid in claims:
             if volume.status.phase != "Bound":
-                yield f"PersistentVolume {name} is {volume.status.phase}, and has a claim"
+                yield (
+                    f"PersistentVolume {name} has a claim, but its phase is "
+                    f"{volume.status.phase}; expected Bound"
+                )
         elif volume.spec.rest.get("persistentVolumeReclaimPolicy") == "Delete":
-            yield f"PersistentVolume {name} is still there, and its claim is gone"
+            yield (
+                f"PersistentVolume {name} still exists, although its claim is deleted and its "
+                "reclaim policy is Delete"
+            )
         elif volume.status.phase != "Released":
-            yield f"PersistentVolume {name} is {volume.status.phase}, and its claim is gone"
+            yield (
+                f"PersistentVolume {name} has phase {volume.status.phase} after its claim was "
+                "deleted; expected Released"
+            )
     if ATTACH_DETACH_CONTROLLER in plane.processes:
         yield from find_attachment_errors(plane, pods)

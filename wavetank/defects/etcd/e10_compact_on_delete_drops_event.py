@@ -16,8 +16,8 @@ def is_kept(event: Event, compact_revision: int) -> bool:
 DEFECT = Defect(
     id="E10",
     name="compact-on-delete-drops-event",
-    title="Compaction at the revision of a delete removes the tombstone; "
-    "a watch that still needs it misses the delete.",
+    title="Compacting at the revision of a delete removes its tombstone, so a lagging watch misses "
+    "the delete event.",
     source="etcd issue 18089",
     layer="etcd",
     config=EtcdConfig(keys=("a",), operator=OperatorConfig(("compaction",))),

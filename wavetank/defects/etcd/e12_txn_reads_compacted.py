@@ -19,8 +19,8 @@ def of_another(call: Call) -> Call:
 DEFECT = Defect(
     id="E12",
     name="txn-reads-compacted",
-    title="A transaction that reads a compacted revision is refused by the server that was "
-    "asked, and written by the others.",
+    title="A transaction that reads a compacted revision fails on the server that received it, but "
+    "its writes are applied on the others.",
     source="etcd issue 18667",
     layer="etcd",
     config=VARIANTS["maintenance"],

@@ -20,7 +20,8 @@ def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
 DEFECT = Defect(
     id="E13",
     name="watch-at-compact-revision",
-    title="A watch from exactly the compacted revision misses a delete of that revision.",
+    title="A watch that starts exactly at the compacted revision misses the delete events of that "
+    "revision.",
     source="etcd issue 19179",
     layer="etcd",
     config=EtcdConfig(keys=("a",), operator=OperatorConfig(("compaction",))),

@@ -11,12 +11,12 @@ def start_position(after: int, revision: int) -> int:
 DEFECT = Defect(
     id="E14",
     name="watch-future-revision",
-    title="A watch that asks for a revision its member has yet to reach "
-    "receives events and notifications from before it.",
+    title="A watch that starts at a future revision on a lagging member receives events and "
+    "progress notifications from before that revision.",
     source="etcd issue 20221",
     layer="etcd",
     breaks=("watch_ordered", "watch_bookmarkable", "watch_reliable"),
-    faults="a member that lags",
+    faults="a lagging member",
     breaks_of_kubernetes=("a_watch_cache_shows_a_state_that_was",),
     variant_of_full="slow watches",
     replaces=(Replacement("wavetank.model.etcd.watch", "start_position", start_position),),

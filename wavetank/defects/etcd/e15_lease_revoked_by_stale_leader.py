@@ -15,11 +15,13 @@ def is_primary(node: Node, was_primary: bool) -> bool:
 DEFECT = Defect(
     id="E15",
     name="lease-revoked-by-stale-leader",
-    title="A deposed leader revokes by its own count a lease that the new one has renewed.",
+    title=(
+        "A deposed leader keeps expiring leases, and revokes one that the new leader has renewed."
+    ),
     source="etcd issue 15247",
     layer="etcd",
     config=VARIANTS["leases"],
     breaks=("a_lease_does_not_end_early",),
-    faults="a change of the leader",
+    faults="a leader change",
     replaces=(Replacement("wavetank.model.etcd.lessor", "is_primary", is_primary),),
 )

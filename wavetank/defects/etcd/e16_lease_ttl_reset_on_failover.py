@@ -6,11 +6,12 @@ from wavetank.variants.etcd import VARIANTS
 DEFECT = Anomaly(
     id="E16",
     name="lease-ttl-reset-on-failover",
-    title="What a lease has left is not replicated, so every change of the leader extends it.",
+    title="A lease's remaining TTL is not replicated, so every leader change resets it to the full "
+    "TTL.",
     source="etcd issues 9888 and 13508",
     layer="etcd",
     config=VARIANTS["leases"],
     breaks=("a_lease_ends_in_time_whoever_leads",),
     holds=("a_lease_does_not_end_late", "a_lease_does_not_end_early"),
-    faults="a change of the leader",
+    faults="a leader change",
 )

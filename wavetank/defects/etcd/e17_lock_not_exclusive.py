@@ -6,11 +6,12 @@ from wavetank.variants.etcd import VARIANTS
 DEFECT = Anomaly(
     id="E17",
     name="lock-not-exclusive",
-    title="A client whose lease has expired thinks that it has the lock that another has got.",
+    title="A client whose lease has expired still believes that it holds a lock that another "
+    "client has acquired.",
     source="Jepsen etcd 3.4.3, locks",
     layer="etcd",
     config=VARIANTS["leases"],
     breaks=("a_lock_has_one_holder",),
     holds=("a_fenced_write_is_by_the_holder",),
-    faults="a client that is slow",
+    faults="a slow client",
 )

@@ -5,10 +5,10 @@ from wavetank.defects.defect import Anomaly
 DEFECT = Anomaly(
     id="E18",
     name="serializable-stale",
-    title="A serializable read shows a state from before writes that were answered already.",
+    title="A serializable read returns stale data that lacks acknowledged writes.",
     source="etcd API guarantees: serializable reads",
     layer="etcd",
     breaks=("serializable_reads_are_fresh",),
     holds=("serializable_reads_see_a_past_state", "serializable_reads_never_go_back"),
-    faults="a member that lags",
+    faults="a lagging member",
 )

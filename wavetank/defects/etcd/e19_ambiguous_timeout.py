@@ -8,10 +8,10 @@ from wavetank.defects.defect import Anomaly
 DEFECT = Anomaly(
     id="E19",
     name="ambiguous-timeout",
-    title="A put that timed out and was sent again takes effect twice.",
+    title="A put that times out and is retried takes effect twice.",
     source="etcd API guarantees; Jepsen etcd 3.4.3, indeterminate operations",
     layer="etcd",
     breaks=("a_repeated_write_takes_effect_once",),
     holds=("a_guarded_write_takes_effect_once",),
-    faults="a client that does not wait",
+    faults="a client timeout",
 )

@@ -11,8 +11,8 @@ def committed_index(applied: int, being_applied: int) -> int:
 DEFECT = Defect(
     id="E1",
     name="consistent-index-ahead",
-    title="The consistent index is durable before the transaction that it covers; "
-    "after a crash that entry is skipped.",
+    title="The consistent index is persisted before the entry's writes, so after a crash that "
+    "entry is skipped.",
     source="etcd issue 13766, 3.5.0 to 3.5.2",
     layer="etcd",
     breaks=(
@@ -25,7 +25,7 @@ DEFECT = Defect(
         "watch_reliable",
     ),
     breaks_of_kubernetes=("nothing_vanishes_without_a_deletion",),
-    faults="a crash between the two",
+    faults="a crash between the two backend commits",
     variant_of_full="power cuts",
     replaces=(Replacement("wavetank.model.etcd.backend", "committed_index", committed_index),),
 )

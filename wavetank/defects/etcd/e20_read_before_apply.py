@@ -13,7 +13,7 @@ def is_read_ready(server: Server, index: int) -> bool:
 DEFECT = Defect(
     id="E20",
     name="read-before-apply",
-    title="A linearizable read is answered before the confirmed index is applied locally.",
+    title="A linearizable read is served before the server has applied its read index.",
     source="variant; etcd server/etcdserver/v3_server.go, linearizableReadNotify",
     layer="etcd",
     config=VARIANTS["slow applies"],

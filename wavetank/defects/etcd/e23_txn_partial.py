@@ -11,7 +11,7 @@ def sub_revision(main: int, position: int) -> int:
 DEFECT = Defect(
     id="E23",
     name="txn-partial",
-    title="The operations of a transaction are written at a revision each, not at one.",
+    title="The writes of one transaction get separate revisions instead of a single one.",
     source="variant; etcd KV API guarantees, atomicity",
     layer="etcd",
     breaks=(

@@ -11,7 +11,7 @@ def sub_revision_of_range(main: int, position: int) -> int:
 DEFECT = Defect(
     id="E24",
     name="delete-range-per-key-revision",
-    title="A range delete takes one revision a key instead of one for all.",
+    title="A range delete uses one revision per key instead of one for the whole range.",
     source="variant; etcd KV API guarantees, revisions",
     layer="etcd",
     breaks=(

@@ -20,7 +20,7 @@ def predecessor(
 DEFECT = Defect(
     id="E25",
     name="version-not-reset",
-    title="create_revision and version survive that the key is deleted and created again.",
+    title="A key that is deleted and recreated keeps its old create_revision and version.",
     source="variant; etcd API reference, KeyValue",
     layer="etcd",
     breaks=(

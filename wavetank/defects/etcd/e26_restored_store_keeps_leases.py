@@ -17,8 +17,8 @@ def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
 DEFECT = Defect(
     id="E26",
     name="restored-store-keeps-leases",
-    title="A server that takes a snapshot over does not attach keys to their leases; a "
-    "revoke leaves them behind there.",
+    title="A server that restores a snapshot does not reattach keys to their leases, so revoking a "
+    "lease does not delete its keys there.",
     source="variant; etcd server/storage/mvcc/kvstore.go, restore",
     layer="etcd",
     config=evolve(
@@ -27,6 +27,6 @@ DEFECT = Defect(
         lease_ttl=9,
     ),
     breaks=("refines_the_atomic_store", "members_agree", "linearizable_reads_and_writes"),
-    faults="a member that is cut off",
+    faults="a partitioned member",
     replaces=(Replacement("wavetank.model.etcd.leases", "attached", attached),),
 )

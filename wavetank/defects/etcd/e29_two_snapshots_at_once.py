@@ -14,12 +14,12 @@ def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
 DEFECT = Defect(
     id="E29",
     name="two-snapshots-at-once",
-    title="A second snapshot makes a member delete the file of the first, which its apply "
-    "loop has yet to open.",
+    title="A second snapshot makes a member delete the first snapshot's file before its apply loop "
+    "has opened it.",
     source="etcd issues 18055 and 20657",
     layer="etcd",
     config=VARIANTS["snapshots"],
     breaks=("no_server_panics",),
-    faults="a slow member that is cut off twice",
+    faults="a slow member that is partitioned twice",
     replaces=(Replacement("wavetank.model.etcd.server", "kept_snapshots", kept_snapshots),),
 )

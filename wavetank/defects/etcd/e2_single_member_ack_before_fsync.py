@@ -18,7 +18,7 @@ def waits_for_sync(message: Message) -> bool:
 DEFECT = Defect(
     id="E2",
     name="single-member-ack-before-fsync",
-    title="With one member, committing and answering run beside the write of the log.",
+    title="A single-member cluster acknowledges a write before its log is synced to disk.",
     source="etcd issue 14370",
     layer="etcd",
     config=EtcdConfig(raft=evolve(REPLICATION_ONLY, members=1, terms=3, entries_max=4)),
@@ -30,7 +30,7 @@ DEFECT = Defect(
         "match_is_on_the_followers_disk",
     ),
     breaks_of_kubernetes=("nothing_vanishes_without_a_deletion",),
-    faults="none to see the promise broken; a crash to lose the write",
+    faults="none to violate the invariant; a crash to lose the write",
     variant_of_full="power cuts",
     replaces=(Replacement("wavetank.model.raft.ready", "waits_for_sync", waits_for_sync),),
 )

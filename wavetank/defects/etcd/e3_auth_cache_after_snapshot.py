@@ -14,8 +14,8 @@ def recovered_store(own: Store, received: Store) -> Store:
 DEFECT = Defect(
     id="E3",
     name="auth-cache-after-snapshot",
-    title="A server that takes a snapshot over keeps its old permissions in memory, and "
-    "applies what the others refuse.",
+    title="A server that restores a snapshot keeps its old cached permissions, and applies "
+    "requests that the other servers reject.",
     source="etcd issue 14571",
     layer="etcd",
     config=VARIANTS["auth"],
@@ -26,6 +26,6 @@ DEFECT = Defect(
         "stores_converge",
         "linearizable_reads_and_writes",
     ),
-    faults="a member that is cut off while permissions change",
+    faults="a member that is partitioned while permissions change",
     replaces=(Replacement("wavetank.model.etcd.server", "recovered_store", recovered_store),),
 )

@@ -13,8 +13,8 @@ def defragmented_index(applied: Index, on_disk: Index) -> Index:
 DEFECT = Defect(
     id="E4",
     name="defragment-without-index",
-    title="A defragmentation saves keys without their index; after a crash those entries "
-    "are applied twice.",
+    title="Defragmentation commits keys without the consistent index, so after a crash those "
+    "entries are applied twice.",
     source="etcd pull request 14685",
     layer="etcd",
     config=VARIANTS["maintenance"],

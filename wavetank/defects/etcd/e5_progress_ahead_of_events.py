@@ -12,7 +12,7 @@ def notify_progress(watch: Watch, applied_revision: int) -> Progress | None:
 DEFECT = Defect(
     id="E5",
     name="progress-ahead-of-events",
-    title="A manual progress notification is sent before the events that it says were sent.",
+    title="A requested progress notification is sent before the events that it covers.",
     source="etcd issue 15220",
     layer="etcd",
     breaks=("watch_bookmarkable", "watch_ordered"),

@@ -15,13 +15,13 @@ def recovered_watch(watch: Watch, store: Store) -> Watch:
 DEFECT = Defect(
     id="E6",
     name="watch-back-in-time",
-    title="A member that is sent a snapshot after a partition tells its watches revisions "
-    "that they have had.",
+    title="A member that restores a snapshot after a partition resends events that its watches "
+    "have already delivered.",
     source="etcd issue 15271",
     layer="etcd",
     config=VARIANTS["snapshots"],
     breaks=("watch_ordered", "watch_unique"),
-    faults="a member that is cut off",
+    faults="a partitioned member",
     breaks_of_kubernetes=("a_watch_cache_shows_a_state_that_was",),
     variant_of_full="snapshots",
     replaces=(Replacement("wavetank.model.etcd.server", "recovered_watch", recovered_watch),),

@@ -14,11 +14,11 @@ def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
 DEFECT = Defect(
     id="E7",
     name="watch-event-twice",
-    title="A record is read from the buffer of a transaction and from the database, and a "
-    "watch tells both.",
+    title="A watch that is catching up reads a record from both the transaction buffer and the "
+    "database, and delivers it twice.",
     source="variant of etcd issue 17247",
     layer="etcd",
     breaks=("watch_unique", "watch_atomic"),
-    faults="a watch that lags",
+    faults="a lagging watch",
     replaces=(Replacement("wavetank.model.etcd.watch", "events_for", events_for),),
 )

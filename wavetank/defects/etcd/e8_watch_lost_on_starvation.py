@@ -12,7 +12,7 @@ def position_after(sent: tuple[Batch, ...], left: tuple[Batch, ...], revision: i
 DEFECT = Defect(
     id="E8",
     name="watch-lost-on-starvation",
-    title="A watch whose stream is full is taken to have got what did not fit.",
+    title="A slow watch skips the events that did not fit into its full stream.",
     source="etcd issue 17529",
     layer="etcd",
     breaks=("watch_reliable", "watch_bookmarkable"),

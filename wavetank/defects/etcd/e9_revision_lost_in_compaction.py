@@ -17,8 +17,8 @@ def revision_at_start(backend: Backend) -> Revision:
 DEFECT = Defect(
     id="E9",
     name="revision-lost-in-compaction",
-    title="A compaction has deleted the newest record, a tombstone, and not noted that it "
-    "has finished; after a crash the revision is an older one.",
+    title="A crash during a compaction that has deleted the newest record, a tombstone, makes the "
+    "revision go backwards.",
     source="etcd issue 17780",
     layer="etcd",
     config=VARIANTS["maintenance"],

@@ -31,11 +31,12 @@ def database_operator_config(
 DEFECT = Defect(
     id="A10",
     name="unconditional-update",
-    title="An operator notes something on an object, and overwrites what a user has changed.",
+    title="An operator updates an object without a resourceVersion, and overwrites a user's "
+    "concurrent change.",
     source="Kubernetes API conventions: AllowUnconditionalUpdate",
     layer="kube",
     breaks=("nobody_takes_back_what_he_has_not_seen",),
-    faults="none: a user who is faster",
+    faults="none (a concurrent update by a user)",
     config=database_operator_config(database("db", 2, 1), faults={}),
     replaces=(Replacement("wavetank.model.controllers.databases", "written_back", written_back),),
 )

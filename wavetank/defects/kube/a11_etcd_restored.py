@@ -12,7 +12,8 @@ from wavetank.model.frozen_map import FrozenMap
 DEFECT = Anomaly(
     id="A11",
     name="etcd-restore-rv-rollback",
-    title="Etcd is restored from a snapshot; informers keep what is gone, and a phantom pod runs.",
+    title="After etcd is restored from a snapshot, informers keep objects that no longer exist, "
+    "and a kubelet keeps running such a pod.",
     source="kubernetes/kubernetes issue 131115",
     layer="kube",
     breaks=(
@@ -22,7 +23,7 @@ DEFECT = Anomaly(
         "a_resource_version_stands_for_one_state",
     ),
     holds=("uids_are_never_reused",),
-    faults="a restore of etcd that does not raise its revision",
+    faults="an etcd restore without a revision bump",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
         objects=(),

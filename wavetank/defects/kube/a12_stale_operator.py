@@ -17,12 +17,12 @@ def deletion_of(view: View, obj: Any) -> Delete:
 DEFECT = Defect(
     id="A12",
     name="stale-operator",
-    title="An operator starts again at an API server that lags, and deletes the volumes of a "
-    "database that was made anew.",
+    title="An operator restarts against a lagging API server, and deletes the volumes of a "
+    "recreated database.",
     source="Sieve, OSDI 2022; rabbitmq/cluster-operator issue 648, cassandra-operator issue 402",
     layer="kube",
     breaks=("an_operator_deletes_for_the_owner_it_knows",),
-    faults="an API server that hears nothing of etcd, and an operator that starts again there",
+    faults="a stalled API server, and an operator that restarts and connects to it",
     config=database_operator_config(
         faults={"crash process": 2, "reconnect": 2, "stall api server": 1}, servers=2
     ),

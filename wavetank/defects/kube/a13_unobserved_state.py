@@ -18,11 +18,12 @@ def may_go(pod: Pod | None) -> bool:
 DEFECT = Defect(
     id="A13",
     name="unobserved-state",
-    title="A member is gone before the operator has seen it go, and its volume stays for ever.",
+    title="An operator misses the terminating state of a member's pod, so the member's volume is "
+    "never deleted.",
     source="Sieve, OSDI 2022; cassandra-operator issue 398, casskop issue 342",
     layer="kube",
     breaks=("a_database_has_its_volumes",),
-    faults="none: two changes that are seen as one",
+    faults="none (two changes are observed as one)",
     config=evolve(
         database_operator_config(database("db", 0, 1), faults={}),
         nodes=(example_node("n1", "zone-a"),),

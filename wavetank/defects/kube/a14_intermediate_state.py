@@ -15,7 +15,8 @@ def is_too_small(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
 DEFECT = Defect(
     id="A14",
     name="intermediate-state",
-    title="An operator notes a new size, dies before it has resized the volumes, and never does.",
+    title="An operator records a new volume size, crashes before resizing the volumes, and never "
+    "resizes them.",
     source="Sieve, OSDI 2022; rabbitmq/cluster-operator issue 782, casskop issue 370",
     layer="kube",
     breaks=("a_database_has_its_volumes",),

@@ -12,12 +12,13 @@ from wavetank.model.evolve import evolve
 DEFECT = Anomaly(
     id="A16",
     name="delta-queue-backlog",
-    title="An operator works off old events, and deletes a member that is long wanted again.",
+    title="An operator with a backlog of informer events acts on stale data, and deletes a member "
+    "that is required again.",
     source="kubernetes/kubernetes issue 130767",
     layer="kube",
     breaks=("an_operator_deletes_nothing_long_wanted",),
     holds=("an_operator_deletes_for_the_owner_it_knows", "informers_catch_up"),
-    faults="none: handlers that are a minute behind their watch",
+    faults="none (event handlers lag a minute behind their watch)",
     config=evolve(
         database_operator_config(database("db", 0, 1), database("db", 1, 1), faults={}), wishes=12
     ),

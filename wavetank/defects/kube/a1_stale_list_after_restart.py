@@ -13,12 +13,13 @@ DB = Pod(ObjectMeta("db"), PodSpec((Container("db", "db:1"),), node_name="n1"))
 DEFECT = Anomaly(
     id="A1",
     name="stale-list-after-restart",
-    title="A restarted kubelet lists from an API server that lags, and runs a pod a second time.",
+    title="A restarted kubelet lists pods from a lagging API server, and starts a pod that now "
+    "runs on another node.",
     source="kubernetes/kubernetes issue 59848",
     layer="kube",
     breaks=("one_pod_of_a_name_runs",),
     holds=("a_list_shows_one_state", "a_watch_cache_shows_a_state_that_was"),
-    faults="an API server that hears nothing of etcd, and a kubelet that starts again there",
+    faults="a stalled API server, and a kubelet that restarts and connects to it",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(DB,),

@@ -27,11 +27,12 @@ CONFIG = KubeConfig()
 DEFECT = Defect(
     id="A3",
     name="cacher-reinit-lost-events",
-    title="An API server fills its watch cache anew, and an open watch misses what came between.",
+    title="An API server reinitializes its watch cache, and an open watch misses the events in "
+    "between.",
     source="kubernetes/kubernetes issue 116122, pull request 116172",
     layer="kube",
     breaks=("a_watch_leaves_nothing_out", "informers_catch_up", "replicas_converge"),
-    faults="an API server that lists etcd again",
+    faults="an API server that relists from etcd",
     config=evolve(CONFIG, faults=CONFIG.faults.set("reconnect", 0)),
     replaces=(
         Replacement("wavetank.model.cluster.servers", "_close_watches", close_watches),

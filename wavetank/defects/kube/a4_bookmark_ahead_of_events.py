@@ -21,11 +21,12 @@ def is_for_the_cache(options: ListOptions) -> bool:
 DEFECT = Defect(
     id="A4",
     name="bookmark-ahead-of-events",
-    title="An API server is told too early that its cache is fresh, and lists the past as the now.",
+    title="An early progress notification makes an API server treat its stale watch cache as "
+    "fresh, so a consistent LIST returns stale data.",
     source="etcd issue 15220, Kubernetes KEP-2340",
     layer="kube",
     breaks=("a_list_is_as_new_as_was_asked",),
-    faults="an API server that hears nothing of etcd",
+    faults="a stalled API server",
     config=WITH_READER,
     replaces=(
         Replacement("wavetank.model.apiserver.listing", "is_for_the_cache", is_for_the_cache),

@@ -14,7 +14,8 @@ def has_missed_changes(cache: WatchCache, store: Store) -> bool:
 DEFECT = Defect(
     id="A5",
     name="watch-event-loss",
-    title="A watch whose next change was compacted away goes on, and the API server keeps a ghost.",
+    title="An etcd watch continues after its next event was compacted, so the API server's watch "
+    "cache keeps a stale object.",
     source="etcd issue 17529",
     layer="kube",
     breaks=("a_watch_cache_shows_a_state_that_was", "informers_catch_up"),

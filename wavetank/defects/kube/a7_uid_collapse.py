@@ -18,11 +18,12 @@ DB = Pod(ObjectMeta("db"), PodSpec((Container("db", "db:1"),)))
 DEFECT = Defect(
     id="A7",
     name="uid-collapse",
-    title="A pod that was made again under its old name is taken for the old one, and never bound.",
+    title="The scheduler mistakes a recreated pod for the deleted pod of the same name, and never "
+    "binds it.",
     source="kubernetes/kubernetes pull request 133565",
     layer="kube",
     breaks=("a_new_pod_is_not_taken_for_an_old_one", "pods_are_bound_where_they_fit"),
-    faults="none: a deletion and a creation that are seen as one change",
+    faults="none (a deletion and a creation are observed as one change)",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
         objects=(DB,),

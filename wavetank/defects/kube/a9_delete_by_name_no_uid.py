@@ -21,12 +21,13 @@ N1 = example_node("n1", "zone-a")
 DEFECT = Anomaly(
     id="A9",
     name="delete-by-name-no-uid",
-    title="A deletion without uid as precondition hits the successor of the pod it was meant for.",
+    title="A controller with a stale cache deletes a pod without a UID precondition, and hits the "
+    "replacement pod of the same name.",
     source="kubernetes 1.20 taint manager, RealPodControl.DeletePod",
     layer="kube",
     breaks=("delete_removes_the_observed_uid",),
     holds=("preconditions_are_kept",),
-    faults="a cache that lags",
+    faults="a stale cache",
     config=KubeConfig(
         nodes=(
             evolve(N1, spec=evolve(N1.spec, taints=(LEAKING,))),

@@ -14,7 +14,8 @@ _ONE_PER_NODE = decode(
 DEFECT = Anomaly(
     id="B10",
     name="deploy-antiaffinity-deadlock",
-    title="Pods keep apart on all nodes there are: no new one has a place, no old one may go.",
+    title="A rollout deadlocks: pod anti-affinity leaves no node for the surge pod, and no old pod "
+    "may be deleted until it is ready.",
     source="kubernetes/kubernetes issues 56539 and 116891",
     layer="kube",
     breaks=("what_fits_can_be_rolled_out",),

@@ -11,7 +11,8 @@ _BUSY = with_metadata(web_deployment(1), annotations=FrozenMap({f"{LOAD}cpu": "1
 DEFECT = Anomaly(
     id="B12",
     name="deploy-hpa-apply-fight",
-    title="Applying the same manifest again takes away the pods that the load needs.",
+    title="Reapplying an unchanged manifest resets the replicas that a HorizontalPodAutoscaler has "
+    "set, and deletes pods that the load needs.",
     source="kubernetes/kubernetes issue 25238",
     layer="kube",
     breaks=("an_autoscaler_alone_decides_the_size",),

@@ -7,7 +7,8 @@ from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_co
 DEFECT = Anomaly(
     id="B13",
     name="rs-victim-rank-static",
-    title="A scale-down by several pods empties one node and leaves the other as it is.",
+    title="A scale-down by several pods ranks them only once, so it empties one node and leaves "
+    "the other untouched.",
     source="kubernetes/kubernetes issue 111443",
     layer="kube",
     breaks=("a_scale_down_keeps_pods_spread",),

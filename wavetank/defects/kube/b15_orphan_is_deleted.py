@@ -12,12 +12,13 @@ _SURPLUS = with_metadata(new_pod(_SET), name="web-1")
 DEFECT = Anomaly(
     id="B15",
     name="rs-deletes-orphaned",
-    title="A pod is left behind on purpose, and deleted for a scale-down decided before that.",
+    title="A ReplicaSet with a stale cache scales down by deleting a pod that has already been "
+    "orphaned.",
     source="kubernetes/kubernetes pull request 138818",
     layer="kube",
     breaks=("a_replica_set_deletes_only_its_own",),
     holds=("orphans_stay",),
-    faults="none: a cache that lags",
+    faults="none (a stale cache)",
     config=minimal_config(
         _SET,
         _SURPLUS,

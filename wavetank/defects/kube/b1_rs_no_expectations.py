@@ -17,11 +17,12 @@ def not_shown(*what: object) -> str:
 DEFECT = Defect(
     id="B1",
     name="rs-no-expectations",
-    title="A ReplicaSet is synced from a cache that does not show its own pods yet.",
+    title="The ReplicaSet controller ignores its expectations, and creates surplus pods because "
+    "its cache does not show its new pods yet.",
     source="kubernetes pkg/controller/controller_utils.go, ControllerExpectations",
     layer="kube",
     breaks=("expectations_prevent_surplus_pods",),
-    faults="none: caches lag anyway",
+    faults="none (normal cache lag)",
     replaces=(
         Replacement("wavetank.model.controllers.expectations", "may_sync_pods", may_sync_pods),
         Replacement("wavetank.model.client.consistency", "not_shown", not_shown),

@@ -10,11 +10,12 @@ from wavetank.model.cluster.config import KubeConfig
 DEFECT = Anomaly(
     id="B2",
     name="rs-expectations-ttl-overcreate",
-    title="After five minutes without its watch a ReplicaSet is synced from the old cache.",
+    title="ReplicaSet expectations expire after five minutes, so a controller whose cache is still "
+    "stale creates surplus pods.",
     source="kubernetes/kubernetes issue 129795",
     layer="kube",
     breaks=("expectations_hold_for_ever",),
     holds=("expectations_prevent_surplus_pods", "replicas_converge"),
-    faults="a watch that is silent for more than five minutes",
+    faults="a watch that stalls for more than five minutes",
     config=KubeConfig(stale_controller_consistency=False),
 )

@@ -28,7 +28,8 @@ _ORPHAN = Pod(ObjectMeta("stray", labels=_LABELS), _WEB.template.spec)
 DEFECT = Defect(
     id="B4",
     name="rs-adopt-after-recreate",
-    title="Orphans are taken in for a ReplicaSet that the cache shows, and nobody else.",
+    title="A deleted ReplicaSet that is still in the cache adopts orphan pods, which the garbage "
+    "collector then deletes.",
     source="kubernetes/kubernetes issue 42639, fixed by 42938",
     layer="kube",
     breaks=("who_takes_in_orphans_is_there", "what_an_owner_holds_is_not_collected"),

@@ -12,7 +12,8 @@ def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
 DEFECT = Defect(
     id="B5",
     name="deploy-hash-collision",
-    title="A ReplicaSet of another template bears the name, and is taken for the new one.",
+    title="Two pod templates have the same hash, so a Deployment mistakes an old ReplicaSet for "
+    "the new one and its rollout never completes.",
     source="kubernetes/kubernetes issues 29735 and 43449, fixed by 44774",
     layer="kube",
     breaks=("rollout_completes",),

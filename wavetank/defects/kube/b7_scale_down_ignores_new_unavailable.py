@@ -12,7 +12,7 @@ def max_scaled_down(strategy: Strategy, total: int, new_unavailable: int) -> int
 DEFECT = Defect(
     id="B7",
     name="deploy-scale-down-ignores-new-unavailable",
-    title="Old pods are scaled down while new ones are not available.",
+    title="A rollout scales down old pods as if all new pods were available.",
     source="kubernetes pkg/controller/deployment/rolling.go, newRSUnavailablePodCount",
     layer="kube",
     breaks=("scale_down_never_counts_on_unavailable_pods",),

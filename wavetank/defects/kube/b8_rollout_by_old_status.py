@@ -7,7 +7,8 @@ from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_co
 DEFECT = Anomaly(
     id="B8",
     name="deploy-stale-rs-status",
-    title="A Deployment gives up an old pod by a status that still counts one which is not ready.",
+    title="A rollout deletes an old pod based on a stale ReplicaSet status that still counts an "
+    "unready pod as available.",
     source="pkg/controller/deployment/rolling.go",
     layer="kube",
     breaks=("a_rollout_keeps_enough_pods_ready",),

@@ -11,7 +11,8 @@ _NO_SURGE = decode(DeploymentStrategy, {"rollingUpdate": {"maxSurge": 0, "maxUna
 DEFECT = Anomaly(
     id="B9",
     name="deploy-maxsurge-terminating",
-    title="With maxSurge 0 a new pod is made while the old one is still stopping.",
+    title="Terminating pods do not count towards maxSurge, so even with maxSurge 0 a new pod is "
+    "created while the old one is still terminating.",
     source="kubernetes/kubernetes issues 99513 and 97227; KEP-3973",
     layer="kube",
     breaks=("pods_on_their_way_out_count_as_surge",),

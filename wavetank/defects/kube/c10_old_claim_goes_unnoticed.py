@@ -18,12 +18,13 @@ _CLAIM = freeze(
 DEFECT = Anomaly(
     id="C10",
     name="sts-stale-claim-gone-unnoticed",
-    title="A pod waits until its predecessor's claim is gone, and nobody says when that is.",
+    title="A StatefulSet waits for an old PersistentVolumeClaim to be deleted, but does not watch "
+    "claims, so the pod is never recreated.",
     source="kubernetes pkg/controller/statefulset/stateful_set.go; KEP-1847",
     layer="kube",
     breaks=("a_pod_comes_once_its_old_claim_is_gone",),
     holds=("stateful_sets_converge", "stateful_pods_come_and_go_in_order"),
-    faults="none: a garbage collector that is slower than the controller",
+    faults="none (the garbage collector is slower than the controller)",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
         objects=(

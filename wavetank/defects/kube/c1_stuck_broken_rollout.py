@@ -10,7 +10,8 @@ _WEB = web_deployment().spec
 DEFECT = Anomaly(
     id="C1",
     name="sts-stuck-broken-rollout",
-    title="A pod of a bad version stops the update to a good one: users have to delete it.",
+    title="A StatefulSet keeps waiting for a pod of a broken revision after the template is fixed, "
+    "until a user deletes the pod.",
     source="kubernetes/kubernetes issue 67250",
     layer="kube",
     breaks=("a_mended_stateful_set_recovers",),

@@ -38,11 +38,12 @@ _CLAIMS = "wavetank.model.controllers.stateful_set.claims"
 DEFECT = Defect(
     id="C2",
     name="sts-claim-deleting-race",
-    title="A pod is made with a claim that is about to go, and waits for it for ever.",
+    title="A StatefulSet pod is created while its PersistentVolumeClaim is being deleted, and "
+    "waits for that claim forever.",
     source="kubernetes/kubernetes issues 74374, 83282 and 89910",
     layer="kube",
     breaks=("stateful_pods_have_their_claims", "a_claim_goes_with_whom_its_policy_names"),
-    faults="none: a garbage collector that is slower than the controller",
+    faults="none (the garbage collector is slower than the controller)",
     config=C10.config,
     replaces=(
         Replacement(_CLAIMS, "is_stale", is_stale),

@@ -11,12 +11,13 @@ _WEB = web_deployment().spec
 DEFECT = Anomaly(
     id="C3",
     name="sts-split-brain-on-force-delete",
-    title="Who deletes a pod by force says that it has stopped; where it has not, two run.",
+    title="A StatefulSet pod on a partitioned node is force-deleted, and keeps running alongside "
+    "its replacement.",
     source="kubernetes/kubernetes issue 61832; documentation: Force Delete StatefulSet Pods",
     layer="kube",
     breaks=("one_pod_of_a_name_runs_by_force_too",),
     holds=("stateful_pods_come_and_go_in_order",),
-    faults="a node that is cut off, and a user without patience",
+    faults="a partitioned node, and a user who force-deletes its pod",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(StatefulSet(ObjectMeta("web"), StatefulSetSpec(1, _WEB.selector, _WEB.template)),),

@@ -23,7 +23,8 @@ _SPEC = StatefulSetSpec(
 DEFECT = Anomaly(
     id="C6",
     name="sts-start-ordinal-partition",
-    title="With ordinals from 2 on, a partition of 3 keeps pod 3 from the update.",
+    title="A StatefulSet's partition counts from the start ordinal, so with ordinals.start=2 and "
+    "partition=3, pod 3 is not updated.",
     source="kubernetes/kubernetes issue 128529",
     layer="kube",
     breaks=("a_partition_is_an_ordinal",),

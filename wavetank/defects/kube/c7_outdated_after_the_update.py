@@ -24,11 +24,12 @@ def is_complete(status: StatefulSetStatus, replicas: int) -> bool:
 DEFECT = Defect(
     id="C7",
     name="sts-delete-during-rollout",
-    title="A pod comes of the old version when the update counts as done, and is forgotten.",
+    title="A StatefulSet pod is recreated at the old revision just as the update is marked "
+    "complete, and is never updated.",
     source="kubernetes/kubernetes issue 70442",
     layer="kube",
     breaks=("stateful_sets_converge", "a_stateful_set_tells_what_there_is"),
-    faults="none: a pod that is made while the update ends",
+    faults="none (a pod is recreated as the update completes)",
     config=KubeConfig(
         objects=(StatefulSet(ObjectMeta("web"), StatefulSetSpec(2, _WEB.selector, _WEB.template)),),
         bad_images=(),

@@ -25,13 +25,13 @@ def _with_claims(*names: str) -> StatefulSet:
 DEFECT = Anomaly(
     id="C9",
     name="sts-adopt-mismatched-claims",
-    title="A StatefulSet is made anew with one more claim, over a pod that was left behind, and "
-    "tries for ever to give it a volume that no API server lets it have.",
+    title="A recreated StatefulSet with an additional claim template adopts an old pod, and "
+    "retries forever to add a volume, which the API server rejects.",
     source="kubernetes/kubernetes issue 141876",
     layer="kube",
     breaks=("an_adopted_pod_gets_its_volumes",),
     holds=("stateful_sets_converge", "stateful_pods_come_and_go_in_order"),
-    faults="none: a user leaves the pods behind, and adds a claim",
+    faults="none (a user orphans the pods and adds a claim template)",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
         objects=(_with_claims("data"),),

@@ -11,12 +11,13 @@ _WEB = web_deployment().spec
 DEFECT = Anomaly(
     id="D1",
     name="ds-duplicate-on-failover",
-    title="A controller starts again, lists from an API server that lags, and makes a second pod.",
+    title="A restarted DaemonSet controller lists pods from a lagging API server, and creates a "
+    "second pod for a node.",
     source="kubernetes/kubernetes issue 54096",
     layer="kube",
     breaks=("one_daemon_a_node",),
     holds=("daemons_are_on_every_node",),
-    faults="a controller that crashes and comes back to another API server",
+    faults="a controller that crashes and reconnects to another API server",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
         objects=(DaemonSet(ObjectMeta("web"), DaemonSetSpec(_WEB.selector, _WEB.template)),),

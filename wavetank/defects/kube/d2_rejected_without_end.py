@@ -30,11 +30,12 @@ _TEMPLATE = evolve(_WEB.template, spec=evolve(_WEB.template.spec, node_name="n1"
 DEFECT = Defect(
     id="D2",
     name="ds-kubelet-reject-hotloop",
-    title="A kubelet refuses a daemon for want of room; it is deleted and made again, and again.",
+    title="A kubelet rejects a DaemonSet pod for insufficient resources, and the controller "
+    "recreates it in an endless loop without backoff.",
     source="kubernetes/kubernetes issues 30628 and 43846",
     layer="kube",
     breaks=("failed_daemons_are_replaced_ever_more_slowly",),
-    faults="none: a node that is too small, and pods that pass the scheduler by",
+    faults="none (a node that is too small, and pods that bypass the scheduler)",
     config=KubeConfig(
         nodes=(_TINY,),
         objects=(DaemonSet(ObjectMeta("web"), DaemonSetSpec(_WEB.selector, _TEMPLATE)),),

@@ -58,12 +58,13 @@ def _pinned_to_node(node: str, deployment: Deployment) -> Deployment:
 DEFECT = Anomaly(
     id="F11",
     name="preempt-cascade",
-    title="One important pod arrives, and pods of two lower priorities have to go for it.",
+    title="Preemption cascades: one high-priority pod causes the preemption of pods of two lower "
+    "priorities.",
     source="kubernetes/community pull request 1228",
     layer="kube",
     breaks=("one_arrival_drives_out_once",),
     holds=("a_cascade_goes_down", "only_less_important_pods_make_room"),
-    faults="none: a cluster without room, and three priorities",
+    faults="none (a full cluster and three priorities)",
     config=full_cluster_config(
         {"n1": 1000, "n2": 500},
         (

@@ -37,11 +37,12 @@ _WEB = web_deployment().spec
 DEFECT = Defect(
     id="F1",
     name="pdb-controller-retry-overwrites",
-    title="A count from before an eviction is written after it: a budget is spent twice.",
+    title="After a conflict, the disruption controller writes a count from before an eviction, so "
+    "the same disruption is allowed twice.",
     source="kubernetes/kubernetes issue 82149",
     layer="kube",
     breaks=("a_budget_tells_what_can_be_spared",),
-    faults="none: an eviction between two writes",
+    faults="none (an eviction between two writes)",
     config=KubeConfig(
         objects=(
             web_deployment(),

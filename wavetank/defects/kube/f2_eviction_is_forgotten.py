@@ -6,7 +6,8 @@ from wavetank.variants.building_blocks import minimal_config, web_pdb, web_repli
 DEFECT = Anomaly(
     id="F2",
     name="pdb-disruptedpods-expiry",
-    title="A budget gives out again what a slow eviction has taken, and then that eviction lands.",
+    title="A PodDisruptionBudget stops counting a slow eviction after two minutes and allows "
+    "another, and then the slow eviction completes.",
     source="pkg/controller/disruption/disruption.go: DeletionTimeout",
     layer="kube",
     breaks=("an_eviction_is_counted_until_it_lands",),

@@ -6,7 +6,8 @@ from wavetank.variants.building_blocks import minimal_config, web_pdb, web_repli
 DEFECT = Anomaly(
     id="F4",
     name="pdb-stale-status",
-    title="One pod has failed, the budget does not know yet, and the other one is evicted.",
+    title="A PodDisruptionBudget's stale status does not show that one pod has failed, so the "
+    "remaining healthy pod is evicted.",
     source="kubernetes/kubernetes issue 105326",
     layer="kube",
     breaks=("an_eviction_leaves_enough_pods_ready",),

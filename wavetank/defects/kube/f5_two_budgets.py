@@ -14,7 +14,8 @@ _ONE = PodDisruptionBudget(ObjectMeta("web"), PodDisruptionBudgetSpec(_SELECTOR,
 DEFECT = Anomaly(
     id="F5",
     name="pdb-multi",
-    title="An eviction is refused for good where two budgets select the pod, whatever they allow.",
+    title="A pod that two PodDisruptionBudgets select can never be evicted, so a drain of its node "
+    "never finishes.",
     source="pkg/registry/core/pod/storage/eviction.go; documentation: Disruptions",
     layer="kube",
     breaks=("drains_come_to_their_end",),

@@ -9,11 +9,12 @@ from wavetank.variants.kube import priorities
 DEFECT = Anomaly(
     id="F7",
     name="preempt-pdb-not-guaranteed",
-    title="Preemption asks budgets only where it has a choice, and breaks them where it has none.",
+    title="Preemption respects PodDisruptionBudgets only on a best-effort basis, and violates them "
+    "if there are no other victims.",
     source="kubernetes/kubernetes issue 91492, KEP-3280",
     layer="kube",
     breaks=("preemption_keeps_within_budgets",),
     holds=("room_is_made_where_it_costs_least", "only_less_important_pods_make_room"),
-    faults="none: a cluster without room, and priorities",
+    faults="none (a full cluster and pod priorities)",
     config=evolve(priorities(), faults=FrozenMap()),
 )

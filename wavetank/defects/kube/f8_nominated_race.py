@@ -16,11 +16,12 @@ def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
 DEFECT = Defect(
     id="F8",
     name="preempt-nominated-race",
-    title="Room is made for an important pod, and a less important one is bound into it.",
+    title="A lower-priority pod is bound into the capacity that preemption has just freed for a "
+    "higher-priority pod.",
     source="kubernetes/kubernetes issues 72124 and 93505",
     layer="kube",
     breaks=("room_that_is_made_is_kept",),
-    faults="none: two pods that come at once",
+    faults="none (two pods arrive at the same time)",
     config=full_cluster_config(
         {"n1": 700},
         (HIGH, MID, web_deployment(1)),

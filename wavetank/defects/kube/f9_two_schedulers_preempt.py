@@ -10,7 +10,8 @@ from wavetank.variants.scheduler import TWO_SCHEDULERS, web_with_pod_spec
 DEFECT = Anomaly(
     id="F9",
     name="preempt-two-schedulers-livelock",
-    title="One scheduler preempts a pod, the other puts its successor back, again and again.",
+    title="One scheduler preempts a pod, and another scheduler binds the replacement to the freed "
+    "capacity, in an endless loop.",
     source="kubernetes/kubernetes issue 130429",
     layer="kube",
     breaks=(
@@ -20,7 +21,7 @@ DEFECT = Anomaly(
         "replicas_converge",
     ),
     holds=("the_scheduler_binds_where_the_pod_fits", "only_less_important_pods_make_room"),
-    faults="none: the second scheduler is quicker",
+    faults="none (the second scheduler is faster)",
     config=evolve(
         full_cluster_config(
             {"n1": 600},

@@ -13,12 +13,13 @@ from wavetank.variants.scheduler import SPREAD_OVER_ZONES, config_in_zones, web_
 DEFECT = Anomaly(
     id="G10",
     name="spread-eviction-skew",
-    title="A pod is evicted and replaced, and three zones keep 0, 1 and 2 pods.",
+    title="A pod that is evicted during a drain is replaced in another zone and never moved back, "
+    "leaving three zones with 0, 1 and 2 pods.",
     source="kubernetes/kubernetes issues 122909 and 105661",
     layer="kube",
     breaks=("pods_are_spread_after_evictions",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
-    faults="none: a drain, and the node comes back",
+    faults="none (a node is drained and then uncordoned)",
     config=config_in_zones(
         "abc",
         web_with_pod_spec(

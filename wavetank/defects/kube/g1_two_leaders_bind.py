@@ -7,12 +7,13 @@ from wavetank.variants.scheduler import ONE_PER_NODE, config_in_zones, web_pod
 DEFECT = Anomaly(
     id="G1",
     name="sched-leader-overlap-antiaffinity",
-    title="Two schedulers lead at once, and two pods that must be apart get one node.",
+    title="The old and the new scheduler leader bind at the same time, and place two pods with "
+    "required anti-affinity on one node.",
     source="kubernetes/kubernetes issue 65257",
     layer="kube",
     breaks=("whoever_leads_keeps_pods_apart",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
-    faults="a leader that works on when its lease is over, and a slow cache",
+    faults="a leader that keeps working after its Lease expires, and a stale cache",
     config=config_in_zones(
         "a",
         web_pod("web-b", affinity=ONE_PER_NODE),

@@ -20,11 +20,12 @@ SMALL_NODE_STATUS = NodeStatus(FrozenMap({"cpu": 600, "memory": GIB, "pods": 10}
 DEFECT = Defect(
     id="G3",
     name="sched-assume-ttl",
-    title="An assumed pod expires before its binding is seen, and its room is given to another.",
+    title="An assumed pod expires before its binding is observed, and the scheduler gives its "
+    "capacity to another pod.",
     source="kubernetes/kubernetes issue 106361, pull requests 106412 and 110925",
     layer="kube",
     breaks=("node_is_not_overcommitted", "an_assumed_pod_has_no_further_cycle"),
-    faults="none: a slow cache, and time",
+    faults="none (a cache that lags until the assumed pod expires)",
     config=KubeConfig(
         nodes=tuple(
             evolve(example_node(n, f"zone-{n}"), status=SMALL_NODE_STATUS) for n in ("n1", "n2")

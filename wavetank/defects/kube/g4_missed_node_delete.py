@@ -23,11 +23,11 @@ def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transit
 DEFECT = Defect(
     id="G4",
     name="sched-missed-node-delete",
-    title="The scheduler misses that a node is deleted, and keeps its ghost.",
+    title="The scheduler misses the deletion of a node, and keeps binding pods to it.",
     source="kubernetes/kubernetes issues 94437 and 56261",
     layer="kube",
     breaks=("informers_catch_up",),
-    faults="none: a node is removed",
+    faults="none (a node is deleted)",
     config=config_in_zones(
         "ab",
         web_with_pod_spec(2),

@@ -6,12 +6,13 @@ from wavetank.variants.scheduler import SPREAD_OVER_ZONES, config_in_zones, web_
 DEFECT = Anomaly(
     id="G6",
     name="spread-rollout-skew",
-    title="Each pod of a rollout is placed within maxSkew, and at its end all are in one zone.",
+    title="Old pods count towards topology spread during a rollout, so each new pod satisfies "
+    "maxSkew but all end up in one zone.",
     source="kubernetes/kubernetes issues 98215 and 105661",
     layer="kube",
     breaks=("pods_are_spread_after_a_rollout",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
-    faults="none: a rollout without matchLabelKeys",
+    faults="none (a rollout without matchLabelKeys)",
     config=config_in_zones(
         "aab",
         web_with_pod_spec(2, topology_spread_constraints=(SPREAD_OVER_ZONES,)),

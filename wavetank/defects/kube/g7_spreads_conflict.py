@@ -9,12 +9,13 @@ from wavetank.variants.scheduler import SPREAD_OVER_ZONES, config_in_zones, web_
 DEFECT = Anomaly(
     id="G7",
     name="spread-conflict-unschedulable",
-    title="Pods spread over zones and over nodes: five find a node, the sixth never does.",
+    title="Zone and hostname spread constraints conflict, so five pods are scheduled and the sixth "
+    "stays Pending forever.",
     source="Kubernetes documentation: Pod Topology Spread Constraints; Kivi, case C3",
     layer="kube",
     breaks=("spreading_leaves_a_node",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
-    faults="none: two zones of unequal size",
+    faults="none (two zones of unequal size)",
     config=config_in_zones(
         "aab",
         web_with_pod_spec(

@@ -17,12 +17,13 @@ from wavetank.variants.scheduler import (
 DEFECT = Anomaly(
     id="G8",
     name="descheduler-ping-pong",
-    title="The descheduler evicts a pod to spread it, and the scheduler puts it back, for ever.",
+    title="The descheduler evicts a pod to improve its spread, and the scheduler returns the "
+    "replacement to the same node, in an endless loop.",
     source="kubernetes-sigs/descheduler issues 566, 828 and 921",
     layer="kube",
     breaks=("descheduling_comes_to_an_end",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
-    faults="none: a tainted node",
+    faults="none (a tainted node)",
     config=config_in_zones(
         "",
         web_with_pod_spec(

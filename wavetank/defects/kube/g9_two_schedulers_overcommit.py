@@ -12,12 +12,13 @@ from wavetank.variants.scheduler import (
 DEFECT = Anomaly(
     id="G9",
     name="binding-not-revalidated",
-    title="Two schedulers give the same room to two pods.",
+    title="Two schedulers assign the same node capacity to two pods, and the kubelet rejects one "
+    "of them.",
     source="kubernetes/kubernetes issue 60469",
     layer="kube",
     breaks=("schedulers_do_not_give_room_twice",),
     holds=("the_scheduler_binds_where_the_pod_fits", "a_machine_has_what_it_promises"),
-    faults="none: two caches",
+    faults="none (each scheduler has its own cache)",
     config=evolve(
         full_cluster_config({"n1": 600}, (web_pod("web"), web_pod("job", scheduler_name="batch"))),
         schedulers=TWO_SCHEDULERS,

@@ -6,11 +6,12 @@ from wavetank.variants.building_blocks import minimal_config
 DEFECT = Anomaly(
     id="H11",
     name="node-stale-lease",
-    title="A node renews its Lease, and is given up by a controller whose cache does not show it.",
+    title="The node lifecycle controller marks a healthy node unreachable, because its stale cache "
+    "does not show the renewed Lease.",
     source="KEP-5647, circuit breaking",
     layer="kube",
     breaks=("a_node_that_renews_its_lease_stays_ready",),
     holds=("silent_nodes_are_emptied_in_time",),
-    faults="a watch that is silent for a minute",
+    faults="a watch that stalls for a minute",
     config=minimal_config(nodes=1, wishes=0, controllers=("node-lifecycle-controller",)),
 )

@@ -14,7 +14,8 @@ _PROBED = evolve(_CONTAINER, liveness_probe=_CONTAINER.readiness_probe)
 DEFECT = Anomaly(
     id="H12",
     name="liveness-cascade",
-    title="One pod fails; its load makes the others slow, and their liveness probes kill them all.",
+    title="One pod fails, its load slows down the others, and their liveness probes restart them "
+    "all.",
     source="kubernetes/website issue 39911; kubernetes/ingress-nginx issue 5671",
     layer="kube",
     breaks=("one_failure_leaves_the_others_serving",),

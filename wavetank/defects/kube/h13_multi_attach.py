@@ -37,12 +37,13 @@ def with_volume(deployment: Deployment, volume: dict[str, object]) -> Deployment
 DEFECT = Anomaly(
     id="H13",
     name="volume-multi-attach",
-    title="A volume is taken from a node that was given up, and whose pod goes on writing to it.",
+    title="A volume is detached from an unreachable node and attached to another, while a pod on "
+    "the first node keeps writing to it.",
     source="kubernetes/kubernetes issues 61832, 62061 and 120328",
     layer="kube",
     breaks=("one_node_writes_a_volume",),
     holds=("a_volume_of_one_node_is_attached_once",),
-    faults="a node that is given up while it runs, or cut off for six minutes",
+    faults="a running node that is declared lost, or is partitioned for six minutes",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(

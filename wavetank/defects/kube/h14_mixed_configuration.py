@@ -24,12 +24,13 @@ _MOUNTING = tuple(evolve(c, rest=c.rest.set("volumeMounts", _MOUNTS)) for c in _
 DEFECT = Anomaly(
     id="H14",
     name="configmap-propagation",
-    title="Each kubelet reads a changed ConfigMap when its minute has come, so replicas differ.",
+    title="Each kubelet refreshes a changed ConfigMap on its own schedule, so replicas temporarily "
+    "see different versions.",
     source="Kubernetes documentation: ConfigMaps, mounted ConfigMaps are updated automatically",
     layer="kube",
     breaks=("replicas_have_one_configuration",),
     holds=("mounted_configuration_is_followed",),
-    faults="none: kubelets that do not look at the same time",
+    faults="none (kubelets sync at different times)",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(web_config_map("blue"), with_template(_WEB, containers=_MOUNTING)),

@@ -26,12 +26,13 @@ ON_SSD = evolve(_WEB, spec=evolve(_WEB.spec, template=evolve(_WEB.spec.template,
 DEFECT = Anomaly(
     id="H15",
     name="kubelet-restart-refuses-running-pods",
-    title="Labels matter when a pod is scheduled, and once more when its kubelet starts again.",
+    title="A restarted kubelet rejects running pods whose required node label has since been "
+    "removed.",
     source="kubernetes/kubernetes issues 123859 and 124586",
     layer="kube",
     breaks=("pods_that_run_are_left_alone",),
     holds=("kubelets_refuse_what_does_not_fit",),
-    faults="a kubelet crashes",
+    faults="a kubelet crash",
     config=KubeConfig(
         nodes=(with_labels(N1, disk="ssd"),),
         objects=(ON_SSD,),

@@ -14,11 +14,12 @@ def asks_again(reason: str | None) -> bool:
 DEFECT = Defect(
     id="H16",
     name="kubelet-goes-by-old-labels",
-    title="A kubelet refuses a pod for a label that its node has, and its cache does not show yet.",
+    title="A kubelet rejects a pod that requires a newly added node label, because its cache does "
+    "not show the label yet.",
     source="kubernetes/kubernetes issues 93338 and 133997, pull request 134445",
     layer="kube",
     breaks=("kubelets_refuse_what_does_not_fit",),
-    faults="none: a slow cache",
+    faults="none (a stale cache)",
     config=KubeConfig(
         nodes=(N1,),
         objects=(ON_SSD,),

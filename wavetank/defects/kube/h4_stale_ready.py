@@ -15,11 +15,12 @@ def is_of(told: ContainerStatus, run: ContainerRun) -> bool:
 DEFECT = Defect(
     id="H4",
     name="kubelet-stale-ready-after-restart",
-    title="A kubelet that starts again takes a container for ready because its predecessor was.",
+    title="A restarted kubelet reports a restarted container as ready, because the previous "
+    "container was ready.",
     source="kubernetes/kubernetes issue 141473, pull request 141487",
     layer="kube",
     breaks=("containers_are_ready_once_they_answer",),
-    faults="a container and its kubelet crash, and a status is not written",
+    faults="a container and its kubelet crash, and a status update is lost",
     config=minimal_config(
         web_deployment(1),
         nodes=1,

@@ -16,11 +16,11 @@ def is_full_disruption(states: Iterable[ZoneState]) -> bool:
 DEFECT = Defect(
     id="H5",
     name="node-mass-eviction",
-    title="Nothing is heard of any node: it is the network, and the pods of all have to leave.",
+    title="The control plane is partitioned from all nodes, and evicts the pods of every node.",
     source="kubernetes/kubernetes issue 24597, pull request 28897",
     layer="kube",
     breaks=("silent_nodes_are_emptied_in_time",),
-    faults="every node is cut off",
+    faults="a partition of every node",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(web_deployment(2),),

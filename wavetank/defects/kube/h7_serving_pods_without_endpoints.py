@@ -7,11 +7,12 @@ from wavetank.model.worlds.network import NetworkConfig
 DEFECT = Anomaly(
     id="H7",
     name="serving-pods-without-endpoints",
-    title="The pods of nodes that are not heard of count as not ready, all at once, and serve.",
+    title="Pods on nodes that miss heartbeats are all marked not ready and removed from their "
+    "Services, although they are still serving.",
     source="kubernetes/kubernetes issue 105617",
     layer="network",
     breaks=("a_service_with_a_serving_pod_has_endpoints",),
     holds=("every_service_with_a_ready_pod_answers",),
-    faults="none: for a minute nothing is heard of the nodes",
+    faults="none (nodes miss their heartbeats for a minute)",
     config=NetworkConfig(wishes=0, faults=FrozenMap({"cut node": 3})),
 )

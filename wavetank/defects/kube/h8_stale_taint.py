@@ -13,12 +13,13 @@ _SPEC = evolve(_N1.spec, taints=(Taint("repair", "", "NoExecute"),))
 DEFECT = Anomaly(
     id="H8",
     name="taint-stale-node-cache",
-    title="Who evicts for taints has heard of a pod, and not yet that its node is open again.",
+    title="The taint eviction controller observes a new pod before the removal of its node's "
+    "taint, and evicts the pod.",
     source="kubernetes/kubernetes issues 119862 and 139992",
     layer="kube",
     breaks=("pods_leave_for_taints_that_are_there",),
     holds=("silent_nodes_are_emptied_in_time",),
-    faults="none: two watches of one process",
+    faults="none (the pod and node watches are not synchronized)",
     config=KubeConfig(
         nodes=(evolve(_N1, spec=_SPEC),),
         objects=(web_deployment(1),),

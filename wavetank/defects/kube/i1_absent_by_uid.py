@@ -32,12 +32,12 @@ _STRAY = with_owners(with_metadata(web_replica_set(0, "stray"), namespace="other
 DEFECT = Defect(
     id="I1",
     name="gc-absent-owner-by-uid-only",
-    title="One object names an owner of another namespace, and all that this really owns is "
-    "deleted.",
+    title="One object references an owner in another namespace, so the garbage collector deletes "
+    "all real dependents of that owner.",
     source="kubernetes/kubernetes issue 65200, fixed by 92743",
     layer="kube",
     breaks=("what_an_owner_holds_is_not_collected",),
-    faults="none: a wrong owner reference",
+    faults="none (an invalid ownerReference)",
     config=minimal_config(
         web_replica_set(1),
         nodes=0,

@@ -6,7 +6,8 @@ from wavetank.variants.building_blocks import minimal_config, web_replica_set, w
 DEFECT = Anomaly(
     id="I4",
     name="gc-foreground-cycle",
-    title="Both of a circle of owners are deleted in the foreground before the collector looks.",
+    title="Two objects own each other and are both deleted in the foreground, so each waits "
+    "forever for the other.",
     source="garbagecollector.go: attemptToDeleteItem",
     layer="kube",
     breaks=("deletions_come_to_their_end",),

@@ -9,12 +9,13 @@ from wavetank.variants.building_blocks import minimal_config
 DEFECT = Anomaly(
     id="I5",
     name="ns-terminating-late-create",
-    title="An API server that lags lets an object into a namespace that was emptied.",
+    title="A lagging API server admits an object into a terminating namespace that has already "
+    "been emptied.",
     source="kubernetes/kubernetes issue 111251",
     layer="kube",
     breaks=("a_namespace_goes_last",),
     holds=("nothing_new_in_a_terminating_namespace",),
-    faults="an API server that lags",
+    faults="a lagging API server",
     config=minimal_config(
         Namespace(ObjectMeta("shop", "")),
         nodes=0,

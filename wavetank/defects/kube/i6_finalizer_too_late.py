@@ -21,7 +21,8 @@ def add_finalizer_last(view: View, it: CustomResource) -> Program[Ask, Response,
 DEFECT = Defect(
     id="I6",
     name="finalizer-added-too-late",
-    title="A database that is deleted before it has its finalizer leaves its volumes behind.",
+    title="An operator creates volumes before it adds its finalizer, so they leak if the database "
+    "is deleted in between.",
     source="cloudfoundry/korifi issue 1931",
     layer="kube",
     breaks=("an_operator_holds_its_resource_first", "a_database_has_its_volumes"),

@@ -38,11 +38,12 @@ def with_answer(
 DEFECT = Defect(
     id="J11",
     name="slices-wait-for-ever",
-    title="The EndpointSlice controller waits for ever for a slice that it has deleted itself.",
+    title="After a Service is recreated, the EndpointSlice controller waits forever for a slice "
+    "that it has itself deleted.",
     source="kubernetes/kubernetes issue 141592, fixed by 141593",
     layer="kube",
     breaks=("endpoints_converge",),
-    faults="none: a Service is deleted and made again",
+    faults="none (a Service is deleted and recreated)",
     config=KubeConfig(
         objects=(web_deployment(1), WEB),
         images=(),

@@ -20,11 +20,12 @@ DNS = evolve(WEB, metadata=ObjectMeta("dns"), spec=evolve(WEB.spec, cluster_ip="
 DEFECT = Defect(
     id="J1",
     name="address-repaired-too-early",
-    title="A repair loop frees an address whose Service is not written yet; two Services share it.",
+    title="The repair loop frees the cluster IP of a Service that is still being created, so two "
+    "Services get the same IP.",
     source="kubernetes/kubernetes issue 37488, fixed by 39206",
     layer="kube",
     breaks=("each_service_has_an_address_of_its_own",),
-    faults="none: a repair between two writes",
+    faults="none (a repair pass between two writes)",
     config=KubeConfig(
         nodes=(),
         objects=(),

@@ -32,11 +32,12 @@ LOCAL = _service(
 DEFECT = Defect(
     id="J3",
     name="health-check-port-repaired",
-    title="A health check port is taken for lost after three passes, and given to another Service.",
+    title="The repair loop frees a health check node port that is in use, and another Service gets "
+    "the same port.",
     source="kubernetes/kubernetes issues 54885 and 63617, fixed by 64465",
     layer="kube",
     breaks=("each_service_has_an_address_of_its_own",),
-    faults="none: ten minutes",
+    faults="none (ten minutes pass)",
     config=evolve(J1.config, edits=(LOCAL, _service("dns", "NodePort", 30100))),
     replaces=(Replacement("wavetank.model.controllers.address_repair", "numbers_of", numbers_of),),
 )

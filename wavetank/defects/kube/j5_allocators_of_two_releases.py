@@ -17,11 +17,12 @@ def is_mirrored() -> bool:
 DEFECT = Defect(
     id="J5",
     name="allocators-of-two-releases",
-    title="An API server gives out an address that one of another release has given already.",
+    title="During an upgrade, an API server allocates a cluster IP that an API server of another "
+    "release has already allocated.",
     source="KEP-1880; kubernetes/enhancements 4645; feature gate DisableAllocatorDualWrite",
     layer="kube",
     breaks=("each_service_has_an_address_of_its_own",),
-    faults="one: kubectl reaches another API server",
+    faults="kubectl reconnects to another API server",
     config=evolve(
         J1.config,
         edits=(WEB, evolve(WEB, metadata=ObjectMeta("dns"))),

@@ -7,11 +7,12 @@ from wavetank.model.frozen_map import FrozenMap
 DEFECT = Anomaly(
     id="J6",
     name="endpoint-outlives-its-pod",
-    title="A pod stops while its Service still sends it requests: nothing makes the one wait.",
+    title="A terminating pod exits before it is removed from its Service's endpoints, and still "
+    "receives requests.",
     source="kubernetes/kubernetes issue 47597, KEP-1669",
     layer="kube",
     breaks=("no_request_goes_to_a_pod_that_has_stopped",),
     holds=("endpoints_converge",),
-    faults="none: kubelet and EndpointSlice controller work side by side",
+    faults="none (the kubelet and the EndpointSlice controller run concurrently)",
     config=KubeConfig(faults=FrozenMap(), warm_up=3),
 )

@@ -14,12 +14,13 @@ MOVED = evolve(WEB, spec=evolve(WEB.spec, ports=(ServicePort(80, 9090),)))
 DEFECT = Anomaly(
     id="J7",
     name="endpoint-in-two-slices",
-    title="An endpoint moves to another slice, and is in both until the second is written.",
+    title="An endpoint that moves to another EndpointSlice is in both slices until the second "
+    "write.",
     source="Kubernetes documentation: EndpointSlices, Duplicate endpoints",
     layer="kube",
     breaks=("an_endpoint_is_in_one_slice",),
     holds=("endpoints_converge",),
-    faults="none: a Service with several slices leads to another port",
+    faults="none (a Service with several EndpointSlices changes its target port)",
     config=KubeConfig(
         objects=(web_deployment(), WEB),
         edits=(MOVED,),

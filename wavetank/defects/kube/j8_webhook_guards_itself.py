@@ -32,12 +32,13 @@ WEBHOOK_CONFIGURATION = ValidatingWebhookConfiguration(
 DEFECT = Anomaly(
     id="J8",
     name="webhook-guards-itself",
-    title="A webhook that must answer before a pod is made runs in pods; none is left, none comes.",
+    title="An admission webhook must admit its own pods, so once they are all gone no pod can be "
+    "created.",
     source="kubernetes/kubernetes issue 109964; failurePolicy: Fail",
     layer="kube",
     breaks=("replicas_converge",),
     holds=("endpoints_converge",),
-    faults="none: a pod is deleted",
+    faults="none (a pod is deleted)",
     config=KubeConfig(
         objects=(web_deployment(1), WEB),
         edits=(WEBHOOK_CONFIGURATION,),

@@ -36,11 +36,12 @@ def leader_election_config(**faults: int) -> KubeConfig:
 DEFECT = Anomaly(
     id="K1",
     name="lease-two-leaders",
-    title="A renewal is answered late, and two processes of a controller lead at once.",
+    title="The response to a Lease renewal is delayed, so two replicas of a controller are leader "
+    "at the same time.",
     source="kubernetes/kubernetes issue 44887, kubernetes/client-go issue 448",
     layer="kube",
     breaks=("one_leader_at_any_time", "only_who_has_the_lease_writes"),
     holds=("one_leader_while_answers_are_quick", "lease_transitions_count_the_holders"),
-    faults="an answer that takes more than three seconds",
+    faults="a response that takes more than three seconds",
     config=leader_election_config(slow_answer=6),
 )

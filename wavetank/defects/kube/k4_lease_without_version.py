@@ -16,11 +16,12 @@ def change(candidacy: Candidacy, record: LeaseSpec) -> Update:
 DEFECT = Defect(
     id="K4",
     name="lease-without-version",
-    title="Two candidates read a lease that is free, both write it, and both lead.",
+    title="Two candidates read a free Lease, both update it without a resourceVersion, and both "
+    "become leader.",
     source="client-go tools/leaderelection: updates carry the resourceVersion; a variant",
     layer="kube",
     breaks=("one_leader_while_answers_are_quick", "lease_transitions_count_the_holders"),
-    faults="a leader that gives its lease back, or dies",
+    faults="a leader that releases its Lease or crashes",
     config=leader_election_config(stop_leader=1, crash_process=1),
     replaces=(Replacement("wavetank.model.client.leader_election", "change", change),),
 )

@@ -19,8 +19,8 @@ def silence(candidacy: Candidacy) -> Program[Ask, Any, int]:
 DEFECT = Defect(
     id="K5",
     name="lease-trusts-renew-time",
-    title="A candidate whose clock is ahead takes the lease of a leader that has just renewed it.",
-    source="client-go tools/leaderelection: tolerates clock skew, counts for itself; a variant",
+    title="A candidate whose clock is ahead takes over a Lease that the leader has just renewed.",
+    source="client-go tools/leaderelection: expiry is measured on the local clock; a variant",
     layer="kube",
     breaks=("one_leader_while_answers_are_quick",),
     faults="a clock that is ahead",

@@ -20,12 +20,13 @@ _NOTES = FrozenMap({f"{LOAD}cpu": "430m"})
 DEFECT = Anomaly(
     id="L1",
     name="hpa-rollout-surge-feedback",
-    title="During a rollout an autoscaler takes a low usage for a reason to grow.",
+    title="An autoscaler counts the surge pods of a rollout, and scales up although utilization is "
+    "low.",
     source="kubernetes/kubernetes issues 72775 and 84142",
     layer="kube",
     breaks=("little_use_never_adds_pods",),
     holds=("an_autoscaler_keeps_within_its_bounds", "autoscaled_pods_bear_their_load"),
-    faults="none: a rollout under way",
+    faults="none (a rollout in progress)",
     config=KubeConfig(
         objects=(
             evolve(_WEB, metadata=evolve(_WEB.metadata, annotations=_NOTES)),

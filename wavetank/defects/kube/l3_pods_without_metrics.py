@@ -23,11 +23,11 @@ def propose_without_direction_check(of: Measured, target: int) -> Proposal | str
 DEFECT = Defect(
     id="L3",
     name="hpa-missing-metrics-runaway",
-    title="New pods tell no metric, count as fully used, and more of them are asked for.",
+    title="An autoscaler assumes that new pods without metrics are fully utilized, and scales up.",
     source="kubernetes/kubernetes issue 87199, fixed by 102910",
     layer="kube",
     breaks=("an_autoscaler_is_cautious",),
-    faults="none: a version that tells no metric",
+    faults="none (a new version that reports no metrics)",
     config=minimal_config(
         with_template(web_deployment(1), {f"{USAGE}requests": "60"}),
         web_autoscaler(metrics=(per_pod_metric("requests", 100),)),

@@ -7,7 +7,8 @@ from wavetank.model.frozen_map import FrozenMap
 DEFECT = Anomaly(
     id="M1",
     name="stored-bit-flips",
-    title="A bit flips in etcd; controllers take the object at its word, and never come to rest.",
+    title="A bit flips in an object stored in etcd, and the controllers act on the corrupt object "
+    "and never converge.",
     source="Mutiny! How does Kubernetes fail, and what can we do about it?, DSN 2024",
     layer="kube",
     breaks=(
@@ -19,6 +20,6 @@ DEFECT = Anomaly(
         "one_bind_a_pod",
     ),
     holds=("no_update_is_lost",),
-    faults="a bit that flips",
+    faults="a bit flip in etcd",
     config=KubeConfig(faults=FrozenMap({"flip bit": 1}), wishes=0, warm_up=2),
 )

@@ -7,11 +7,12 @@ from wavetank.model.worlds.network import NetworkConfig
 DEFECT = Anomaly(
     id="N1",
     name="request-to-a-dead-pod",
-    title="A pod is deleted and ends at once; until the nodes hear of it, requests to it are lost.",
+    title="A deleted pod exits immediately, and requests to it fail until kube-proxy has updated "
+    "the rules on every node.",
     source="kubernetes/kubernetes issues 47597, 85643; KEP-1669",
     layer="network",
     breaks=("no_request_is_sent_to_a_pod_that_has_ended",),
     holds=("every_service_with_a_ready_pod_answers", "every_node_knows_every_service"),
-    faults="none: kubelets and proxies work side by side",
+    faults="none (the kubelet and kube-proxy run concurrently)",
     config=NetworkConfig(faults=FrozenMap()),
 )

@@ -13,11 +13,12 @@ def may_serve_on_its_way_out(endpoint: Endpoint) -> bool:
 DEFECT = Defect(
     id="N2",
     name="leaving-pods-are-not-asked",
-    title="Load balancers still choose a node whose last pod is leaving; its proxy drops requests.",
+    title="A load balancer still sends requests to a node whose last pod is terminating, and "
+    "kube-proxy drops them.",
     source="kubernetes/kubernetes issue 85643, KEP-1669",
     layer="network",
     breaks=("a_node_sends_where_its_proxy_knows_pods", "every_node_knows_every_service"),
-    faults="none: a rollout",
+    faults="none (a rollout)",
     config=VARIANTS["doors"],
     replaces=(
         Replacement(

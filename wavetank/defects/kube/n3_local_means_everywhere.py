@@ -13,7 +13,8 @@ def local(endpoints: Endpoints, node: str) -> Endpoints:
 DEFECT = Defect(
     id="N3",
     name="local-means-everywhere",
-    title="A node sends requests to pods of other nodes although the policy is Local.",
+    title="A node forwards requests to pods on other nodes, although externalTrafficPolicy is "
+    "Local.",
     source="kubernetes/kubernetes issue 71596",
     layer="network",
     breaks=(

@@ -21,11 +21,11 @@ def still_kept(
 DEFECT = Defect(
     id="N4",
     name="clients-of-a-dead-pod",
-    title="A Service that keeps its clients sends them on to their pod when that is gone.",
+    title="Session affinity keeps sending a client to a pod that no longer exists.",
     source="kubernetes/kubernetes issue 81587",
     layer="network",
     breaks=("every_service_with_a_ready_pod_answers",),
-    faults="none: a pod is deleted",
+    faults="none (a pod is deleted)",
     config=NetworkConfig(
         objects=(
             web_deployment(2),

@@ -14,11 +14,12 @@ def forgotten(view: View, rules: Forwarding) -> tuple[str, ...]:
 DEFECT = Defect(
     id="N5",
     name="proxy-starts-from-nothing",
-    title="While kube-proxy is restarted, its node knows no Service until the first sync is done.",
+    title="A restarting kube-proxy removes all rules, so its node cannot reach any Service until "
+    "the first sync completes.",
     source="kubernetes/kubernetes issue 73154, fixed by 75283",
     layer="network",
     breaks=("a_node_sends_where_its_proxy_knows_pods",),
-    faults="the proxy crashes",
+    faults="a kube-proxy crash",
     config=NetworkConfig(),
     replaces=(Replacement("wavetank.model.services.proxy", "forgotten", forgotten),),
 )

@@ -6,11 +6,12 @@ from wavetank.variants.network import zones
 DEFECT = Anomaly(
     id="N6",
     name="near-is-a-preference",
-    title="A pod gets ready in the client's zone; until its node hears of it, others are asked.",
+    title="A pod becomes ready in the client's zone, but requests go to other zones until the "
+    "client's node has updated its rules.",
     source="KEP-4444, KEP-3015: traffic distribution",
     layer="network",
     breaks=("requests_stay_in_their_zone",),
     holds=("endpoints_are_meant_for_their_zone", "every_service_with_a_ready_pod_answers"),
-    faults="none: slices and proxies lag",
+    faults="none (EndpointSlices and kube-proxy lag)",
     config=zones(),
 )

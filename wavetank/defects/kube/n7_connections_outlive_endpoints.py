@@ -6,11 +6,12 @@ from wavetank.model.worlds.network import NetworkConfig
 DEFECT = Anomaly(
     id="N7",
     name="connections-outlive-endpoints",
-    title="An open connection goes on to a pod that is sent nothing new, until that has ended.",
+    title="An open connection keeps using a pod that has been removed from the endpoints, until "
+    "that pod exits.",
     source="kubernetes/kubernetes issues 100698 and 38456",
     layer="network",
     breaks=("connections_end_with_their_endpoints",),
     holds=("connections_last_while_their_pods_run",),
-    faults="none: a pod that stops, or fails its readiness probe",
+    faults="none (a pod terminates or fails its readiness probe)",
     config=NetworkConfig(),
 )

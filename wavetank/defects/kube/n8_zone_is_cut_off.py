@@ -12,11 +12,12 @@ def is_followed(hints: list[tuple[str, ...]], here: str) -> bool:
 DEFECT = Defect(
     id="N8",
     name="zone-without-endpoints-is-cut-off",
-    title="Hints are followed in a zone that none of them is for, and nobody is asked there.",
+    title="kube-proxy follows topology hints in a zone that has no hinted endpoints, so requests "
+    "from that zone reach no pod.",
     source="KEP-2433, Additional Safeguards; pkg/proxy/topology.go",
     layer="network",
     breaks=("a_node_sends_where_its_proxy_knows_pods", "every_service_with_a_ready_pod_answers"),
-    faults="none: fewer pods than zones",
+    faults="none (fewer pods than zones)",
     config=zones(),
     replaces=(Replacement("wavetank.model.services.nearness", "is_followed", is_followed),),
 )

@@ -18,11 +18,11 @@ def not_shown(*what: object) -> str:
 DEFECT = Defect(
     id="T1",
     name="job-finalizer-double-count",
-    title="A pod is counted twice when the Job's cache is newer than that of its pods.",
+    title="The Job controller counts a pod twice when its Job cache is newer than its pod cache.",
     source="kubernetes/kubernetes issue 105200",
     layer="kube",
     breaks=("a_job_counts_each_pod_once", "a_job_ends_for_a_reason"),
-    faults="none: caches lag anyway",
+    faults="none (normal cache lag)",
     replaces=(
         Replacement("wavetank.model.controllers.job.controller", "still_shown", still_shown),
         Replacement("wavetank.model.client.consistency", "not_shown", not_shown),

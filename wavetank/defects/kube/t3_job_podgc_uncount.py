@@ -8,11 +8,13 @@ from wavetank.model.controllers.job.before_tracking import sync_untracked
 DEFECT = Defect(
     id="T3",
     name="job-podgc-uncount",
-    title="Who removes a pod that has succeeded takes it out of the Job's count.",
+    title=(
+        "A Job counts its succeeded pods only while they exist, so deleting one lowers the count."
+    ),
     source="kubernetes/kubernetes issue 78721",
     layer="kube",
     breaks=("what_a_job_has_counted_stays_counted", "a_job_pod_has_work_of_its_own"),
-    faults="none: a user deletes a pod that has ended",
+    faults="none (a user deletes a finished pod)",
     replaces=(
         Replacement("wavetank.model.controllers.job.controller", "bring_further", sync_untracked),
     ),

@@ -10,12 +10,13 @@ from wavetank.variants.building_blocks import minimal_config
 DEFECT = Anomaly(
     id="T4",
     name="job-duplicate-pod",
-    title="A Job of one completion runs on two nodes at once.",
+    title="A Job's pod on a partitioned node is replaced but keeps running, so a Job with one "
+    "completion runs on two nodes at once.",
     source="kubernetes/kubernetes issues 120790 and 62772",
     layer="kube",
     breaks=("a_job_of_one_pod_runs_once",),
     holds=("a_job_counts_each_pod_once",),
-    faults="a node that is cut off for five minutes",
+    faults="a node that is partitioned for five minutes",
     config=minimal_config(
         batch_job(JobSpec(1, 1)),
         wishes=0,

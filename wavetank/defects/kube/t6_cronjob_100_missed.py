@@ -25,11 +25,11 @@ _JOB = JobTemplate(spec=batch_job(JobSpec()).spec)
 DEFECT = Defect(
     id="T6",
     name="cronjob-100-missed",
-    title="After more than a hundred missed times a CronJob never starts a Job again.",
+    title="A CronJob that has missed more than 100 scheduled times never starts a Job again.",
     source="kubernetes/kubernetes issue 42649",
     layer="kube",
     breaks=("cron_jobs_keep_up",),
-    faults="none: time passes while nobody works",
+    faults="none (time passes while the controller is not running)",
     replaces=(Replacement("wavetank.model.controllers.cron_job.controller", "missed", missed),),
     config=KubeConfig(objects=(CronJob(ObjectMeta("tick"), CronJobSpec("@every 2s", _JOB)),)),
 )

@@ -13,8 +13,8 @@ _TICK = CronJobSpec(
 DEFECT = Anomaly(
     id="T8",
     name="cronjob-forbid-late",
-    title="When a long run ends the one that it has held up starts at once, at a time that no "
-    "schedule names.",
+    title="With concurrencyPolicy Forbid, a blocked CronJob run is not skipped but starts off "
+    "schedule, as soon as the previous Job ends.",
     source="kubernetes/kubernetes issues 57853 and 63371",
     layer="kube",
     breaks=("a_forbidden_run_is_left_out",),

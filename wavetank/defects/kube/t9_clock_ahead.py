@@ -11,12 +11,13 @@ _TICK = CronJobSpec("* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec))
 DEFECT = Anomaly(
     id="T9",
     name="cronjob-clock-skew",
-    title="A controller whose clock is ahead starts a Job early, and notes a time that is to come.",
+    title="A CronJob controller whose clock is ahead starts a Job early, and records a "
+    "lastScheduleTime in the future.",
     source="pkg/controller/cronjob/utils.go",
     layer="kube",
     breaks=("no_job_starts_before_its_time",),
     holds=("a_time_has_one_job",),
-    faults="a clock that jumps",
+    faults="a clock jump",
     config=minimal_config(
         CronJob(ObjectMeta("tick"), _TICK),
         nodes=1,

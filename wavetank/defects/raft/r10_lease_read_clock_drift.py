@@ -16,7 +16,7 @@ from wavetank.model.raft.node import ReadOnly
 DEFECT = Anomaly(
     id="R10",
     name="lease-read-clock-drift",
-    title="A deposed leader serves a read on its lease while another one commits.",
+    title="A deposed leader serves a stale lease-based read while the new leader commits entries.",
     source="etcd-io/raft ReadOnlyLeaseBased; issue 166",
     layer="raft",
     config=evolve(
@@ -31,5 +31,5 @@ DEFECT = Anomaly(
     ),
     breaks=("lease_reads_are_fresh",),
     holds=("lease_reads_include_their_own_term", "read_index_is_fresh"),
-    faults="a leader that is cut off",
+    faults="a partitioned leader",
 )

@@ -47,12 +47,13 @@ def receive_read_confirmation(node: Node, message: Message) -> Node:
 DEFECT = Defect(
     id="R11",
     name="stale-read-after-pause",
-    title="An old answer confirms a retried read, and with it reads that were asked after it.",
+    title="A stale heartbeat response confirms a retried read, and with it reads that were "
+    "requested later.",
     source="etcd issue 20418",
     layer="raft",
     config=evolve(REPLICATION_ONLY, reads=12, proposals=0, terms=2, faults=FrozenMap({"cut": 2})),
     breaks=("read_index_is_fresh",),
-    faults="a leader that is paused or cut off",
+    faults="a paused or partitioned leader",
     replaces=(
         Replacement("wavetank.model.raft.group.requests", "retry_context", retry_context),
         Replacement("wavetank.model.raft.replication", "heartbeat_context", heartbeat_context),

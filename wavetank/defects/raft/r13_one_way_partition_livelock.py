@@ -27,7 +27,7 @@ WITHOUT_PRE_VOTE = (
 DEFECT = Defect(
     id="R13",
     name="one-way-partition-livelock",
-    title="A member that does not hear the leader unseats it, again and again.",
+    title="Without PreVote, a member that cannot hear the leader keeps forcing new elections.",
     source="Cloudflare outage of November 2020; Howard and Abraham 2020",
     layer="raft",
     config=evolve(
@@ -37,6 +37,6 @@ DEFECT = Defect(
         faults=FrozenMap({"break": 2}),
     ),
     breaks=("a_leader_stays",),
-    faults="links that carry nothing, for good",
+    faults="links that are permanently down",
     replaces=WITHOUT_PRE_VOTE,
 )

@@ -16,11 +16,12 @@ def answer_older_term(node: Node, message: Message) -> Node:
 DEFECT = Defect(
     id="R14",
     name="stuck-candidate-check-quorum",
-    title="A member with a later term ignores the leader, and the leader's lease ignores it.",
+    title="A member with a higher term never responds to the leader, and the others ignore its "
+    "vote requests, so it stays stuck.",
     source="etcd-io/raft raft.go Step: messages of a lower term with CheckQuorum",
     layer="raft",
     config=evolve(REPLICATION_ONLY, check_quorum=True, terms=3),
     breaks=("a_leader_is_elected", "members_converge"),
-    faults="a member that was cut off",
+    faults="a member that rejoins after a partition",
     replaces=(Replacement("wavetank.model.raft.step", "answer_older_term", answer_older_term),),
 )

@@ -10,7 +10,8 @@ from wavetank.model.raft.group.group import REPLICATION_ONLY
 DEFECT = Defect(
     id="R15",
     name="removed-server-disrupts",
-    title="A removed server starts elections in ever later terms; the leader keeps stepping down.",
+    title="A removed server keeps starting elections in higher terms, and forces every leader to "
+    "step down.",
     source="Raft dissertation, section 4.2.3",
     layer="raft",
     config=evolve(

@@ -17,7 +17,8 @@ def still_attests_entries(node: Node, message: Message) -> bool:
 DEFECT = Defect(
     id="R16",
     name="append-aba",
-    title="An acknowledgement for an overwritten suffix marks later entries as stable.",
+    title="A late storage acknowledgement for overwritten entries marks newer entries as stable "
+    "before they are on disk.",
     source="etcd-io/raft raft.go MsgStorageAppendResp of a lower term; its append ABA script",
     layer="raft",
     config=evolve(
@@ -33,7 +34,7 @@ DEFECT = Defect(
         "promises_are_durable",
         "committed_is_durable_on_a_quorum",
     ),
-    faults="two changes of the leader while a disk is slow",
+    faults="two leader changes while a disk is slow",
     replaces=(
         Replacement("wavetank.model.raft.step", "still_attests_entries", still_attests_entries),
     ),

@@ -12,7 +12,8 @@ def heartbeat_commit(match: int, commit: int) -> int:
 DEFECT = Defect(
     id="R18",
     name="heartbeat-commit-unbounded",
-    title="A follower learns of a commit beyond what its log has in common with the leader's.",
+    title="A heartbeat advances a follower's commit index beyond the point up to which its log "
+    "matches the leader's.",
     source="etcd-io/raft raft.go sendHeartbeat: min(match, commit)",
     layer="raft",
     config=REPLICATION_ONLY,

@@ -12,7 +12,7 @@ def may_commit_by_counting(log: Log, index: int, term: int) -> bool:
 DEFECT = Defect(
     id="R1",
     name="commit-previous-term",
-    title="A leader commits an entry of an earlier term because a majority has it.",
+    title="A leader commits an entry of an earlier term just because a majority has replicated it.",
     source="Raft paper, section 5.4.2 and figure 8",
     layer="raft",
     breaks=(
@@ -21,7 +21,7 @@ DEFECT = Defect(
         "committed_entries_are_kept",
         "more_up_to_date_is_correct",
     ),
-    faults="crash",
+    faults="a crash",
     replaces=(
         Replacement("wavetank.model.raft.commit", "may_commit_by_counting", may_commit_by_counting),
     ),

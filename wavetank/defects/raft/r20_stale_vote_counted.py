@@ -23,7 +23,7 @@ def counts_as_vote(node: Node, message: Message) -> bool:
 DEFECT = Defect(
     id="R20",
     name="stale-vote-counted",
-    title="A candidate counts a vote that it was given in an earlier term.",
+    title="A candidate counts a vote from an earlier term.",
     source="variant; Raft paper, section 5.1",
     layer="raft",
     config=REPLICATION_ONLY,

@@ -15,7 +15,8 @@ def acknowledged(progress: Mapping[int, Progress]) -> dict[int, int]:
 DEFECT = Defect(
     id="R24",
     name="optimistic-match",
-    title="What a leader has sent (Next) counts towards commit instead of what is acknowledged.",
+    title="A leader counts entries that it has only sent (nextIndex) towards commit, instead of "
+    "acknowledged ones (matchIndex).",
     source="variant; etcd-io/raft tracker/progress.go",
     layer="raft",
     config=REPLICATION_ONLY,

@@ -21,7 +21,8 @@ def is_transferring(node: Node) -> bool:
 DEFECT = Defect(
     id="R25",
     name="transfer-to-lagging",
-    title="TimeoutNow is sent before the transferee has caught up, and proposals are still taken.",
+    title="A leader sends MsgTimeoutNow before the transferee has caught up, and keeps accepting "
+    "proposals during the transfer.",
     source="Raft dissertation, section 3.10; etcd-io/raft raft.go",
     layer="raft",
     config=evolve(REPLICATION_ONLY, transfers=1),

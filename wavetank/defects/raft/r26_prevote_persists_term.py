@@ -23,7 +23,8 @@ def candidate_term(node: Node, campaign: Campaign) -> int:
 DEFECT = Defect(
     id="R26",
     name="prevote-persists-term",
-    title="A pre-candidate bumps and persists its term: a member that returns still disturbs.",
+    title="A pre-candidate increments and persists its term, so a rejoining member still disrupts "
+    "the leader despite PreVote.",
     source="variant; dissertation 9.6",
     layer="raft",
     config=evolve(REPLICATION_ONLY, pre_vote=True, check_quorum=True),

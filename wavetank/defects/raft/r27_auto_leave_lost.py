@@ -21,7 +21,7 @@ def is_exit_due(node: Node) -> bool:
 DEFECT = Defect(
     id="R27",
     name="auto-leave-lost",
-    title="A leader elected while the group is joint never proposes to leave: it stays joint.",
+    title="A leader that is elected in a joint configuration never proposes to leave it.",
     source="etcd-io/raft raft.go AutoLeave",
     layer="raft",
     config=evolve(
@@ -32,6 +32,6 @@ DEFECT = Defect(
         faults=FrozenMap({"crash": 1, "cut": 1}),
     ),
     breaks=("joint_configurations_are_left",),
-    faults="a change of the leader",
+    faults="a leader change",
     replaces=(Replacement("wavetank.model.raft.configure", "is_exit_due", is_exit_due),),
 )

@@ -15,7 +15,7 @@ def exceeds_uncommitted_size(node: Node, size: int) -> bool:
 DEFECT = Defect(
     id="R28",
     name="unlimited-uncommitted",
-    title="A leader that can commit nothing goes on accepting proposals.",
+    title="A leader that cannot commit keeps accepting an unlimited number of proposals.",
     source="etcd-io/raft raft.go MaxUncommittedEntriesSize",
     layer="raft",
     config=evolve(REPLICATION_ONLY, max_uncommitted_size=4, proposals=5),

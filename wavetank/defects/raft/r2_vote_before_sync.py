@@ -13,10 +13,11 @@ def waits_for_sync(message: Message) -> bool:
 DEFECT = Defect(
     id="R2",
     name="vote-before-sync",
-    title="A member answers a vote request before its vote is durable.",
+    title="A member grants a vote before persisting it, so it can vote twice in one term after a "
+    "crash.",
     source="Raft paper, section 5.1 and figure 2 (persistent state)",
     layer="raft",
     breaks=("election_safety", "one_vote_a_term", "one_leader_a_term", "promises_are_durable"),
-    faults="crash with loss of unsynced writes",
+    faults="a crash that loses unsynced writes",
     replaces=(Replacement("wavetank.model.raft.ready", "waits_for_sync", waits_for_sync),),
 )

@@ -20,7 +20,7 @@ def has_unapplied_conf_changes(node: Node) -> bool:
 DEFECT = Defect(
     id="R31",
     name="campaign-with-unapplied-changes",
-    title="A member stands for election although a committed membership change is not applied.",
+    title="A member starts an election although it has not applied a committed membership change.",
     source="etcd-io/raft issues 234 and 456, pull request 469",
     layer="raft",
     config=evolve(REPLICATION_ONLY, members=1, spares=2, changes=2, proposals=0),
@@ -33,7 +33,7 @@ DEFECT = Defect(
         "every_quorum_has_what_is_applied",
         "more_up_to_date_is_correct",
     ),
-    faults="none: a member that is slow to apply, or one that restarts",
+    faults="none (a member that applies slowly or restarts)",
     replaces=(
         Replacement(
             "wavetank.model.raft.election", "has_unapplied_conf_changes", has_unapplied_conf_changes

@@ -13,7 +13,7 @@ def waits_for_sync(message: Message) -> bool:
 DEFECT = Defect(
     id="R3",
     name="append-ack-before-sync",
-    title="A follower acknowledges entries that are not durable yet.",
+    title="A follower acknowledges entries before persisting them.",
     source="etcd-io/raft doc.go and design notes on async storage writes",
     layer="raft",
     breaks=(
@@ -23,6 +23,6 @@ DEFECT = Defect(
         "match_is_on_the_followers_disk",
     ),
     breaks_of_kubernetes=("nothing_vanishes_without_a_deletion",),
-    faults="crash with loss of unsynced writes",
+    faults="a crash that loses unsynced writes",
     replaces=(Replacement("wavetank.model.raft.ready", "waits_for_sync", waits_for_sync),),
 )

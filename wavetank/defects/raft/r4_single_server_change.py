@@ -15,7 +15,8 @@ def inherited_conf_index(log: Log) -> int:
 DEFECT = Defect(
     id="R4",
     name="single-server-change",
-    title="A new leader accepts a membership change although an earlier one is still in its log.",
+    title="A new leader accepts a membership change while one from an earlier term is still "
+    "pending in its log.",
     source="Ongaro on raft-dev, July 2015; dissertation 4.1",
     layer="raft",
     config=evolve(REPLICATION_ONLY, spares=1, changes=2, proposals=0, snapshots=0),
@@ -26,7 +27,7 @@ DEFECT = Defect(
         "election_safety",
         "every_quorum_has_what_is_applied",
     ),
-    faults="a leader that crashes or is cut off",
+    faults="a leader that crashes or is partitioned",
     replaces=(
         Replacement("wavetank.model.raft.election", "inherited_conf_index", inherited_conf_index),
     ),

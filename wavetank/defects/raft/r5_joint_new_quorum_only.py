@@ -29,7 +29,8 @@ def joint_committed_index(configuration: Configuration, match: Mapping[MemberId,
 DEFECT = Defect(
     id="R5",
     name="joint-new-quorum-only",
-    title="While the configuration is joint, elections and commits ask only the incoming majority.",
+    title="In a joint configuration, elections and commits require only a majority of the incoming "
+    "voters.",
     source="Raft paper, section 6",
     layer="raft",
     config=evolve(REPLICATION_ONLY, spares=2, changes=1, proposals=1),

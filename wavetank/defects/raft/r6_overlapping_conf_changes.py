@@ -15,7 +15,7 @@ def is_conf_change_pending(node: Node) -> bool:
 DEFECT = Defect(
     id="R6",
     name="overlapping-conf-changes",
-    title="A leader accepts a configuration change before the one before it has been applied.",
+    title="A leader accepts a configuration change before it has applied the previous one.",
     source="etcd-io/raft raft.go pendingConfIndex",
     layer="raft",
     config=evolve(REPLICATION_ONLY, spares=2, changes=3),

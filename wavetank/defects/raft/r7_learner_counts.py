@@ -19,7 +19,7 @@ def joint_committed_index(configuration: Configuration, match: Mapping[MemberId,
 DEFECT = Defect(
     id="R7",
     name="learner-counts",
-    title="A learner's acknowledgement counts towards the majority that commits an entry.",
+    title="A learner's acknowledgement counts towards the commit quorum.",
     source="etcd-io/raft tracker.go; dissertation 4.2.1",
     layer="raft",
     config=evolve(REPLICATION_ONLY, members=2, learners=1),

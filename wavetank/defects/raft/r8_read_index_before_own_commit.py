@@ -15,7 +15,7 @@ def may_serve_reads(node: Node) -> bool:
 DEFECT = Defect(
     id="R8",
     name="read-index-before-own-commit",
-    title="A new leader serves a read from its commit index before an entry of its term commits.",
+    title="A new leader serves a read before it has committed an entry of its own term.",
     source="Raft dissertation, section 6.4 step 1; etcd-io/raft committedEntryInCurrentTerm",
     layer="raft",
     config=evolve(REPLICATION_ONLY, reads=2),

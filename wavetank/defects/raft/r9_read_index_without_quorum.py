@@ -17,11 +17,11 @@ def begin_read(node: Node, context: str, origin: MemberId) -> Node:
 DEFECT = Defect(
     id="R9",
     name="read-index-without-quorum",
-    title="A leader does not confirm with a round of heartbeats that it leads before it answers.",
+    title="A leader serves a read without first confirming its leadership with a quorum.",
     source="Raft dissertation, section 6.4 step 3",
     layer="raft",
     config=evolve(REPLICATION_ONLY, reads=4, proposals=0, terms=3),
     breaks=("read_index_is_fresh",),
-    faults="a leader that has been replaced and does not know",
+    faults="a leader that does not know that it has been deposed",
     replaces=(Replacement("wavetank.model.raft.read", "begin_read", begin_read),),
 )

@@ -20,7 +20,7 @@ def waits_for_sync(message: Message) -> bool:
 DEFECT = Defect(
     id="W1",
     name="vote-request-before-sync",
-    title="A candidate asks for votes with a log and a term that are not durable yet.",
+    title="A candidate requests votes before persisting its own log and term.",
     source="variant; etcdserver raft.go sends a candidate's messages after its save",
     layer="raft",
     config=REPLICATION_ONLY,
@@ -31,6 +31,6 @@ DEFECT = Defect(
         "match_is_on_the_followers_disk",
         "more_up_to_date_is_correct",
     ),
-    faults="crash with loss of unsynced writes",
+    faults="a crash that loses unsynced writes",
     replaces=(Replacement("wavetank.model.raft.ready", "waits_for_sync", waits_for_sync),),
 )

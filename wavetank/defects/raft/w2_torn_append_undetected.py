@@ -16,7 +16,7 @@ def is_whole(record: Record) -> bool:
 DEFECT = Defect(
     id="W2",
     name="torn-append-undetected",
-    title="A member starts again with an entry of which only half was written.",
+    title="After a crash, a member accepts a half-written log entry as complete.",
     source="variant; etcd server/storage/wal checks a rolling CRC of every record",
     layer="raft",
     config=evolve(REPLICATION_ONLY, faults=FrozenMap({"tear": 1, "crash": 1, "drop": 1})),

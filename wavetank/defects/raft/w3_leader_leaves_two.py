@@ -15,7 +15,8 @@ from wavetank.model.raft.group.config import REPLICATION_ONLY
 DEFECT = Anomaly(
     id="W3",
     name="leader-leaves-two",
-    title="A leader of two voters removes itself: the other one is never led again.",
+    title="A leader removes itself from a two-voter cluster, and the remaining member can never "
+    "elect a leader.",
     source="etcd-io/raft doc.go, on groups of two; StepDownOnRemoval",
     layer="raft",
     config=evolve(
@@ -28,5 +29,5 @@ DEFECT = Anomaly(
     ),
     breaks=("a_group_outlives_its_leaders_leaving",),
     holds=("a_leader_is_elected", "election_safety", "leader_completeness"),
-    faults="messages that are lost",
+    faults="lost messages",
 )

@@ -17,7 +17,7 @@ from wavetank.model.raft.group.config import REPLICATION_ONLY
 DEFECT = Anomaly(
     id="W4",
     name="lone-voter-reads-early",
-    title="A lone voter that starts again serves a read that misses what it had committed.",
+    title="A restarted single voter serves a stale read before it has recovered its commit index.",
     source="etcd-io/raft raft.go, MsgReadIndex: IsSingleton before committedEntryInCurrentTerm",
     layer="raft",
     config=evolve(

@@ -16,7 +16,8 @@ from wavetank.model.raft.group.config import REPLICATION_ONLY
 DEFECT = Anomaly(
     id="W5",
     name="torn-write-hides-a-change",
-    title="After a torn write a member stands two configurations behind: two lead one term.",
+    title="After a torn write, a member campaigns with a configuration that is two changes behind, "
+    "so one term has two leaders.",
     source="etcd-io/raft issue 234; etcd server/storage/wal/wal.go, Save",
     layer="raft",
     config=evolve(
@@ -31,5 +32,5 @@ DEFECT = Anomaly(
     ),
     breaks=("at_most_one_change_is_in_doubt", "election_safety", "one_leader_a_term"),
     holds=("one_vote_a_term", "log_matching"),
-    faults="a follower that loses power while it catches up",
+    faults="a follower that loses power while catching up",
 )
