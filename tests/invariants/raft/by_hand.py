@@ -28,10 +28,12 @@ from wavetank.model.raft.node import Node, NodeConfig, Role, Stable, Unstable
 from wavetank.model.raft.progress import Progress
 from wavetank.model.raft.start import start_node
 from wavetank.model.world import Observation
+from wavetank.support.discovery import invariant_modules
 from wavetank.worlds import world_named
 
-for module in world_named("raft").invariants:
-    import_module(module)
+for package in world_named("raft").invariants:
+    for module in invariant_modules(package):
+        import_module(module)
 
 THREE = Configuration((1, 2, 3))
 NO_LOG = Log()
