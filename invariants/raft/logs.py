@@ -135,10 +135,8 @@ def leader_append_only(before: Members, action: Action, after: Members) -> Itera
             first = max(old.log.compacted, new.log.compacted)
             old_entries = old.log.entries_after(first)
             if new.log.between(first, old.log.last_index) != old_entries:
-                yield (
-                    f"leader {member_id} overwrote or deleted entries in its own log, which went "
-                    f"from {old.log} to {new.log}"
-                )
+                lost = describe_entry(next(e for e in old_entries if new.log.at(e.index) != e))
+                yield f"leader {member_id} overwrote or deleted its own log entry at {lost}"
 
 
 @transition(

@@ -223,7 +223,7 @@ def test_two_ghosts_of_one_name_are_refused() -> None:
     here = counting([])
     there = evolve(here, fold=lambda *all: 0)
     there.fold.__module__ = "elsewhere"
-    with pytest.raises(TypeError, match=r"ghost poured: declared in .* and again in elsewhere"):
+    with pytest.raises(TypeError, match=r"ghost poured is declared in both .* and elsewhere"):
         Watched(law(Kind.ALWAYS, None, here), law(Kind.ALWAYS, None, there, name="other"))
 
 

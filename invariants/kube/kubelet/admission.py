@@ -77,7 +77,7 @@ def a_machine_has_what_it_promises(name: str, machine: Machine) -> Iterator[str]
             yield (
                 f"node {name} is overcommitted: its running pods request "
                 f"{resource}={format_amount(resource, amount)}, but allocatable is "
-                f"{format_amount(resource, allocatable)}"
+                f"{resource}={format_amount(resource, allocatable)}"
             )
 
 

@@ -249,7 +249,7 @@ def node_is_not_overcommitted(
                 yield (
                     f"node {name} is overcommitted: its bound pods request "
                     f"{resource}={format_amount(resource, amount)}, but allocatable is "
-                    f"{format_amount(resource, allocatable)}"
+                    f"{resource}={format_amount(resource, allocatable)}"
                 )
 
 

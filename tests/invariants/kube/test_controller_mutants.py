@@ -275,7 +275,9 @@ def test_a_deletion_that_was_refused_and_is_waited_for_is_told(monkeypatch) -> N
     start.follow((Receive(f"{process}/ReplicaSet"), Reconcile(process)))
     assert not Run.resume(start).step(RefuseWrite(process))
     monkeypatch.setattr("wavetank.model.controllers.expectations._lowered", lambda m, *_, **__: m)
-    assert "still waits for it" in Run.resume(start).step(RefuseWrite(process))[0].evidence[0]
+    assert (
+        "still expects the deletion" in Run.resume(start).step(RefuseWrite(process))[0].evidence[0]
+    )
 
 
 def test_an_address_that_changes_is_told() -> None:

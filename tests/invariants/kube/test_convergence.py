@@ -71,18 +71,18 @@ def test_the_example_world_comes_to_rest(check) -> None:
 def test_a_missing_pod_is_missed() -> None:
     pod = PLANE.objects("Pod")[0]
     short = without(PLANE, "Pod", f"default/{pod.metadata.name}")
-    assert "has 2 of 3 pods" in next(replicas_converge(short))
-    assert "has the endpoints" in next(endpoints_converge(short))
+    assert "has 2 active pods, but spec.replicas=3" in next(replicas_converge(short))
+    assert "do not match its pods" in next(endpoints_converge(short))
     fresh = {name: start_api_server(each, short.store) for name, each in short.servers.items()}
     lost = evolve(short, servers=FrozenMap(fresh))
-    assert "still shows" in next(informers_catch_up(lost))
+    assert "still has the deleted" in next(informers_catch_up(lost))
 
 
 def test_a_pod_that_could_run_and_does_not() -> None:
     pod = PLANE.objects("Pod")[0]
     name = pod.metadata.name
     pending = with_object(PLANE, evolve(pod, spec=evolve(pod.spec, node_name="")))
-    assert f"pod default/{name} is pending" in next(pods_are_bound_where_they_fit(pending))
+    assert f"pod default/{name} is still Pending" in next(pods_are_bound_where_they_fit(pending))
     assert "though it fits on" in next(a_pending_pod_has_no_placement(pending))
 
 
@@ -116,8 +116,8 @@ def test_an_old_replica_set_that_stays() -> None:
     old = with_object(PLANE, evolve(rs, spec=evolve(rs.spec, template=template)))
     said = list(rollout_completes(old))
     assert said == [
-        "Deployment default/web has no ReplicaSet for its template",
-        f"old ReplicaSet {key_of(rs)} still has 3 replicas",
+        "Deployment default/web has no ReplicaSet for its current pod template",
+        f"old ReplicaSet {key_of(rs)} still has 3 replicas; expected 0",
     ]
 
 
@@ -134,7 +134,9 @@ def test_a_pod_with_a_node_set_by_hand_never_met_the_scheduler() -> None:
     assert placed(checker, plane, bound) == ()
 
     (broken,) = placed(checker, evolve(plane, config=KubeConfig(objects=())), bound)
-    assert broken.evidence == ("the pods bound to n1 request cpu 9000, it has 2000",)
+    assert broken.evidence == (
+        "node n1 is overcommitted: its bound pods request cpu=9, but allocatable is cpu=2",
+    )
 
 
 def test_a_pod_that_is_created_with_a_node_while_the_run_goes_on() -> None:

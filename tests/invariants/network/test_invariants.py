@@ -41,7 +41,7 @@ def test_a_pod_that_was_never_selected_answers() -> None:
     stranger = evolve(seen, outcome=Outcome(ANSWERED, "", "default/db", Uid("uid-9"), "n1"))
     assert not list(only_pods_of_a_service_are_asked(DOORS, ASK, DOORS, (seen,), members))
     (said,) = only_pods_of_a_service_are_asked(DOORS, ASK, DOORS, (stranger,), members)
-    assert said.endswith("pod default/db was never one of Service default/web")
+    assert said.endswith("Service default/web has never selected pod default/db")
 
 
 def test_a_client_is_sent_to_another_pod() -> None:

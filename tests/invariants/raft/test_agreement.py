@@ -24,19 +24,24 @@ def test_a_later_leader_without_a_committed_entry() -> None:
         "leader_completeness",
         Committed(1, 2, (ONE, TWO)),
         BecameLeader(3, 3, Log((ONE,))),
-    ) == ["member 3 leads term 3 without 2/2 b, which was committed in term 2"]
+    ) == [
+        "member 3 is leader in term 3, but its log lacks the entry at index 2 (term 2, data b), "
+        "which was committed in term 2"
+    ]
 
 
 def test_an_entry_of_another_term_in_its_place_does_not_count() -> None:
     log = Log((ONE, Entry(1, 2, "c")))
     assert said("leader_completeness", Committed(1, 2, (ONE, TWO)), BecameLeader(3, 3, log)) == [
-        "member 3 leads term 3 without 2/2 b, which was committed in term 2"
+        "member 3 is leader in term 3, but its log lacks the entry at index 2 (term 2, data b), "
+        "which was committed in term 2"
     ]
 
 
 def test_the_first_entry_that_is_missing_is_named_and_no_more() -> None:
     assert said("leader_completeness", Committed(1, 2, (ONE, TWO)), BecameLeader(3, 3, Log())) == [
-        "member 3 leads term 3 without 1/1 a, which was committed in term 2"
+        "member 3 is leader in term 3, but its log lacks the entry at index 1 (term 1, data a), "
+        "which was committed in term 2"
     ]
 
 
@@ -60,7 +65,10 @@ def test_a_leader_with_all_that_was_committed_before_its_term(term: int, log: Lo
 def test_a_leader_that_was_elected_before_anybody_saw_the_commit() -> None:
     assert said(
         "leader_completeness", BecameLeader(3, 4, Log((ONE,))), Committed(1, 3, (ONE, TWO))
-    ) == ["member 3 leads term 4 without 2/2 b, which was committed in term 3"]
+    ) == [
+        "member 3 is leader in term 4, but its log lacks the entry at index 2 (term 2, data b), "
+        "which was committed in term 3"
+    ]
 
 
 def test_the_least_term_that_knew_an_entry_counts() -> None:
@@ -69,13 +77,19 @@ def test_the_least_term_that_knew_an_entry_counts() -> None:
         Committed(1, 5, (ONE, TWO)),
         Committed(2, 3, (ONE, TWO)),
         BecameLeader(3, 4, Log((ONE,))),
-    ) == ["member 3 leads term 4 without 2/2 b, which was committed in term 3"]
+    ) == [
+        "member 3 is leader in term 4, but its log lacks the entry at index 2 (term 2, data b), "
+        "which was committed in term 3"
+    ]
 
 
 def test_two_members_know_different_entries_committed() -> None:
     assert said(
         "leader_completeness", Committed(1, 2, (ONE,)), Committed(2, 3, (Entry(3, 1, "c"),))
-    ) == ["member 2 knows committed: 3/1 c, but 1/1 a was committed there"]
+    ) == [
+        "member 2 commits the entry at index 1 (term 3, data c), but a different entry was "
+        "already committed at index 1 (term 1, data a)"
+    ]
 
 
 def test_two_members_know_the_same_entry_committed() -> None:
@@ -94,19 +108,20 @@ def taken(data: tuple[str, ...] = ("a", "b"), index: int = 2, term: int = 2) -> 
 
 def test_two_members_apply_different_entries_at_one_index() -> None:
     assert said("state_machine_safety", *APPLIED, Applied(2, (ONE, Entry(3, 2, "c")))) == [
-        "member 2 applies 3/2 c, but 2/2 b was applied there"
+        "member 2 applies the entry at index 2 (term 3, data c), but a different entry was "
+        "already applied at index 2 (term 2, data b)"
     ]
 
 
 def test_a_member_applies_with_a_gap() -> None:
     assert said("state_machine_safety", Applied(1, (ONE,)), Applied(1, (Entry(2, 3),))) == [
-        "member 1 applies [3], expected from 2 on"
+        "member 1 applies the entries at indexes [3]; expected consecutive indexes from 2"
     ]
 
 
 def test_a_member_applies_an_entry_twice() -> None:
     assert said("state_machine_safety", Applied(1, (ONE,)), Applied(1, (ONE, TWO))) == [
-        "member 1 applies [1, 2], expected from 2 on"
+        "member 1 applies the entries at indexes [1, 2]; expected consecutive indexes from 2"
     ]
 
 
@@ -120,7 +135,7 @@ def test_a_member_that_crashed_applies_again_from_its_snapshot_on() -> None:
     from_snapshot = (Crashed(1), Restarted(1, taken(("a",), 1, 1)), Applied(1, (TWO,)))
     assert holds("state_machine_safety", *APPLIED, *from_snapshot)
     assert said("state_machine_safety", *APPLIED, *from_snapshot, Applied(1, (TWO,))) == [
-        "member 1 applies [2], expected from 3 on"
+        "member 1 applies the entries at indexes [2]; expected consecutive indexes from 3"
     ]
 
 
@@ -128,26 +143,28 @@ def test_what_a_snapshot_has_applied_is_not_applied_again() -> None:
     restored = (*APPLIED, Restored(3, taken()))
     assert holds("state_machine_safety", *restored, Applied(3, (Entry(2, 3, "c"),)))
     assert said("state_machine_safety", *restored, Applied(3, (TWO,))) == [
-        "member 3 applies [2], expected from 3 on"
+        "member 3 applies the entries at indexes [2]; expected consecutive indexes from 3"
     ]
 
 
 def test_a_snapshot_that_lacks_a_value() -> None:
     assert said("state_machine_safety", *APPLIED, Restored(3, taken(("a",)))) == [
-        "member 3 takes over a snapshot up to 2 with ['a'], applied were ['a', 'b']"
+        "member 3 restores a snapshot at index 2 with the values ['a'], but the values applied "
+        "up to that index were ['a', 'b']"
     ]
 
 
 def test_a_snapshot_with_another_term_at_its_end() -> None:
     assert said("state_machine_safety", *APPLIED, Restored(3, taken(term=1))) == [
-        "member 3 takes over a snapshot up to 1/2, applied was 2/2 b"
+        "member 3 restores a snapshot that ends at index 2 (term 1), but the applied entry was "
+        "at index 2 (term 2, data b)"
     ]
 
 
 def test_a_running_member_goes_back_to_an_older_snapshot() -> None:
     older = taken(("a",), 1, 1)
     assert said("state_machine_safety", *APPLIED, Restored(1, older)) == [
-        "member 1 goes back to a snapshot up to 1"
+        "member 1 restores a snapshot at index 1, although it had already applied index 2"
     ]
     assert holds("state_machine_safety", *APPLIED, Restored(1, taken()))
 

@@ -15,7 +15,7 @@ def test_a_snapshot_leaves_the_entries_that_slow_followers_may_need() -> None:
     saved = after(group, Compact(1))
     assert holds("a_snapshot_shortens_the_log", group, saved)
     assert said("a_snapshot_shortens_the_log", group, evolve(saved, config=RAFT.config())) == [
-        "member 1 has saved up to 3, and compacts to 2"
+        "member 1 took a snapshot at index 3 and compacted its log to index 2; expected index 3"
     ]
 
 
@@ -25,7 +25,7 @@ def test_an_entry_leaves_its_value_once() -> None:
     (seen,) = (each for each in moved.observed if isinstance(each, Applied))
     assert holds("an_entry_is_applied_once", group, moved.world, seen)
     assert said("an_entry_is_applied_once", group, group, seen) == [
-        "member 1 applies ('1..',) to (), and has ()"
+        "member 1 applied the values ('1..',) to the state () and got (); expected ('1..',)"
     ]
     saved = group.with_member(1, with_node(group.members[1], snapshot=Snapshot(2, 1)))
     assert said("an_entry_is_applied_once", saved, moved.world, seen)

@@ -40,7 +40,7 @@ def believes(match: int, follower, following: int | None = None, **of_leader: ob
 
 
 def test_a_leader_counts_what_a_followers_disk_lacks() -> None:
-    evidence = ["leader 1 counts member 2 at 2, its disk has 1 entry"]
+    evidence = ["leader 1 has matchIndex=2 for member 2, but that member has persisted 1 entry"]
     lacks = member(2, term=2, log=log_of(1))
     assert said("match_is_on_the_followers_disk", believes(2, lacks)) == evidence
     cached = member(2, term=2, log=log_of(1, 2), synced=log_of(1))
@@ -51,7 +51,7 @@ def test_a_leader_counts_what_a_followers_disk_lacks() -> None:
 def test_a_leader_sends_next_what_the_follower_has() -> None:
     has_all = member(2, term=2, log=log_of(1, 2))
     assert said("match_is_on_the_followers_disk", believes(2, has_all, following=2)) == [
-        "leader 1: match 2, next 2"
+        "leader 1 has matchIndex=2 and nextIndex=2 for member 2; nextIndex must be greater"
     ]
 
 
@@ -96,7 +96,7 @@ def sends(messages: int, **more: object):
 
 def test_more_in_flight_to_a_follower_than_allowed() -> None:
     assert said("what_a_leader_sends_is_within_limits", sends(3)) == [
-        "leader 1 has 3 messages in flight to 2, 2 are allowed"
+        "leader 1 has 3 messages in flight to member 2, exceeding MaxInflightMsgs=2"
     ]
 
 
@@ -120,14 +120,17 @@ def accepts(*values: str, committed: int = 0, older: tuple[str, ...] = (), **mor
 
 def test_more_accepted_than_may_be_uncommitted() -> None:
     assert said("what_a_leader_sends_is_within_limits", accepts("aa", "bb", "c")) == [
-        "leader 1 has accepted 5 bytes that are not committed, 4 are allowed"
+        "leader 1 has accepted 5 bytes of uncommitted entries, exceeding "
+        "MaxUncommittedEntriesSize=4"
     ]
     assert said("what_a_leader_sends_is_within_limits", accepts("a", "bb", "cc", committed=0)) == [
-        "leader 1 has accepted 5 bytes that are not committed, 4 are allowed"
+        "leader 1 has accepted 5 bytes of uncommitted entries, exceeding "
+        "MaxUncommittedEntriesSize=4"
     ]
     assert said("what_a_leader_sends_is_within_limits", accepts("äää")) == []
     assert said("what_a_leader_sends_is_within_limits", accepts("ää", "ö")) == [
-        "leader 1 has accepted 6 bytes that are not committed, 4 are allowed"
+        "leader 1 has accepted 6 bytes of uncommitted entries, exceeding "
+        "MaxUncommittedEntriesSize=4"
     ]
 
 
@@ -164,14 +167,17 @@ def takes_for_stable(upto: int, on_disk: Log, log: Log = Log((Entry(1, 1), Entry
 
 def test_a_node_takes_for_stable_what_its_disk_lacks() -> None:
     assert said("what_a_node_takes_for_stable_is_on_its_disk", takes_for_stable(2, log_of(1))) == [
-        "member 1 takes 2/2 for stable, its disk has nothing there"
+        "member 1 treats index 2 (term 2) as stable, but its disk has no entry at that index"
     ]
 
 
 def test_a_node_takes_for_stable_what_its_disk_has_of_another_term() -> None:
     assert said(
         "what_a_node_takes_for_stable_is_on_its_disk", takes_for_stable(2, log_of(1, 1))
-    ) == ["member 1 takes 2/2 for stable, its disk has 1/2 there"]
+    ) == [
+        "member 1 treats index 2 (term 2) as stable, but its disk has an entry of term 1 at that "
+        "index"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -233,9 +239,9 @@ ACK = Message(MessageType.APP_RESP, 2, 1, 3, index=2)
     ],
 )
 def test_a_promise_that_is_not_on_disk(message: Message, synced: Stable) -> None:
-    words = message.sentence()
+    what = "that vote" if message is VOTE else "those entries"
     assert said("promises_are_durable", *promise(message, synced)) == [
-        f"{words}: it is not on the disk of member 2 yet"
+        f"member 2 sent {message.sentence()} before syncing {what} to disk"
     ]
 
 
@@ -263,7 +269,8 @@ def test_a_promise_that_is_on_disk(message: Message, synced: Stable) -> None:
 def test_a_node_waits_for_a_snapshot_that_nobody_writes() -> None:
     waits = with_node(member(2), unstable=Unstable(snapshot=Snapshot(2, 1)))
     assert said("a_written_snapshot_is_not_waited_for", group_of(member(1), waits)) == [
-        "member 2 waits for a snapshot to be written, and its disk is idle"
+        "member 2 is waiting for a snapshot to be persisted, but no disk write or "
+        "acknowledgement is pending"
     ]
     answered = evolve(waits, memory=evolve(waits.memory, told=(ACK,)))
     assert holds("a_written_snapshot_is_not_waited_for", group_of(member(1), answered))

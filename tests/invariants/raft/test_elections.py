@@ -41,7 +41,7 @@ def leads(who: int, term: int = 1, configuration: Configuration = THREE) -> Beca
 
 def test_two_members_lead_one_term_at_once() -> None:
     group = group_of(leader(1, term=2), member(2), leader(3, term=2))
-    assert said("one_leader_a_term", group) == ["members 1 and 3 both lead term 2"]
+    assert said("one_leader_a_term", group) == ["members 1 and 3 are both leader in term 2"]
 
 
 @pytest.mark.parametrize(
@@ -59,7 +59,7 @@ def test_one_member_leads_a_term(others) -> None:
 
 def test_two_members_were_elected_in_one_term_one_after_the_other() -> None:
     assert said("election_safety", leads(1, 2), leads(2, 3), leads(3, 2)) == [
-        "members 1 and 3 were both elected in term 2"
+        "members 1 and 3 were both elected leader in term 2"
     ]
 
 
@@ -72,7 +72,7 @@ def test_a_member_may_be_elected_again_in_its_term_and_others_in_other_terms() -
 
 def test_a_member_votes_for_two_in_one_term() -> None:
     assert said("one_vote_a_term", gives(3, 1), gives(2, 1), gives(3, 2)) == [
-        "member 3 voted for 1 and for 2 in term 1"
+        "member 3 voted twice in term 1: for member 1 and for member 2"
     ]
 
 
@@ -90,41 +90,43 @@ def test_an_acknowledgement_is_no_vote() -> None:
 
 def test_a_leader_with_its_own_vote_only() -> None:
     assert said("elected_by_a_quorum_of_voters", gives(1, 1), leads(1)) == [
-        "member 1 leads term 1 in voters=(1 2 3) with the votes of [1]"
+        "member 1 became leader in term 1 without a quorum of votes (votes from members: [1]; "
+        "configuration: voters=(1 2 3))"
     ]
 
 
 def test_a_leader_that_nobody_voted_for() -> None:
     assert said("elected_by_a_quorum_of_voters", leads(1)) == [
-        "member 1 leads term 1 in voters=(1 2 3) with the votes of nobody"
+        "member 1 became leader in term 1 without a quorum of votes (votes from members: none; "
+        "configuration: voters=(1 2 3))"
     ]
 
 
 @pytest.mark.parametrize(
     ("votes", "configuration", "words"),
     [
-        ((gives(1, 1), gives(2, 1, term=2)), THREE, "voters=(1 2 3) with the votes of [1]"),
-        ((gives(1, 1), gives(2, 3)), THREE, "voters=(1 2 3) with the votes of [1]"),
-        ((gives(1, 1), gives(1, 1)), THREE, "voters=(1 2 3) with the votes of [1]"),
+        ((gives(1, 1), gives(2, 1, term=2)), THREE, "[1]; configuration: voters=(1 2 3)"),
+        ((gives(1, 1), gives(2, 3)), THREE, "[1]; configuration: voters=(1 2 3)"),
+        ((gives(1, 1), gives(1, 1)), THREE, "[1]; configuration: voters=(1 2 3)"),
         (
             (gives(1, 1), gives(2, 1)),
             Configuration((1, 2, 3, 4)),
-            "voters=(1 2 3 4) with the votes of [1, 2]",
+            "[1, 2]; configuration: voters=(1 2 3 4)",
         ),
         (
             (gives(1, 1), gives(4, 1)),
             LEARNING,
-            "voters=(1 2 3) learners=(4) with the votes of [1, 4]",
+            "[1, 4]; configuration: voters=(1 2 3) learners=(4)",
         ),
         (
             (gives(1, 1), gives(4, 1)),
             JOINT,
-            "voters=(1 4 5)&&(1 2 3) with the votes of [1, 4]",
+            "[1, 4]; configuration: voters=(1 4 5)&&(1 2 3)",
         ),
         (
             (gives(1, 1), gives(2, 1)),
             JOINT,
-            "voters=(1 4 5)&&(1 2 3) with the votes of [1, 2]",
+            "[1, 2]; configuration: voters=(1 4 5)&&(1 2 3)",
         ),
     ],
     ids=[
@@ -139,7 +141,7 @@ def test_a_leader_that_nobody_voted_for() -> None:
 )
 def test_votes_that_do_not_make_a_quorum(votes, configuration, words: str) -> None:
     assert said("elected_by_a_quorum_of_voters", *votes, leads(1, 1, configuration)) == [
-        f"member 1 leads term 1 in {words}"
+        f"member 1 became leader in term 1 without a quorum of votes (votes from members: {words})"
     ]
 
 
@@ -171,7 +173,7 @@ def steps_into(role: Role, configuration: Configuration, who: int = 4, was: Role
 
 @pytest.mark.parametrize("role", [Role.CANDIDATE, Role.PRE_CANDIDATE])
 def test_a_learner_or_a_stranger_stands(role: Role) -> None:
-    evidence = ["member 4 stands for election, the voters are [1, 2, 3]"]
+    evidence = ["member 4 started an election, but is not one of the voters [1, 2, 3]"]
     assert said("only_voters_stand_for_election", *steps_into(role, LEARNING)) == evidence
     assert said("only_voters_stand_for_election", *steps_into(role, THREE)) == evidence
 
@@ -200,13 +202,15 @@ def asks(was: Role = Role.FOLLOWER, **changes: object):
 
 def test_a_pre_candidate_that_enters_the_next_term() -> None:
     assert said("pre_candidates_keep_term_and_vote", *asks(term=2, vote=0)) == [
-        "member 1 became a pre-candidate and went from term 1, vote 3 to term 2, vote 0"
+        "member 1 went from term=1, vote=3 to term=2, vote=0 on becoming a pre-candidate; "
+        "PreVote must change neither"
     ]
 
 
 def test_a_pre_candidate_that_votes_for_itself() -> None:
     assert said("pre_candidates_keep_term_and_vote", *asks(vote=1)) == [
-        "member 1 became a pre-candidate and went from term 1, vote 3 to term 1, vote 1"
+        "member 1 went from term=1, vote=3 to term=1, vote=1 on becoming a pre-candidate; "
+        "PreVote must change neither"
     ]
 
 
@@ -233,14 +237,16 @@ def hands_over(transferee, log: Log = TWO_ENTRIES, told: Message = NOW, to: int 
 def test_a_member_that_lacks_an_entry_is_told_to_stand() -> None:
     group = hands_over(member(2, term=2, log=log_of(2)))
     assert said("a_transferee_has_caught_up", BEFORE, group) == [
-        "leader 1 tells member 2 to stand, which has 1 of its 2 entries"
+        "leader 1 sent MsgTimeoutNow to member 2, whose log ends at index 1, behind the leader's "
+        "index 2"
     ]
 
 
 def test_what_is_only_in_its_page_cache_does_not_count() -> None:
     group = hands_over(member(2, term=2, log=log_of(2, 2), synced=log_of(2)))
     assert said("a_transferee_has_caught_up", BEFORE, group) == [
-        "leader 1 tells member 2 to stand, which has 1 of its 2 entries"
+        "leader 1 sent MsgTimeoutNow to member 2, whose log ends at index 1, behind the leader's "
+        "index 2"
     ]
 
 
@@ -302,7 +308,8 @@ def test_a_leader_that_hands_over_appends() -> None:
     rest = (member(2, term=2), member(3, term=2))
     groups = group_of(before, *rest), group_of(grown, *rest)
     assert said("a_transferring_leader_takes_no_proposals", *groups) == [
-        "leader 1 hands over to 3 and appends 2/2 v2"
+        "leader 1 appended an entry at index 2 (term 2, data v2) while transferring leadership "
+        "to member 3"
     ]
 
 
@@ -315,7 +322,14 @@ def test_a_leader_that_hands_over_appends() -> None:
         {"log": log_of(2, 3), "transferee": 3, "term": 3},
         {"log": log_of(after=(1, 2))},
     ],
-    ids=["does not grow", "gave up", "hands over to another", "in a later term", "compacts"],
+    ids=[
+        "does not grow",
+        "gave up",
+        "hands over to another",
+        "member 1 went from term=1, vote=3 to term=1, vote=1 on becoming a pre-candidate; "
+        "PreVote must change neither",
+        "compacts",
+    ],
 )
 def test_a_leader_that_hands_over_and_does_not_append_meanwhile(changes) -> None:
     before = leader(1, term=2, log=log_of(2), transferee=3)

@@ -34,7 +34,8 @@ def test_a_pre_vote_is_not_granted_to_an_older_log() -> None:
     asked, granted = Message(Type.PRE_VOTE, 3, 2, 3, 1, 5), Message(Type.PRE_VOTE_RESP, 2, 3, 3)
     assert holds("no_vote_for_an_older_log", *given(ALONE, asked))
     assert said("no_vote_for_an_older_log", *given(ALONE, asked, after_append=(granted,))) == [
-        "member 2 grants 3->2 MsgPreVote term 3 log 1/5, its own log ends at 2/2"
+        "member 2 grants 3->2 MsgPreVote term 3 log 1/5, although its own log is more up to "
+        "date: it ends at index 2 (term 2)"
     ]
 
 
@@ -70,7 +71,7 @@ def test_a_leader_beats_and_looks_at_its_quorum() -> None:
     assert holds("a_leader_without_a_quorum_steps_down", *given(unheard, Local.TICK))
     assert said(
         "a_leader_without_a_quorum_steps_down", *given(unheard, Local.TICK, role=Role.LEADER)
-    ) == ["member 1 has heard [1] and goes on leading"]
+    ) == ["member 1 remains leader, although the recently active members [1] are not a quorum"]
 
 
 def test_a_leader_of_before_learns_the_term() -> None:
@@ -204,7 +205,8 @@ def test_a_rejection_names_the_last_entry_that_may_match() -> None:
     vague = Message(Type.APP_RESP, 2, 1, 3, 2, 3, reject=True, reject_hint=2)
     assert holds("a_rejection_skips_whole_terms", *given(who, asked))
     assert said("a_rejection_skips_whole_terms", *given(who, asked, after_append=(vague,))) == [
-        f"member 2 answers {vague.sentence()}; the last that may match is 1/1"
+        f"member 2 responds with the wrong rejection hint in {vague.sentence()}; expected index 1 "
+        "(term 1)"
     ]
 
 
@@ -212,5 +214,5 @@ def test_a_deposed_leader_keeps_nothing_of_its_office() -> None:
     beat = Message(Type.HEARTBEAT, 3, 1, 3)
     assert holds("nothing_outlasts_an_office", *given(LEADER, beat))
     assert said("nothing_outlasts_an_office", *given(LEADER, beat, uncommitted_size=2)) == [
-        "member 1 becomes a follower in term 3, and keeps its count of uncommitted bytes"
+        "member 1 becomes a follower in term 3 without resetting its uncommittedSize"
     ]

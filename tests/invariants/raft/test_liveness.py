@@ -80,9 +80,9 @@ OUTSIDER = led_by_hand(
 
 def test_nobody_leads() -> None:
     group = group_of(follows(2, 0), follows(3, 0), ids=(2, 3))
-    assert said("a_leader_is_elected", group) == ["nobody leads"]
+    assert said("a_leader_is_elected", group) == ["the cluster has no leader"]
     asleep = group_of(down(leader(1)), follows(2), follows(3))
-    assert said("a_leader_is_elected", asleep) == ["nobody leads"]
+    assert said("a_leader_is_elected", asleep) == ["the cluster has no leader"]
 
 
 @pytest.mark.parametrize(
@@ -90,7 +90,7 @@ def test_nobody_leads() -> None:
 )
 def test_a_member_does_not_follow(other) -> None:
     assert said("a_leader_is_elected", led_by_hand(follows(2), other)) == [
-        "member 3 does not follow 1"
+        "member 3 does not follow leader 1"
     ]
 
 
@@ -101,7 +101,7 @@ def test_a_learner_must_follow_too_and_a_stranger_need_not() -> None:
         follows(3, 0, configuration=learning),
         configuration=learning,
     )
-    assert said("a_leader_is_elected", stray) == ["member 3 does not follow 1"]
+    assert said("a_leader_is_elected", stray) == ["member 3 does not follow leader 1"]
     spare = led_by_hand(
         follows(2, configuration=REMOVED),
         follows(3, 0, configuration=REMOVED),
@@ -112,7 +112,7 @@ def test_a_learner_must_follow_too_and_a_stranger_need_not() -> None:
 
 def test_the_leader_of_the_latest_term_is_the_one_to_follow() -> None:
     group = group_of(leader(1), leader(2, term=2), member(3, term=2, leader=2))
-    assert said("a_leader_is_elected", group) == ["member 1 does not follow 2"]
+    assert said("a_leader_is_elected", group) == ["member 1 does not follow leader 2"]
 
 
 def test_one_leads_and_all_follow() -> None:
@@ -122,7 +122,7 @@ def test_one_leads_and_all_follow() -> None:
 @pytest.mark.parametrize("name", ["a_leader_is_elected", "members_converge"])
 def test_nothing_is_promised_where_links_are_broken_or_an_outsider_disturbs(name: str) -> None:
     nobody = group_of(follows(1, 0), follows(2, 0), follows(3, 0))
-    assert said(name, nobody) == ["nobody leads"]
+    assert said(name, nobody) == ["the cluster has no leader"]
     assert holds(name, evolve(nobody, broken=((1, 2),)))
     assert holds(name, OUTSIDER)
 
@@ -134,7 +134,7 @@ def test_an_outsider_is_no_excuse_with_pre_vote_and_check_quorum() -> None:
     )
     assert holds("a_leader_is_elected", stray)
     assert said("a_leader_is_elected", evolve(stray, config=protected)) == [
-        "member 2 does not follow 1"
+        "member 2 does not follow leader 1"
     ]
 
 
@@ -143,7 +143,7 @@ def test_an_outsider_is_an_excuse_with_only_one_of_the_two(alone: str) -> None:
     half = attrs_evolve(OUTSIDER.config, **{alone: True})
     nobody = evolve(OUTSIDER, members=OUTSIDER.members.discard(1), config=half)
     assert holds("a_leader_is_elected", nobody)
-    assert said("a_leader_is_elected", safely(nobody)) == ["nobody leads"]
+    assert said("a_leader_is_elected", safely(nobody)) == ["the cluster has no leader"]
 
 
 def test_a_spare_that_knows_it_is_none_is_no_excuse() -> None:
@@ -152,7 +152,7 @@ def test_a_spare_that_knows_it_is_none_is_no_excuse() -> None:
         follows(3, 0, configuration=REMOVED),
         configuration=REMOVED,
     )
-    assert said("a_leader_is_elected", group) == ["member 2 does not follow 1"]
+    assert said("a_leader_is_elected", group) == ["member 2 does not follow leader 1"]
 
 
 def run_ahead() -> RaftGroup:
@@ -169,7 +169,7 @@ def test_a_member_that_ran_ahead_is_taken_back() -> None:
 def test_a_member_that_ran_ahead_stays_outside_when_its_leader_is_never_told() -> None:
     verdict = calm("a_leader_is_elected", run_ahead(), "R14")
     assert (verdict.verdict, verdict.rounds) == ("not_reached", 41)
-    assert evidence(verdict) == ["member 3 does not follow 1"]
+    assert evidence(verdict) == ["member 3 does not follow leader 1"]
 
 
 # -- a_leader_stays ---------------------------------------------------------------------------
@@ -180,13 +180,13 @@ def test_a_leader_that_stays_has_committed_something_of_its_term() -> None:
     assert value_of("a_leader_stays", safely(SETTLED)) == "member 1 in term 1"
     fresh = led_by_hand(follows(2), follows(3), term=2, log=log_of(1, 2))
     assert said("a_leader_stays", safely(fresh)) == [
-        "member 1 leads term 2 and has committed nothing in it"
+        "member 1 is leader in term 2, but has not committed an entry in that term"
     ]
 
 
 def test_nobody_stays_where_nobody_leads() -> None:
     group = safely(group_of(follows(1, 0), follows(2, 0), follows(3, 0)))
-    assert said("a_leader_stays", group) == ["nobody leads"]
+    assert said("a_leader_stays", group) == ["the cluster has no leader"]
     assert value_of("a_leader_stays", group) is None
 
 
@@ -243,11 +243,27 @@ def test_a_leader_that_stays_is_watched_for_that_long() -> None:
 @pytest.mark.parametrize(
     ("other", "words"),
     [
-        (follows(3, log=Log(), commit=0, applied=0), "member 3 has 0 entries, its leader 1"),
-        (follows(3, log=log_of(2)), "member 3 has 1 entry, its leader 1"),
-        (follows(3, log=log_of(1, 1)), "member 3 has 2 entries, its leader 1"),
-        (follows(3, applied=0), "member 3 has applied 0 of 1 entry"),
-        (down(follows(3)), "member 3 has nothing, its leader 1"),
+        (
+            follows(3, log=Log(), commit=0, applied=0),
+            "member 3 has not converged: it has 0 entries, but the leader's log ends at index 1 "
+            "(term 1)",
+        ),
+        (
+            follows(3, log=log_of(2)),
+            "member 3 has not converged: it has 1 entry, but the leader's log ends at index 1 "
+            "(term 1)",
+        ),
+        (
+            follows(3, log=log_of(1, 1)),
+            "member 3 has not converged: it has 2 entries, but the leader's log ends at index 1 "
+            "(term 1)",
+        ),
+        (follows(3, applied=0), "member 3 has applied only 0 of 1 entry"),
+        (
+            down(follows(3)),
+            "member 3 has not converged: it has crashed, but the leader's log ends at index 1 "
+            "(term 1)",
+        ),
     ],
     ids=["lacks one", "has another", "has one more", "has not applied it", "is down"],
 )
@@ -257,7 +273,7 @@ def test_a_member_does_not_converge(other, words: str) -> None:
 
 def test_a_leader_must_apply_all_itself() -> None:
     group = led_by_hand(follows(2), follows(3), applied=0, commit=0)
-    assert said("members_converge", group) == ["member 1 has applied 0 of 1 entry"]
+    assert said("members_converge", group) == ["member 1 has applied only 0 of 1 entry"]
 
 
 def test_members_that_have_all_and_have_applied_it() -> None:
@@ -274,7 +290,9 @@ def test_members_that_have_all_and_have_applied_it() -> None:
 
 def test_a_follower_that_lost_all_converges_in_the_calm() -> None:
     group = after(led(spares=0), Isolate(3), Propose(1), Sync(1), Deliver(1, 2), Sync(2), Crash(3))
-    assert "member 3 has nothing, its leader 2" in said("members_converge", group)
+    assert (
+        "member 3 has not converged: it has crashed, but the leader's log ends at index 2 (term 1)"
+    ) in said("members_converge", group)
     verdict = calm("members_converge", group)
     assert verdict.verdict == "reached"
     assert holds("members_converge", verdict.world)
@@ -289,7 +307,8 @@ JOINT = Configuration((1, 2, 4), outgoing=(1, 2, 3), auto_leave=True)
 def test_a_leader_in_a_joint_configuration_that_is_to_be_left() -> None:
     group = led_by_hand(follows(2), follows(3), configuration=JOINT)
     assert said("joint_configurations_are_left", group) == [
-        "member 1 leads in voters=(1 2 4)&&(1 2 3) autoleave"
+        "leader 1 has not left its joint configuration, although AutoLeave is set "
+        "(configuration: voters=(1 2 4)&&(1 2 3) autoleave)"
     ]
 
 
@@ -305,7 +324,7 @@ def test_a_leader_in_a_joint_configuration_that_is_to_be_left() -> None:
     ids=[
         "not joint",
         "waits to be told",
-        "nobody leads",
+        "the cluster has no leader",
         "a transfer was asked for",
         "a link is broken",
     ],
@@ -331,7 +350,10 @@ def test_a_leader_that_was_elected_while_joint_leaves() -> None:
 def test_it_stays_joint_for_ever_when_only_who_entered_would_leave() -> None:
     verdict = calm("joint_configurations_are_left", elected_while_joint(), "R27")
     assert verdict.verdict == "livelock"
-    assert evidence(verdict) == ["member 2 leads in voters=(1 2 4)&&(1 2 3) autoleave"]
+    assert evidence(verdict) == [
+        "leader 2 has not left its joint configuration, although AutoLeave is set "
+        "(configuration: voters=(1 2 4)&&(1 2 3) autoleave)"
+    ]
 
 
 # -- their bounds -----------------------------------------------------------------------------
@@ -361,7 +383,8 @@ def two(stays: Configuration) -> RaftGroup:
 
 def test_who_stays_and_does_not_know_that_the_other_has_left_is_never_led() -> None:
     assert said("a_group_outlives_its_leaders_leaving", two(BOTH)) == [
-        "nobody leads: who stays counts on votes of members that have left"
+        "the cluster has no leader: the remaining members need the votes of members that have "
+        "been removed"
     ]
     assert holds("a_leader_is_elected", two(BOTH)), "it is known, and not asked"
     assert holds("members_converge", two(BOTH))
@@ -369,4 +392,4 @@ def test_who_stays_and_does_not_know_that_the_other_has_left_is_never_led() -> N
 
 def test_who_stays_and_knows_it_can_be_elected() -> None:
     assert holds("a_group_outlives_its_leaders_leaving", two(LEFT))
-    assert said("a_leader_is_elected", two(LEFT)) == ["nobody leads"]
+    assert said("a_leader_is_elected", two(LEFT)) == ["the cluster has no leader"]

@@ -37,14 +37,16 @@ def with_logs(*logs: Log):
 
 def test_equal_entries_on_top_of_different_ones() -> None:
     assert said("log_matching", with_logs(log_of(1, 3), log_of(2, 3))) == [
-        "members 1 and 2 both have 3/2 v2 at index 2, but differ at or below it"
+        "members 1 and 2 have entries of the same term at index 2 (term 3, data v2), but their "
+        "logs differ at or before that index"
     ]
 
 
 def test_equal_index_and_term_with_different_values() -> None:
     one, two = Log((Entry(1, 1, "a"),)), Log((Entry(1, 1, "b"),))
     assert said("log_matching", with_logs(one, log_of(2), two)) == [
-        "members 1 and 3 both have 1/1 a at index 1, but differ at or below it"
+        "members 1 and 3 have entries of the same term at index 1 (term 1, data a), but their "
+        "logs differ at or before that index"
     ]
 
 
@@ -88,7 +90,8 @@ def test_logs_that_match(one: Log, two: Log) -> None:
 
 def test_what_both_still_have_is_compared_where_one_is_compacted() -> None:
     assert said("log_matching", with_logs(log_of(2, 3, after=(1, 1)), log_of(1, 1, 3))) == [
-        "members 1 and 2 both have 3/3 v3 at index 3, but differ at or below it"
+        "members 1 and 2 have entries of the same term at index 3 (term 3, data v3), but their "
+        "logs differ at or before that index"
     ]
 
 
@@ -100,8 +103,8 @@ def test_more_applied_than_committed_or_committed_than_there() -> None:
         member(1, log=log_of(1, 1), commit=1, applied=2), member(2, log=log_of(1), commit=2)
     )
     assert said("commit_within_the_log", group) == [
-        "member 1: applied 2, commit 1, last index 2",
-        "member 2: applied 0, commit 2, last index 1",
+        "member 1 has applied=2, commit=1 and lastIndex=2; expected applied <= commit <= lastIndex",
+        "member 2 has applied=0, commit=2 and lastIndex=1; expected applied <= commit <= lastIndex",
     ]
 
 
@@ -109,7 +112,8 @@ def test_a_log_that_begins_after_what_was_applied() -> None:
     compacted = member(1, log=log_of(1, after=(2, 1)))
     behind = with_node(compacted, applied=1, snapshot=Snapshot(1, 1, THREE))
     assert said("commit_within_the_log", group_of(behind)) == [
-        "member 1: the log begins at 3, but it has applied 1"
+        "member 1 is missing unapplied entries: its log begins at index 3, but it has applied "
+        "only up to index 1"
     ]
 
 
@@ -144,11 +148,11 @@ RUNS = member(1, term=2, vote=3, log=log_of(1, 1), commit=1, applied=1)
 @pytest.mark.parametrize(
     ("changes", "evidence"),
     [
-        ({"term": 1}, "member 1: term went from 2 to 1"),
-        ({"commit": 0}, "member 1: commit went from 1 to 0"),
-        ({"applied": 0}, "member 1: applied went from 1 to 0"),
-        ({"vote": 2}, "member 1: the vote of term 2 went from 3 to 2"),
-        ({"vote": 0}, "member 1: the vote of term 2 went from 3 to 0"),
+        ({"term": 1}, "member 1: term decreased from 2 to 1"),
+        ({"commit": 0}, "member 1: commit decreased from 1 to 0"),
+        ({"applied": 0}, "member 1: applied decreased from 1 to 0"),
+        ({"vote": 2}, "member 1: the vote for term 2 changed from 3 to 2"),
+        ({"vote": 0}, "member 1: the vote for term 2 changed from 3 to 0"),
     ],
 )
 def test_a_running_member_goes_back(changes: dict[str, int], evidence: str) -> None:
@@ -188,10 +192,10 @@ def test_a_running_member_does_not_go_back(before: Member, after_it: Member) -> 
 @pytest.mark.parametrize(
     ("changes", "evidence"),
     [
-        ({"term": 1}, "member 1: term on disk went from 2 to 1"),
-        ({"commit": 0}, "member 1: commit on disk went from 1 to 0"),
-        ({"vote": 2}, "member 1: the vote of term 2 on disk went from 3 to 2"),
-        ({"vote": 0}, "member 1: the vote of term 2 on disk went from 3 to 0"),
+        ({"term": 1}, "member 1: term on disk decreased from 2 to 1"),
+        ({"commit": 0}, "member 1: commit on disk decreased from 1 to 0"),
+        ({"vote": 2}, "member 1: the vote on disk for term 2 changed from 3 to 2"),
+        ({"vote": 0}, "member 1: the vote on disk for term 2 changed from 3 to 0"),
     ],
 )
 @pytest.mark.parametrize("made", [RUNS, down(RUNS)], ids=["up", "down"])
@@ -229,10 +233,18 @@ def test_a_disk_does_not_go_back(before: Member, after_it: Member) -> None:
 LEADS = leader(1, term=3, log=log_of(1, 3))
 
 
-@pytest.mark.parametrize("log", [log_of(1), log_of(1, 2), log_of(1, 2, 3), log_of(2, 3)])
-def test_a_leader_rewrites_its_log(log: Log) -> None:
+@pytest.mark.parametrize(
+    ("log", "lost"),
+    [
+        (log_of(1), "index 2 (term 3, data v2)"),
+        (log_of(1, 2), "index 2 (term 3, data v2)"),
+        (log_of(1, 2, 3), "index 2 (term 3, data v2)"),
+        (log_of(2, 3), "index 1 (term 1, data v1)"),
+    ],
+)
+def test_a_leader_rewrites_its_log(log: Log, lost: str) -> None:
     assert said("leader_append_only", *step_of(LEADS, with_node(LEADS, log=log))) == [
-        f"leader 1 has changed its log from {log_of(1, 3)} to {log}"
+        f"leader 1 overwrote or deleted its own log entry at {lost}"
     ]
 
 
@@ -277,13 +289,13 @@ KEEPS = member(1, term=3, log=log_of(1, 2, 2), commit=2, applied=1)
 @pytest.mark.parametrize("log", [log_of(1), log_of(1, 3), log_of(3, 2, 2), log_of()])
 def test_a_member_changes_what_it_knows_committed(log: Log) -> None:
     assert said("committed_entries_are_kept", *step_of(KEEPS, with_node(KEEPS, log=log))) == [
-        "member 1 has changed its log at or below commit 2"
+        "member 1 changed a log entry at or below its commit index 2"
     ]
 
 
 def test_a_member_drops_what_it_does_not_know_committed() -> None:
     beyond = with_node(KEEPS, log=log_of(after=(3, 2)))
-    assert "member 1 has dropped its log up to 3, it knows only 2 committed" in said(
+    assert "member 1 compacted its log up to index 3, beyond its commit index 2" in said(
         "committed_entries_are_kept", *step_of(KEEPS, beyond)
     )
 

@@ -80,4 +80,6 @@ def test_a_majority_does_without_who_stays_down() -> None:
     rest = (member(2, leader=1), down(member(3)))
     bounds = {"changes": 0, "minority_stays_down": True}
     assert holds("a_leader_is_elected", group_of(leader(1), *rest, **bounds))
-    assert said("a_leader_is_elected", group_of(member(1), *rest, **bounds)) == ["nobody leads"]
+    assert said("a_leader_is_elected", group_of(member(1), *rest, **bounds)) == [
+        "the cluster has no leader"
+    ]

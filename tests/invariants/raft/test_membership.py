@@ -31,19 +31,23 @@ REMOVE_3 = ConfChange((ConfChangeSingle(ChangeType.REMOVE_NODE, 3),), v1=True)
     [
         (
             Configuration((1, 2, 3), learners=(3, 4)),
-            "member 1: [3] vote and learn in voters=(1 2 3) learners=(3 4)",
+            "member 1 lists [3] as both voters and learners (configuration: voters=(1 2 3) "
+            "learners=(3 4))",
         ),
         (
             Configuration((1, 2), outgoing=(1, 3), learners=(3,)),
-            "member 1: [3] vote and learn in voters=(1 2)&&(1 3) learners=(3)",
+            "member 1 lists [3] as both voters and learners (configuration: voters=(1 2)&&(1 3) "
+            "learners=(3))",
         ),
         (
             Configuration((1, 2), outgoing=(1, 3), learners_next=(4,)),
-            "member 1: [4] do not vote in voters=(1 2)&&(1 3) learners_next=(4)",
+            "member 1 lists [4] in LearnersNext, but they are not outgoing voters "
+            "(configuration: voters=(1 2)&&(1 3) learners_next=(4))",
         ),
         (
             Configuration((), outgoing=(1,)),
-            "member 1: nobody votes in voters=()&&(1)",
+            "member 1 has a joint configuration with no incoming voters (configuration: "
+            "voters=()&&(1))",
         ),
     ],
     ids=["votes and learns", "votes in the outgoing half", "is to learn, a stranger", "no voter"],
@@ -84,14 +88,16 @@ def with_changes(*entries: Entry, applied: int = 0, **more: object):
 def test_a_second_change_before_the_first_is_applied() -> None:
     group = with_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3))
     assert said("one_change_at_a_time", group) == [
-        "leader 1 has appended 2/1 v4 and 2/2 r3, and has applied neither"
+        "leader 1 has 2 unapplied configuration changes, at index 1 (term 2, conf change v4) and "
+        "index 2 (term 2, conf change r3); expected at most one"
     ]
 
 
 def test_two_changes_of_which_none_is_known_to_be_committed() -> None:
     changes = Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3)
     assert said("at_most_one_change_is_in_doubt", with_changes(*changes)) == [
-        "member 1 has 2/1 v4 and 2/2 r3, and knows none of them committed"
+        "member 1 has 2 configuration changes beyond its commit index 0, at index 1 (term 2, "
+        "conf change v4) and index 2 (term 2, conf change r3); expected at most one"
     ]
     assert holds("at_most_one_change_is_in_doubt", with_changes(*changes, commit=1))
 
@@ -99,14 +105,16 @@ def test_two_changes_of_which_none_is_known_to_be_committed() -> None:
 def test_a_change_on_top_of_one_that_was_inherited() -> None:
     group = with_changes(Entry(1, 1, change=ADD_4), Entry(2, 2), Entry(2, 3, change=REMOVE_3))
     assert said("one_change_at_a_time", group) == [
-        "leader 1 has appended 1/1 v4 and 2/3 r3, and has applied neither"
+        "leader 1 has 2 unapplied configuration changes, at index 1 (term 1, conf change v4) and "
+        "index 3 (term 2, conf change r3); expected at most one"
     ]
 
 
 def test_the_way_out_of_a_joint_configuration_is_a_change_too() -> None:
     group = with_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=ConfChange()))
     assert said("one_change_at_a_time", group) == [
-        "leader 1 has appended 2/1 v4 and 2/2 leave joint, and has applied neither"
+        "leader 1 has 2 unapplied configuration changes, at index 1 (term 2, conf change v4) and "
+        "index 2 (term 2, conf change leave joint); expected at most one"
     ]
 
 
@@ -153,8 +161,8 @@ def test_two_members_that_have_applied_the_same_disagree_on_who_is_a_member() ->
     assert said(
         "configurations_agree", group_of(at(1, THREE), at(2, FOUR, 2), at(2, THREE, 3))
     ) == [
-        "members 2 and 3 have applied up to 2, one is in voters=(1 2 3 4), "
-        "the other in voters=(1 2 3)"
+        "members 2 and 3 have both applied index 2, but their configurations differ: voters=(1 2 "
+        "3 4) versus voters=(1 2 3)"
     ]
 
 
@@ -181,8 +189,8 @@ def test_members_that_agree_on_who_is_a_member(others) -> None:
 def test_a_snapshot_on_its_way_to_the_disk_says_how_far_its_configuration_is() -> None:
     wrong = waits_for_snapshot(member(2), Snapshot(2, 1, THREE))
     assert said("configurations_agree", group_of(at(2, FOUR), wrong)) == [
-        "members 1 and 2 have applied up to 2, one is in voters=(1 2 3 4), "
-        "the other in voters=(1 2 3)"
+        "members 1 and 2 have both applied index 2, but their configurations differ: voters=(1 2 "
+        "3 4) versus voters=(1 2 3)"
     ]
 
 

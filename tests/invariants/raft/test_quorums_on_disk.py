@@ -46,13 +46,15 @@ def commits(
 
 def test_a_leader_commits_what_only_its_own_disk_has() -> None:
     assert said("committed_is_durable_on_a_quorum", *commits(1)) == [
-        "leader 1 has committed 1/1 in voters=(1 2 3), but it is synced only on [1]"
+        "leader 1 committed index 1 (term 1), but it is not on the disks of a quorum (members "
+        "that have synced it: [1]; configuration: voters=(1 2 3))"
     ]
 
 
 def test_a_leader_commits_what_no_disk_has() -> None:
     assert said("committed_is_durable_on_a_quorum", *commits()) == [
-        "leader 1 has committed 1/1 in voters=(1 2 3), but it is synced only on no disk"
+        "leader 1 committed index 1 (term 1), but it is not on the disks of a quorum (members "
+        "that have synced it: none; configuration: voters=(1 2 3))"
     ]
 
 
@@ -69,8 +71,8 @@ def test_a_leader_commits_what_no_disk_has() -> None:
 def test_disks_that_do_not_make_a_quorum(holders, configuration: Configuration, ids) -> None:
     groups = commits(*holders, configuration=configuration, ids=ids)
     assert said("committed_is_durable_on_a_quorum", *groups) == [
-        f"leader 1 has committed 1/1 in {configuration.sentence()}, "
-        f"but it is synced only on {list(holders)}"
+        "leader 1 committed index 1 (term 1), but it is not on the disks of a quorum (members "
+        f"that have synced it: {list(holders)}; configuration: {configuration.sentence()})"
     ]
 
 
@@ -117,7 +119,8 @@ def test_an_entry_of_another_term_or_in_the_page_cache_does_not_count() -> None:
         group_of(after_it.members[1], other, cached),
     )
     assert said("committed_is_durable_on_a_quorum", *groups) == [
-        "leader 1 has committed 1/1 in voters=(1 2 3), but it is synced only on [1]"
+        "leader 1 committed index 1 (term 1), but it is not on the disks of a quorum (members "
+        "that have synced it: [1]; configuration: voters=(1 2 3))"
     ]
 
 
@@ -153,7 +156,8 @@ def test_between_two_changes_a_third_configuration_may_have_decided() -> None:
 
     assert holds("committed_is_durable_on_a_quorum", *applies(*log.entries))
     assert said("committed_is_durable_on_a_quorum", *applies(log.entries[0])) == [
-        "leader 1 has committed 1/2 in voters=(1 2 3), but it is synced only on [1]"
+        "leader 1 committed index 2 (term 1), but it is not on the disks of a quorum (members "
+        "that have synced it: [1]; configuration: voters=(1 2 3))"
     ]
 
 
@@ -177,20 +181,20 @@ def has_applied(*holders: int, configuration: Configuration = THREE, ids=(1, 2, 
 
 def test_a_quorum_can_be_found_without_what_is_applied() -> None:
     assert said("every_quorum_has_what_is_applied", has_applied(1)) == [
-        "1/1 is applied at member 1, but is synced only on [1]: "
-        "a quorum of voters=(1 2 3) is without it"
+        "member 1 applied index 1 (term 1), but there is a quorum in which no member has it on "
+        "disk (members that have synced it: [1]; configuration: voters=(1 2 3))"
     ]
     assert said("every_quorum_has_what_is_applied", has_applied()) == [
-        "1/1 is applied at member 1, but is synced only on no disk: "
-        "a quorum of voters=(1 2 3) is without it"
+        "member 1 applied index 1 (term 1), but there is a quorum in which no member has it on "
+        "disk (members that have synced it: none; configuration: voters=(1 2 3))"
     ]
 
 
 def test_a_learner_and_one_more_do_not_meet_every_quorum() -> None:
     group = has_applied(1, 4, configuration=LEARNING, ids=(1, 2, 3, 4))
     assert said("every_quorum_has_what_is_applied", group) == [
-        "1/1 is applied at member 1, but is synced only on [1, 4]: "
-        "a quorum of voters=(1 2 3) learners=(4) is without it"
+        "member 1 applied index 1 (term 1), but there is a quorum in which no member has it on "
+        "disk (members that have synced it: [1, 4]; configuration: voters=(1 2 3) learners=(4))"
     ]
 
 
@@ -241,10 +245,10 @@ def knows_committed(*others, log: Log = Log((Entry(1, 1, "a"),)), **more: object
 def test_a_member_without_what_is_committed_could_be_elected() -> None:
     group = knows_committed(member(2), member(3))
     assert said("more_up_to_date_is_correct", group) == [
-        "member 2 could be elected by [2, 3] in voters=(1 2 3) without 1/1, "
-        "which member 1 knows committed",
-        "member 3 could be elected by [2, 3] in voters=(1 2 3) without 1/1, "
-        "which member 1 knows committed",
+        "member 2 lacks index 1 (term 1), which member 1 has committed, but could be elected by "
+        "members [2, 3] (configuration: voters=(1 2 3))",
+        "member 3 lacks index 1 (term 1), which member 1 has committed, but could be elected by "
+        "members [2, 3] (configuration: voters=(1 2 3))",
     ]
 
 
@@ -252,8 +256,8 @@ def test_a_later_term_beats_a_committed_entry() -> None:
     """The situation of figure 8, with the older entry committed all the same."""
     group = knows_committed(member(2, log=log_of(1)), member(3, log=log_of(3)), log=log_of(1, 2))
     assert said("more_up_to_date_is_correct", group) == [
-        "member 3 could be elected by [1, 2, 3] in voters=(1 2 3) without 2/2, "
-        "which member 1 knows committed"
+        "member 3 lacks index 2 (term 2), which member 1 has committed, but could be elected by "
+        "members [1, 2, 3] (configuration: voters=(1 2 3))"
     ]
 
 
@@ -297,8 +301,8 @@ def test_who_must_apply_a_change_first_cannot_stand() -> None:
     assert holds("more_up_to_date_is_correct", knows_committed(*others, log=ahead))
     free = (member(2, log=log, commit=0), member(3, log=log, commit=1))
     assert said("more_up_to_date_is_correct", knows_committed(*free, log=ahead)) == [
-        "member 2 could be elected by [2, 3] in voters=(1 2 3) without 1/2, "
-        "which member 1 knows committed"
+        "member 2 lacks index 2 (term 1), which member 1 has committed, but could be elected by "
+        "members [2, 3] (configuration: voters=(1 2 3))"
     ]
 
 

@@ -22,16 +22,16 @@ def served(index: int, *, context: str = "r1", term: int = 1, on_lease: bool = F
 
 def test_a_read_misses_what_was_committed_before_it_was_asked() -> None:
     assert said("read_index_is_fresh", ONE, UP_TO_3, ASKED, served(2)) == [
-        "read r1 may be served at index 2 by member 3, "
-        "but index 3 was committed before it was asked"
+        "stale read: member 3 may serve read r1 at index 2, but index 3 was committed before the "
+        "read was requested"
     ]
 
 
 def test_what_anybody_knew_committed_counts_whoever_serves_the_read() -> None:
     other = ReadConfirmed(2, "r1", 0, 1)
     assert said("read_index_is_fresh", ONE, ASKED, other) == [
-        "read r1 may be served at index 0 by member 2, "
-        "but index 1 was committed before it was asked"
+        "stale read: member 2 may serve read r1 at index 0, but index 1 was committed before the "
+        "read was requested"
     ]
 
 
@@ -67,8 +67,8 @@ def test_a_retry_under_a_fresh_name_has_a_floor_of_its_own() -> None:
     seen = (ONE, ASKED, UP_TO_3, retried)
     assert holds("read_index_is_fresh", *seen, served(1))
     assert said("read_index_is_fresh", *seen, served(1, context="r1.2")) == [
-        "read r1.2 may be served at index 1 by member 3, "
-        "but index 3 was committed before it was asked"
+        "stale read: member 3 may serve read r1.2 at index 1, but index 3 was committed before "
+        "the read was requested"
     ]
 
 
@@ -85,8 +85,8 @@ def test_a_driven_read_is_fresh() -> None:
 def test_a_read_on_a_lease_misses_what_another_leader_committed() -> None:
     """True of etcd today (R10): this one is asked only where that anomaly is hunted."""
     assert said("lease_reads_are_fresh", ONE, UP_TO_3, ASKED, served(1, on_lease=True)) == [
-        "read r1 may be served at index 1 by member 3, "
-        "but index 3 was committed before it was asked"
+        "stale read: member 3 may serve read r1 at index 1, but index 3 was committed before the "
+        "read was requested"
     ]
 
 
@@ -105,8 +105,8 @@ def test_a_read_on_a_lease_misses_what_its_own_term_committed(
 ) -> None:
     stale = served(index, term=term, on_lease=True)
     assert said("lease_reads_include_their_own_term", ONE, UP_TO_3, ASKED, stale) == [
-        f"read r1 may be served at index {index} by member 3 in term {term}, "
-        f"but index {floor} was committed in that term or before"
+        f"stale read: member 3 may serve read r1 at index {index} in term {term}, but index "
+        f"{floor} was committed in that term or earlier"
     ]
 
 
@@ -132,8 +132,8 @@ def test_a_read_on_a_lease_includes_what_its_own_term_committed(last: ReadConfir
 def test_what_an_older_term_commits_late_counts_for_that_term() -> None:
     stale = served(0, term=1, on_lease=True)
     assert said("lease_reads_include_their_own_term", UP_TO_3, ONE, ASKED, stale) == [
-        "read r1 may be served at index 0 by member 3 in term 1, "
-        "but index 1 was committed in that term or before"
+        "stale read: member 3 may serve read r1 at index 0 in term 1, but index 1 was committed "
+        "in that term or earlier"
     ]
 
 
@@ -166,8 +166,8 @@ IN_TERM_2 = Committed(1, 2, (Entry(2, 2, ""),))
 def test_a_lone_voter_may_not_know_yet_what_it_had_committed() -> None:
     early = (ONE, LONE, ASKED, served(0, term=2))
     assert said("reads_of_a_lone_voter_are_fresh", *early) == [
-        "read r1 may be served at index 0 by member 3, "
-        "but index 1 was committed before it was asked"
+        "stale read: member 3 may serve read r1 at index 0, but index 1 was committed before the "
+        "read was requested"
     ]
     assert holds("read_index_is_fresh", *early), "it is known, and not asked"
     lease = (ONE, LONE, ASKED, served(0, term=2, on_lease=True))

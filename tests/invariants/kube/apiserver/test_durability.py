@@ -43,7 +43,8 @@ def test_a_store_that_is_not_the_same_any_more() -> None:
     lost = with_objects("a", "other", "later")
     said = list(nothing_vanishes_without_a_deletion(with_objects("a", "b"), TICK, lost))
     assert said == [
-        "ConfigMap default/b (uid of b) of resourceVersion 3 is gone, and nobody has deleted it"
+        "ConfigMap default/b (uid of b), last at resourceVersion 3, disappeared from etcd "
+        "without being deleted"
     ]
     assert list(resource_versions_only_grow(lost, TICK, with_objects("a")))
 
@@ -53,6 +54,6 @@ def test_what_was_acknowledged_and_is_not_there() -> None:
     obj = config_map("a")
     told = Answered("kubectl", Create(obj), Response(201, obj=obj, resource_version=9))
     (said,) = what_was_acknowledged_is_there(plane, TICK, plane, (told,))
-    assert "it is not there" in said
+    assert "it is not in etcd" in said
     there = evolve(plane, store=plane.store.put(store_key_of(obj), obj))
     assert list(what_was_acknowledged_is_there(plane, TICK, there, (told,))) == []

@@ -64,7 +64,10 @@ def test_a_list_that_was_never_the_state() -> None:
     asked = List("Pod", resource_version=0)
     broken = said(asked, Response(obj=PODS[1:], resource_version=BEFORE))
     (evidence,) = broken["a_list_shows_one_state"]
-    assert evidence.startswith(f"reader lists Pod: at {BEFORE} {KEY} was at resourceVersion ")
+    assert evidence.startswith(
+        f"a LIST of Pod by reader at resourceVersion {BEFORE} returned {KEY} as absent, but in "
+        "etcd it was present at resourceVersion "
+    )
     assert "a_list_shows_one_state" in said(asked, Response(obj=PODS, resource_version=NOW))
 
 
@@ -80,7 +83,8 @@ def test_a_watch_cache_that_has_missed_an_event() -> None:
     assert with_server(plane, follow(fresh, LATER.store, 48)) == []
     ahead = evolve(fresh, cache=evolve(fresh.cache, revision=NOW))
     assert with_server(plane, ahead) == [
-        f"api-1 has seen everything up to {NOW}, and {KEY} is not at {NOW}"
+        f"the watch cache of api-1 is at resourceVersion {NOW}, but its entry for {KEY} is wrong; "
+        f"expected it to be at resourceVersion {NOW}"
     ]
 
 
@@ -89,4 +93,7 @@ def test_a_watch_cache_that_begins_with_a_wrong_list() -> None:
     plane = evolve(LATER, servers=PLANE.servers.set("api-1", down))
     assert with_server(plane, start_api_server(down, LATER.store)) == []
     (missing,) = with_server(plane, start_api_server(down, PLANE.store.delete(KEY)))
-    assert missing == f"api-1 has seen everything up to {NOW}, and {KEY} is not at {NOW}"
+    assert missing == (
+        f"the watch cache of api-1 is at resourceVersion {NOW}, but its entry for {KEY} is wrong; "
+        f"expected it to be at resourceVersion {NOW}"
+    )

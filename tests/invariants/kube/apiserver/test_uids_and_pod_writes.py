@@ -103,7 +103,7 @@ def test_a_uid_of_an_object_that_exists() -> None:
     steps = Steps().put(twin)
     other = store_key("Pod", key_of(OTHER))
     assert steps.said["names_and_uids_are_unique"] == (
-        f"{other} and /registry/pods/default/twin both have uid {OTHER.metadata.uid}",
+        f"{other} and /registry/pods/default/twin have the same UID {OTHER.metadata.uid}",
     )
     assert "uids_are_never_reused" in steps.said
     assert steps.put(named(POD, "fine", "uid-7000")).said == {}

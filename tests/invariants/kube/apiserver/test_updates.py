@@ -121,7 +121,7 @@ def deleted(check: Check, pod: Any, grace: int | None) -> list[str]:
 def test_a_running_pod_is_removed_by_who_gives_it_no_time() -> None:
     assert deleted(a_pod_has_its_time_to_end, POD, 0) == []
     (said,) = deleted(a_pod_has_its_time_to_end, POD, None)
-    assert said.endswith(f"while it was Running on {POD.spec.node_name}")
+    assert said.endswith(f"while it was Running on node {POD.spec.node_name}")
 
 
 def test_what_a_finalizer_holds_is_not_removed() -> None:

@@ -42,7 +42,7 @@ def test_one_event_after_the_other() -> None:
     first = after.informers["Pod"]["scheduler"].position
     (said,) = a_watch_leaves_nothing_out(BEFORE, Receive(PODS), at(after, first + 1))
     pod = after.objects("Pod")[0].metadata.name
-    assert said.endswith(f"and never of the change of Pod default/{pod} at {first}")
+    assert said.endswith(f"and skipped the change of Pod default/{pod} at resourceVersion {first}")
 
 
 def test_the_same_event_again() -> None:

@@ -31,5 +31,6 @@ def test_a_pod_that_moves_stops_first() -> None:
 
 def test_the_past_comes_back_beside_the_present() -> None:
     assert said(PodStarted(N2, "default/db", NEW), PodStarted(N1, "default/db", OLD)) == [
-        "node n1 starts pod default/db (uid-1), while node n2 runs default/db (uid-2)"
+        "node n1 starts pod default/db (uid-1), but node n2 is still running a pod with the same "
+        "name, default/db (uid-2)"
     ]

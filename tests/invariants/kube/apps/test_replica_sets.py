@@ -19,4 +19,4 @@ def test_a_replica_set_on_its_way_out_makes_no_pods() -> None:
     view = controller.around.view
     asked = Asked(REPLICA_SET.name, "default/web", Create(POD), True, view, None)
     (said,) = who_is_deleted_makes_no_pods(None, asked)
-    assert said.endswith("for the ReplicaSet default/web, which is being deleted")
+    assert said.endswith("although ReplicaSet default/web is being deleted")

@@ -124,7 +124,10 @@ def test_a_new_version_starts_within_the_surge(monkeypatch: pytest.MonkeyPatch) 
     assert told(monitor, rollout(paused=True).observed) == []
     made = "wavetank.model.controllers.new_replica_set.new_replica_set_replicas"
     monkeypatch.setattr(made, lambda strategy, total, new: strategy.replicas)
-    assert "6 pods in all, 4 may be" in told(monitor, rollout().observed)[0]
+    assert (
+        "total 6 replicas, but replicas + maxSurge allows only 4"
+        in told(monitor, rollout().observed)[0]
+    )
     monkeypatch.setattr(deployment, "is_scaling", lambda web, sizes: False)
     assert "is paused" in told(monitor, rollout(paused=True).observed)[0]
 
@@ -133,7 +136,7 @@ def test_recreate_has_no_two_versions_at_once(monkeypatch: pytest.MonkeyPatch) -
     monitor = recreate_waits_for_old_pods
     assert told(monitor, rollout("Recreate").observed) == []
     monkeypatch.setattr(deployment, "is_terminal", lambda pod: True)
-    assert "pod a is still there" in told(monitor, rollout("Recreate").observed)[0]
+    assert "old pod a has not terminated" in told(monitor, rollout("Recreate").observed)[0]
 
 
 def test_a_ready_pod_is_not_deleted_before_one_that_is_not(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -147,7 +150,7 @@ def test_a_ready_pod_is_not_deleted_before_one_that_is_not(monkeypatch: pytest.M
     assert told(pods_that_serve_go_last, shrinks().observed) == []
     monkeypatch.setattr(replica_set, "ranked", lambda pods, *_: pods)
     said = told(pods_that_serve_go_last, shrinks().observed)
-    assert "default/a, though b is of less use" in said[0]
+    assert "default/a, but should first delete pod b, which is further from serving" in said[0]
 
 
 def stateful(*pods: tuple[str, bool], replicas: int = 3) -> Driven:
@@ -165,7 +168,7 @@ def test_stateful_pods_wait_for_each_other(monkeypatch: pytest.MonkeyPatch) -> N
     for pods in ((up,), (down,), (up, ("db-1", True), ("db-3", True), ("db-4", True))):
         assert told(monitor, stateful(*pods).observed) == []
     monkeypatch.setattr(sets.Sync, "is_healthy", lambda sync, pod: True)
-    assert "though db-0 is not up" in told(monitor, stateful(down).observed)[0]
+    assert "requires pod db-0 to be available first" in told(monitor, stateful(down).observed)[0]
 
 
 def test_stateful_pods_are_replaced_one_by_one(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -174,9 +177,12 @@ def test_stateful_pods_are_replaced_one_by_one(monkeypatch: pytest.MonkeyPatch) 
     assert told(monitor, stateful(*all_up).observed) == []
     right = sets.outdated
     monkeypatch.setattr(sets, "most_unavailable", lambda db: 3)
-    assert "1 of them are not up already" in told(monitor, stateful(*all_up).observed)[0]
+    assert "pods already unavailable: 1" in told(monitor, stateful(*all_up).observed)[0]
     monkeypatch.setattr(sets, "outdated", lambda sync: right(sync)[::-1][:1])
-    assert "though db-1 is as old" in told(monitor, stateful(*all_up).observed)[0]
+    assert (
+        "pod db-1 has a higher ordinal and must be updated first"
+        in told(monitor, stateful(*all_up).observed)[0]
+    )
 
 
 def test_daemons_are_replaced_node_by_node(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -196,7 +202,7 @@ def test_daemons_are_replaced_node_by_node(monkeypatch: pytest.MonkeyPatch) -> N
         lambda said, of, round_up: 3 * right(said, of, round_up=True),
     )
     said = told(daemons_are_replaced_within_bounds, updates().observed)
-    assert "1 may wait for their new one, and n0 do already" in said[0]
+    assert "maxUnavailable=1; nodes that already lack an available pod: n0" in said[0]
 
 
 def test_at_rest_every_number_and_every_node_has_its_pod() -> None:
@@ -205,8 +211,8 @@ def test_at_rest_every_number_and_every_node_has_its_pod() -> None:
     plane = KUBE.start(KubeConfig(objects=(db, logs)))
     missing = list(stateful_sets_converge(plane))
     assert missing == [
-        "StatefulSet default/db has no pod db-0",
-        "StatefulSet default/db has no pod db-1",
+        "StatefulSet default/db is missing pod db-0",
+        "StatefulSet default/db is missing pod db-1",
     ]
     assert len(list(daemons_are_on_every_node(plane))) == 3
     for _ in range(3):
@@ -228,7 +234,7 @@ def test_a_pod_may_have_waited_for_a_claim_that_went_unnoticed(
         persistent_volume_claim_retention_policy=ClaimRetention(when_scaled=policy),
     )
     db = StatefulSet(ObjectMeta("db"), spec)
-    missing = ["StatefulSet default/db has no pod db-0"]
+    missing = ["StatefulSet default/db is missing pod db-0"]
     nobody = KUBE.start(KubeConfig(objects=(db,)))
     assert list(stateful_sets_converge(nobody)) == ([] if is_excused else missing)
     strict = list(a_pod_comes_once_its_old_claim_is_gone(nobody))
@@ -256,7 +262,7 @@ def test_pods_may_wait_for_a_volume_whose_storage_class_is_gone(
     )
     fast = StorageClass(ObjectMeta("fast", ""), "disks.example.com")
     plane = KUBE.start(KubeConfig(objects=(db, claim, fast)))
-    missing = ["StatefulSet default/db has no pod db-0"]
+    missing = ["StatefulSet default/db is missing pod db-0"]
     assert list(stateful_sets_converge(plane)) == ([] if is_excused else missing)
     elsewhere = KUBE.start(KubeConfig(objects=(db, claim)))  # nobody waits for volumes there
     assert list(stateful_sets_converge(elsewhere)) == missing

@@ -55,13 +55,17 @@ def due(at: str) -> Create:
     ("it", "at", "complaint"),
     [
         (cron("*/5 * * * *"), "01:05", ""),
-        (cron("*/5 * * * *"), "01:00", "names 2026-03-29T01:05:00Z"),
-        (cron("1-59/2 * * * *"), "01:04", "names 2026-03-29T01:05:00Z"),
+        (cron("*/5 * * * *"), "01:00", "has the more recent time 2026-03-29T01:05:00Z"),
+        (cron("1-59/2 * * * *"), "01:04", "has the more recent time 2026-03-29T01:05:00Z"),
         (cron("0 3 * mar sun", "Europe/Berlin"), "01:00", ""),
-        (cron("0 2 * * *", "Europe/Berlin"), "01:00", "names no such time"),
+        (cron("0 2 * * *", "Europe/Berlin"), "01:00", "does not include that time"),
         (cron("0 1 28 * sun"), "01:00", ""),
-        (cron("0 1 28 * *"), "01:00", "names no such time"),
-        (cron("* 0 * * *", starting_deadline_seconds=60), "00:59", "60 s are the most"),
+        (cron("0 1 28 * *"), "01:00", "does not include that time"),
+        (
+            cron("* 0 * * *", starting_deadline_seconds=60),
+            "00:59",
+            "startingDeadlineSeconds=60 has passed",
+        ),
         (cron("* * * * *", suspend=True), "01:05", "suspended"),
     ],
 )
@@ -80,16 +84,25 @@ def test_a_cron_job_knows_and_keeps_its_jobs() -> None:
     tick = cron("* * * * *", successful_jobs_history_limit=1)
     monitor: Any = jobs_that_run_are_kept
     assert said_of(monitor, Delete("Job", key_of(old)), tick, old, new) == []
-    assert "1 are kept" in said_of(monitor, Delete("Job", key_of(new)), tick, old, new)[0]
+    assert (
+        "within the history limit of 1"
+        in said_of(monitor, Delete("Job", key_of(new)), tick, old, new)[0]
+    )
     monitor = a_cron_job_tells_of_its_jobs
     right = CronJobStatus(last_successful_time=120)
     assert said_of(monitor, telling(tick, right), tick, old, new) == []
     runs = evolve(right, active=(ObjectReference("Job", "default", "tick-2", "tick-2"),))
-    assert "tick-2 runs, which has ended" in said_of(monitor, telling(tick, runs), tick, new)[0]
+    assert (
+        "lists Job tick-2, which has finished"
+        in said_of(monitor, telling(tick, runs), tick, new)[0]
+    )
     other = evolve(tick, spec=evolve(tick.spec, concurrency_policy="Replace"), status=runs)
     begun = evolve(new, status=JobStatus())
     monitor = who_is_replaced_goes_first
-    assert "tick-2 still runs" in said_of(monitor, Create(new), other, begun)[0]
+    assert (
+        "without first deleting the running Job tick-2"
+        in said_of(monitor, Create(new), other, begun)[0]
+    )
 
 
 def test_a_job_is_over_when_its_policies_say_so() -> None:
@@ -98,9 +111,15 @@ def test_a_job_is_over_when_its_policies_say_so() -> None:
     late = evolve(JOB, spec=evolve(JOB.spec, active_deadline_seconds=90), status=since)
     told = evolve(since, conditions=(Condition("FailureTarget", reason="DeadlineExceeded"),))
     assert said_of(monitor, telling(late, told), late) == []
-    assert "it runs for 100 s, 90 are the most" in said_of(monitor, telling(late, since), late)[0]
+    assert (
+        "it has run for 100 s and activeDeadlineSeconds=90"
+        in said_of(monitor, telling(late, since), late)[0]
+    )
     early = evolve(late, status=JobStatus(start_time=NOW))
-    assert "DeadlineExceeded, which is not so" in said_of(monitor, telling(early, told), early)[0]
+    assert (
+        "DeadlineExceeded, but that reason does not apply"
+        in said_of(monitor, telling(early, told), early)[0]
+    )
     policy = SuccessPolicy((SuccessPolicyRule("0-1", 1),))
     some = evolve(JOB, spec=evolve(JOB.spec, success_policy=policy))
     well = evolve(running(WORKER, JOB, "a"), status=PodStatus("Succeeded"))
@@ -111,7 +130,7 @@ def test_a_number_that_has_failed_for_good_is_left_alone() -> None:
     monitor = a_failed_pod_is_made_again_later
     assert said_of(monitor, Create(WORKER), JOB) == []
     lost = evolve(JOB, status=JobStatus(failed_indexes="0-1"))
-    assert "number 1 has failed for good" in said_of(monitor, Create(WORKER), lost)[0]
+    assert "index 1, which has permanently failed" in said_of(monitor, Create(WORKER), lost)[0]
 
 
 def test_times_are_told_as_the_api_writes_them() -> None:

@@ -66,15 +66,23 @@ def test_a_job_may_tell_what_there_was() -> None:
 @pytest.mark.parametrize(
     ("before", "after", "complaint"),
     [
-        (JobStatus(), JobStatus(succeeded=2), "2 pods have succeeded, there were 1"),
-        (JobStatus(succeeded=1), JobStatus(), "told that 1 pods had succeeded, and now tells 0"),
-        (JobStatus(), JobStatus((Condition("Complete"),)), "complete with 1 of 2 completions"),
+        (JobStatus(), JobStatus(succeeded=2), "reports 2 succeeded pods, but only 1 succeeded"),
+        (
+            JobStatus(succeeded=1),
+            JobStatus(),
+            "the succeeded count of Job default/work decreased from 1 to 0",
+        ),
+        (JobStatus(), JobStatus((Condition("Complete"),)), "Complete with only 1 of 2 completions"),
         (
             JobStatus(),
             JobStatus((Condition("Failed", reason="BackoffLimitExceeded"),)),
-            "has failed after 1 failures, it stands 1",
+            "after only 1 pod failure, but backoffLimit=1",
         ),
-        (JobStatus((Condition("Failed"),)), JobStatus(), "was Failed, and is so no longer"),
+        (
+            JobStatus((Condition("Failed"),)),
+            JobStatus(),
+            "lost its Failed condition, which is final",
+        ),
     ],
 )
 def test_a_job_may_not_tell_anything_else(
@@ -107,7 +115,10 @@ def test_pods_that_are_not_seen_yet_count_for_a_job() -> None:
     assert sentences(a_job_has_no_pods_too_many(FrozenMap(), seen)) == []
     hidden = FrozenMap({"default/work-2": "job"})
     (sentence,) = sentences(a_job_has_no_pods_too_many(hidden, seen))
-    assert "1 of its pods run and 1 more are on their way, 2 may run at once" in sentence
+    assert (
+        "parallelism=2: its cache shows 1 active pod, and it has created 1 more that the cache "
+        "does not show yet"
+    ) in sentence
 
 
 def test_a_time_has_one_job_and_none_beside_another_where_that_is_forbidden() -> None:

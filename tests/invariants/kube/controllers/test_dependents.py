@@ -82,42 +82,42 @@ from wavetank.model.worlds.kube import KUBE
             SET,
             MEMBER,
             named(MEMBER, owner_references=()),
-            "not managed by StatefulSet default/db",
+            "not exactly one controller reference to StatefulSet default/db",
         ),
         (
             what_is_made_is_as_its_owner_says,
             LOG,
             DAEMON,
             named(DAEMON, labels=FrozenMap()),
-            "lacks labels",
+            "without all the labels",
         ),
         (
             a_stateful_pod_has_its_identity,
             SET,
             MEMBER,
             new_member(SET, SET.spec.template, "db-v2", 2),
-            "none of db-0, db-1",
+            "expected pods: db-0, db-1",
         ),
         (
             a_stateful_pod_has_its_identity,
             SET,
             MEMBER,
             evolve(MEMBER, spec=WEB.spec.template.spec),
-            "its host is not called db-0",
+            "its hostname is not db-0",
         ),
         (
             a_daemon_is_made_for_a_node,
             LOG,
             DAEMON,
             evolve(DAEMON, spec=WEB.spec.template.spec),
-            "not for one node",
+            "does not select exactly one node",
         ),
         (
             a_job_pod_has_work_of_its_own,
             JOB,
             WORKER,
             new_worker(JOB, 3, None),
-            "3 is no number of its",
+            "invalid completion index 3",
         ),
     ],
 )
@@ -131,7 +131,10 @@ def test_what_is_made_is_as_its_owner_says(
 def test_two_pods_never_work_on_one_number() -> None:
     monitor = a_job_pod_has_work_of_its_own
     busy = running(WORKER, JOB, "work-1-a")
-    assert "work-1-a has number 1" in said_of(monitor, Create(WORKER), JOB, busy)[0]
+    assert (
+        "index 1, but pod work-1-a already has that index"
+        in said_of(monitor, Create(WORKER), JOB, busy)[0]
+    )
 
 
 def test_a_claim_goes_with_whom_its_policy_names() -> None:
@@ -142,7 +145,7 @@ def test_a_claim_goes_with_whom_its_policy_names() -> None:
     assert said_of(monitor, Update(kept), it) == []
     assert said_of(monitor, Update(named(kept, name="data-db-2", owner_references=pods)), it) == []
     (sentence,) = said_of(monitor, Update(named(kept, owner_references=pods)), it)
-    assert "it is given to ['Pod'], its policy says []" in sentence
+    assert "of kind Pod, but persistentVolumeClaimRetentionPolicy requires none" in sentence
 
 
 def test_what_has_happened_is_not_waited_for() -> None:
@@ -152,7 +155,7 @@ def test_what_has_happened_is_not_waited_for() -> None:
     waits = changed(plane.processes[name], memory=FrozenMap({"uid": Expectations(1, ("pod",))}))
     plane = changed(plane, processes=plane.processes.set(name, waits))
     (sentence,) = nobody_waits_for_what_has_happened(plane, frozenset())
-    assert "waits for 1 pods of uid to appear and 1 to go" in sentence
+    assert "still expects 1 pod creation and 1 pod deletion for owner uid" in sentence
 
 
 def test_an_address_that_no_service_has_is_lost() -> None:
@@ -161,7 +164,9 @@ def test_an_address_that_no_service_has_is_lost() -> None:
     assert list(no_address_is_lost(plane)) == []
     given = RangeAllocation(ObjectMeta(ADDRESSES["IPv4"], ""), (5,))
     plane = changed(plane, store=plane.store.put(store_key_of(given), given))
-    assert list(no_address_is_lost(plane)) == ["1 addresses are given away, and Services have 0"]
+    assert list(no_address_is_lost(plane)) == [
+        "the allocator has 1 cluster IP allocated, but Services use 0"
+    ]
 
 
 def test_a_status_tells_what_there_is() -> None:
@@ -170,20 +175,25 @@ def test_a_status_tells_what_there_is() -> None:
     monitor: Any = a_stateful_set_tells_what_there_is
     assert said_of(monitor, telling(SET, right), SET, *pods) == []
     wrong = evolve(right, ready_replicas=1)
-    assert "ready_replicas is 1, it sees 2" in said_of(monitor, telling(SET, wrong), SET, *pods)[0]
+    assert (
+        "status.readyReplicas=1; expected 2" in said_of(monitor, telling(SET, wrong), SET, *pods)[0]
+    )
 
     nodes, daemon = [example_node(f"n{n}", "a") for n in (1, 2)], running(DAEMON, LOG, "log-1")
     some = DaemonSetStatus(1, 0, 2, 1, 1, 1)
     monitor = a_daemon_set_tells_what_there_is
     assert said_of(monitor, telling(LOG, some), LOG, daemon, *nodes) == []
     found = said_of(monitor, telling(LOG, evolve(some, number_unavailable=0)), LOG, daemon, *nodes)
-    assert "number_unavailable is 0, it sees 1" in found[0]
+    assert "status.numberUnavailable=0; expected 1" in found[0]
 
     available = Condition("Available", "False")
     monitor = a_deployment_tells_what_there_is
     assert said_of(monitor, telling(WEB, DeploymentStatus(conditions=(available,))), WEB) == []
     enough = DeploymentStatus(conditions=(Condition("Available", "True"),))
-    assert "0 pods are available" in said_of(monitor, telling(WEB, enough), WEB)[0]
+    assert (
+        "expected Available=False for 0 available pods"
+        in said_of(monitor, telling(WEB, enough), WEB)[0]
+    )
 
 
 def test_versions_in_use_are_kept() -> None:
@@ -193,19 +203,21 @@ def test_versions_in_use_are_kept() -> None:
     gone = Delete(old.kind, key_of(old))
     assert said_of(monitor, gone, keeps_none, evolve(old, spec=evolve(old.spec, replicas=0))) == []
     assert (
-        "only 1 are as young"
+        "old revisions at least as recent: 1"
         in said_of(monitor, gone, WEB, evolve(old, spec=evolve(old.spec, replicas=0)))[0]
     )
     rolling = evolve(keeps_none, spec=evolve(keeps_none.spec, paused=False))
     empty = evolve(old, spec=evolve(old.spec, replicas=0))
-    assert "under way" in said_of(monitor, gone, rolling, empty)[0]
+    assert "before the rollout is complete" in said_of(monitor, gone, rolling, empty)[0]
     busy = evolve(old, spec=evolve(old.spec, replicas=1))
     assert "has pods" in said_of(monitor, gone, keeps_none, busy)[0]
     revision = ControllerRevision(ObjectMeta("db-v2", owner_references=(owner_of(SET),)))
     pod = running(MEMBER, SET, "db-0")
     gone = Delete(revision.kind, key_of(revision))
     assert said_of(monitor, gone, SET, revision) == []
-    assert "pod default/db-0 is of that version" in said_of(monitor, gone, SET, revision, pod)[0]
+    assert (
+        "pod default/db-0 still uses that revision" in said_of(monitor, gone, SET, revision, pod)[0]
+    )
 
 
 def test_what_is_due_is_missed_until_it_is_done() -> None:
@@ -242,4 +254,7 @@ def test_what_is_due_is_missed_until_it_is_done() -> None:
     log = plane.object("DaemonSet", "default/log")
     rolled = evolve(log, spec=evolve(log.spec, template=fails.spec.template))
     rolled_out = changed(plane, store=plane.store.put(store_key_of(rolled), rolled))
-    assert "is the newest version of default/log, and is not its template" in next(ask(rolled_out))
+    assert (
+        "is the newest revision of DaemonSet default/log, but its images differ from the current "
+        "pod template"
+    ) in next(ask(rolled_out))

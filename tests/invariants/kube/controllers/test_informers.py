@@ -36,10 +36,11 @@ def test_a_change_is_told_once() -> None:
     told = told_in(BEFORE, Receive(PODS))
     assert said(BEFORE, Receive(PODS)) == []
     assert said(BEFORE, Receive(PODS), evolve(told, events=())) == [
-        f"scheduler has another Pod {POD}, and is told nothing"
+        f"Pod {POD} changed in the cache of scheduler, but its event handlers were not notified"
     ]
     assert said(BEFORE, Receive(PODS), evolve(told, events=told.events * 2)) == [
-        f"scheduler is told ADDED Pod {POD}: nothing has changed, or it was told before"
+        f"the event handlers of scheduler received ADDED for Pod {POD}, but the cache did not "
+        "change, or the event is a duplicate"
     ]
 
 
@@ -55,5 +56,5 @@ def test_what_has_vanished_while_nobody_looked_is_told_once_too() -> None:
     assert said(plane, Relist(PODS)) == []
     others = tuple(event for event in told.events if event not in gone)
     assert said(plane, Relist(PODS), evolve(told, events=others)) == [
-        f"scheduler has another Pod {POD}, and is told nothing"
+        f"Pod {POD} changed in the cache of scheduler, but its event handlers were not notified"
     ]

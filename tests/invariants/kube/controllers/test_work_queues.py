@@ -20,8 +20,8 @@ DONE, CONFLICT, DOWN = Response(), Response(409, "Conflict"), Response(503, "Ser
         ((CONFLICT,), None, ""),
         ((DOWN,), 0, ""),
         ((DOWN, DONE), None, ""),
-        ((DOWN,), None, "done with default/work, and never looks again"),
-        ((DONE,), 0, "it looks again at once, and nothing was refused"),
+        ((DOWN,), None, "default/work, but does not requeue the key after this server error"),
+        ((DONE,), 0, "requeues the key immediately, although no request failed"),
     ],
 )
 def test_who_looks_again(answers: tuple[Response, ...], again: int | None, complaint: str) -> None:

@@ -41,5 +41,8 @@ def test_a_configuration_that_is_not_followed() -> None:
     assert list(replicas_have_one_configuration(plane)) == []
     plane = mounting(plane, "n2", "two", newest - 1)
     (old,) = mounted_configuration_is_followed(plane)
-    assert old.startswith(f"pod default/two on n2 has ConfigMap default/web as of {newest - 1}")
+    assert old.startswith(
+        "pod default/two on node n2 still mounts ConfigMap default/web at resourceVersion "
+        f"{newest - 1}"
+    )
     assert len(list(replicas_have_one_configuration(plane))) == 1

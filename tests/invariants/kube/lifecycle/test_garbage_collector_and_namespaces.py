@@ -100,7 +100,10 @@ def test_an_object_is_collected_whose_owner_is_there() -> None:
 
 def test_an_object_outlives_its_owner() -> None:
     (sentence,) = nothing_outlives_all_its_owners(plane_with(CHILD))
-    assert "ConfigMap default/child is still there, and its owner is gone" in sentence
+    assert (
+        "ConfigMap default/child has not been garbage collected, although all its owners are gone"
+        in sentence
+    )
     assert not list(nothing_outlives_all_its_owners(plane_with(OWNER, CHILD)))
     both = config_map("child", OWNER, config_map("other"))
     assert not list(nothing_outlives_all_its_owners(plane_with(OWNER, both)))
@@ -116,7 +119,7 @@ def test_an_owner_is_let_go_before_what_blocks_it() -> None:
         return list(foreground_waits_for_what_blocks(None, asked))
 
     (sentence,) = said(waiting, CHILD)
-    assert "ConfigMap default/child is still there" in sentence
+    assert "blocking dependents still exist: ConfigMap default/child" in sentence
     assert said(waiting) == []
 
 
@@ -130,7 +133,7 @@ def test_what_was_to_stay_is_collected() -> None:
     plane = start_process(crash(plane, COLLECTOR_OF_ALL), COLLECTOR_OF_ALL)
     left = left_behind(OrphanedDependents(), plane, asked, plane)
     (sentence,) = orphans_stay(plane, TICK, plane, (COLLECTED,), left)
-    assert "was to leave it" in sentence
+    assert "was deleted with propagationPolicy=Orphan" in sentence
     let_go = event("deleted", CHILD, config_map("child"))
     assert not list(orphans_stay(plane, TICK, plane, (let_go,), left))
 
@@ -141,7 +144,10 @@ INSIDE = config_map("inside", namespace="x")
 
 def test_a_namespace_stays_for_ever() -> None:
     (sentence,) = a_deleted_namespace_goes(plane_with(TERMINATING, INSIDE))
-    assert sentence == "the namespace x is still there, with 1 object"
+    assert (
+        sentence
+        == "namespace x is stuck in Terminating with 1 object, although no finalizer blocks it"
+    )
     held = config_map("inside", namespace="x", finalizers=("example.com/held",))
     assert not list(a_deleted_namespace_goes(plane_with(TERMINATING, held)))
     others = evolve(TERMINATING, spec=NamespaceSpec(("kubernetes", "example.com/cleaner")))
@@ -151,7 +157,7 @@ def test_a_namespace_stays_for_ever() -> None:
 def test_a_namespace_goes_before_what_is_in_it() -> None:
     gone = event("deleted", TERMINATING, TERMINATING)
     (sentence,) = a_namespace_goes_last(EMPTY, TICK, plane_with(INSIDE), (gone,))
-    assert sentence == "the namespace x is gone, and ConfigMap x/inside is in it"
+    assert sentence == "namespace x was removed while it still contains ConfigMap x/inside"
     assert not list(a_namespace_goes_last(EMPTY, TICK, plane_with(OWNER), (gone,)))
 
 
@@ -159,7 +165,9 @@ def test_what_guards_pods_goes_before_they_have_ended() -> None:
     removed = event("deleted", INSIDE, by="namespace-controller")
     pod = Pod(ObjectMeta("web", "x", uid="uid of web", deletion_timestamp=30))
     (sentence,) = what_guards_pods_outlives_them(plane_with(pod), TICK, EMPTY, (removed,))
-    assert sentence.endswith("while the pod x/web has not ended")
+    assert sentence.endswith(
+        "while pod x/web is still terminating; pods must be removed before other resources"
+    )
     assert not list(what_guards_pods_outlives_them(EMPTY, TICK, EMPTY, (removed,)))
 
 
@@ -171,7 +179,7 @@ def test_something_new_in_a_namespace_on_its_way_out() -> None:
         return list(nothing_new_in_a_terminating_namespace(plane, TICK, plane, (made,)))
 
     (sentence,) = said(TERMINATING)
-    assert "though the namespace x is on its way out" in sentence
+    assert "although namespace x is terminating" in sentence
     assert said(Namespace(ObjectMeta("x", ""))) == []
 
 
@@ -188,8 +196,10 @@ def test_an_orphan_is_taken_in_and_a_stranger_let_go() -> None:
     stranger = Pod(ObjectMeta("c", owner_references=owned), template.spec)
     assert list(orphans_find_their_owner(plane_with(rs, right))) == []
     assert list(orphans_find_their_owner(plane_with(rs, orphan, stranger))) == [
-        "Pod default/b is an orphan that ReplicaSet default/web-1 selects",
-        "Pod default/c is of ReplicaSet default/web-1, which selects others",
+        "orphan Pod default/b matches the selector of ReplicaSet default/web-1, but has not been "
+        "adopted",
+        "Pod default/c no longer matches the selector of ReplicaSet default/web-1, but has not "
+        "been released",
     ]
 
 
@@ -200,7 +210,7 @@ def test_a_deletion_that_nothing_holds_up_ends() -> None:
     streams = {"ConfigMap": FrozenMap({GARBAGE_COLLECTORS[0]: None})}
     plane = changed(plane, informers=plane.informers.update(streams))
     (sentence,) = deletions_come_to_their_end(plane)
-    assert "ConfigMap default/gone is still there, and nothing holds it" in sentence
+    assert "the deletion of ConfigMap default/gone is stuck" in sentence
 
 
 def test_a_volume_stays_with_its_claim() -> None:

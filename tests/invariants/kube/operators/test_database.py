@@ -63,12 +63,13 @@ def test_a_volume_that_nobody_needs_and_one_that_is_missing() -> None:
     (kv,) = (kv for kv in plane.store.keys.values() if kv.value.kind == DATABASE)
     plane = evolve(plane, store=plane.store.put(kv.key, more))
     assert list(a_database_has_its_volumes(plane)) == [
-        "claim default/db-0 asks for 1 GiB, db for 3",
-        "the member db-1 has no claim",
+        "PersistentVolumeClaim default/db-0 requests 1 GiB, but Database db specifies 3 GiB",
+        "Database member db-1 has no PersistentVolumeClaim",
     ]
     plane = evolve(plane, store=plane.store.delete(kv.key))
     assert list(a_database_has_its_volumes(plane)) == [
-        "claim default/db-0 is still there, and no member of db needs it"
+        "PersistentVolumeClaim default/db-0 still exists, although no member of Database db "
+        "needs it"
     ]
 
 

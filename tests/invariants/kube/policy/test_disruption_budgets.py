@@ -51,7 +51,7 @@ def test_an_evicted_pod_is_remembered_until_it_goes() -> None:
     wrote = event("updated", evicted, BUDGET, by, UpdateStatus(BUDGET))
     paid = frozenset({f"default/{name}"})
     (said,) = evictions_are_not_forgotten(PLANE, STEP, PLANE, (wrote,), paid)
-    assert f"forgets that {name} was evicted 10 s ago" in said
+    assert f"pod {name} was dropped from disruptedPods only 10 s after its eviction" in said
     going = with_object(PLANE, evolve(POD, metadata=evolve(POD.metadata, deletion_timestamp=130)))
     assert list(evictions_are_not_forgotten(PLANE, STEP, going, (wrote,), paid)) == []
 
@@ -62,7 +62,7 @@ def test_an_eviction_takes_one_disruption() -> None:
     check = an_eviction_is_paid_for
     assert list(check(GUARDED, STEP, GUARDED, (deleted,), frozenset({KEY}))) == []
     (said,) = check(GUARDED, STEP, GUARDED, (deleted,), frozenset())
-    assert "default/web was not charged for it" in said
+    assert "without decrementing disruptionsAllowed of PodDisruptionBudget default/web" in said
     for left, is_right in ((0, True), (1, False)):
         charged = event("updated", BUDGET, status(disruptions_allowed=left), KUBECTL, Evict(KEY))
         assert (not list(check(GUARDED, STEP, GUARDED, (charged,), frozenset()))) == is_right
@@ -74,4 +74,4 @@ def test_a_pod_that_serves_nobody_goes_for_nothing() -> None:
     plane = with_object(with_object(PLANE, status(current_healthy=2)), unready)
     refused = Answered(KUBECTL, Evict(KEY), Response(429, "TooManyRequests"))
     (said,) = an_eviction_is_paid_for(plane, STEP, plane, (refused,), frozenset())
-    assert said.endswith("though it is not ready, and enough others are")
+    assert said.endswith("the pod is not ready, and unhealthyPodEvictionPolicy permits evicting it")

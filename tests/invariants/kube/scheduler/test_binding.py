@@ -19,6 +19,9 @@ def test_one_binding_at_a_time() -> None:
     binds = [Running(KEY, Waiting("bind", (), (), Bind(KEY, n, UID)), True) for n in ("n1", "n2")]
     twice = evolve(scheduler, running=FrozenMap(enumerate(binds)))
     (said,) = one_binding_a_pod_is_under_way(SCHEDULER.name, twice)
-    assert said == f"scheduler binds {KEY} to n2 while it is already binding it"
+    assert said == (
+        f"scheduler binds pod {KEY} to node n2 while an earlier binding of that pod is still in "
+        "flight"
+    )
     once = evolve(scheduler, running=FrozenMap({0: binds[0]}))
     assert list(one_binding_a_pod_is_under_way(SCHEDULER.name, once)) == []

@@ -89,23 +89,23 @@ WRONG: list[tuple[Any, dict[str, Any], str]] = [
     (
         only_less_important_pods_make_room,
         {"node": "n3", "victims": ("default/equal",)},
-        "default/equal is no less important",
+        "victim default/equal does not have a lower priority",
     ),
-    (victims_are_what_it_takes, {"victims": ("default/small",)}, "no room left"),
+    (victims_are_what_it_takes, {"victims": ("default/small",)}, "had insufficient resources"),
     (
         victims_are_what_it_takes,
         {"victims": ("default/large", "default/small")},
-        "fits beside default/small",
+        "would fit without evicting pod default/small",
     ),
     (
         room_is_made_where_it_costs_least,
         {"node": "n2", "victims": ("default/guarded",)},
-        "on n1 it would cost less",
+        "preempting on node n1 is cheaper",
     ),
     (
         preemption_keeps_within_budgets,
         {"node": "n2", "victims": ("default/guarded",)},
-        "budget default/guarded can spare 0",
+        "PodDisruptionBudget default/guarded (disruptionsAllowed=0)",
     ),
 ]
 
@@ -140,7 +140,10 @@ def test_nobody_is_bound_into_the_room_of_a_more_important_pod(
     for seen in scheduler.observed:
         if isinstance(seen, MakesRoom | ReconcileBegan | Asked):
             rooms = drain_generator(room_that_is_made_is_kept(rooms, seen), sentences)
-    words = "bind Pod default/successor to n1, where room was made for default/late"
+    words = (
+        "bind Pod default/successor to n1, which takes capacity that preemption freed for the "
+        "nominated pod default/late"
+    )
     assert (words in "; ".join(sentences)) is not remembers
 
 
@@ -152,7 +155,7 @@ def test_a_cascade_that_does_not_go_down_is_seen() -> None:
     so_far = drain_generator(a_cascade_goes_down(Cascade(), there), sentences)
     assert sentences == []
     drain_generator(a_cascade_goes_down(so_far, back), sentences)
-    assert "number 2 that follows from another" in "; ".join(sentences)
+    assert "this is preemption 2 in a chain" in "; ".join(sentences)
     sentences = []
     drain_generator(one_arrival_drives_out_once(so_far, back), sentences)
-    assert "stands in for a pod that had to go itself" in "; ".join(sentences)
+    assert "is itself the replacement of a preempted pod" in "; ".join(sentences)

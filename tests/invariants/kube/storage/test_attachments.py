@@ -46,7 +46,9 @@ def test_a_volume_of_one_node_on_two() -> None:
     check = a_volume_of_one_node_is_attached_once
     plane = with_object(PLANE, disk())
     assert list(check(attached(plane, "n1"))) == []
-    assert list(check(attached(plane, "n1", "n2"))) == ["volume disk is attached to n1 and n2"]
+    assert list(check(attached(plane, "n1", "n2"))) == [
+        "single-node volume disk is attached to nodes n1 and n2 at the same time"
+    ]
     shared = with_object(PLANE, disk("ReadWriteMany"))
     assert list(check(attached(shared, "n1", "n2"))) == []
 
@@ -72,4 +74,6 @@ def test_a_pod_is_sent_away_from_its_volume(monkeypatch) -> None:
         for seen in scheduler.observed:
             if isinstance(seen, Asked):
                 drain_generator(pods_go_where_their_volumes_are(None, seen), sentences)
-        assert ("which cannot have its volume disk" in "; ".join(sentences)) is forgets
+        assert (
+            "does not match the node affinity of PersistentVolume disk" in "; ".join(sentences)
+        ) is forgets

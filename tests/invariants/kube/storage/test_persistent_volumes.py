@@ -43,12 +43,21 @@ def test_volumes_fit_their_claims_and_stay_while_those_do() -> None:
     free = [disk("a", 4), disk("b", 6), disk("c", 8)]
     monitor: Any = a_claim_gets_a_volume_that_fits
     assert said_of(monitor, Update(disk("b", 6, "claim")), new, *free) == []
-    assert "does not fit" in said_of(monitor, Update(disk("a", 4, "claim")), new, *free)[0]
-    assert "though b would do" in said_of(monitor, Update(disk("c", 8, "claim")), new, *free)[0]
+    assert (
+        "do not satisfy PersistentVolumeClaim"
+        in said_of(monitor, Update(disk("a", 4, "claim")), new, *free)[0]
+    )
+    assert (
+        "PersistentVolume b is a better match"
+        in said_of(monitor, Update(disk("c", 8, "claim")), new, *free)[0]
+    )
     monitor = a_volume_in_use_is_kept
     used, gone = disk("b", 6, "claim", "Delete"), disk("c", 6, "other", "Delete")
     assert said_of(monitor, Delete(gone.kind, "c"), gone, CLAIM) == []
-    assert "its claim is there" in said_of(monitor, Delete(used.kind, "b"), used, CLAIM)[0]
+    assert (
+        "its PersistentVolumeClaim still exists"
+        in said_of(monitor, Delete(used.kind, "b"), used, CLAIM)[0]
+    )
 
 
 def test_a_volume_is_where_its_pods_are() -> None:
@@ -59,9 +68,15 @@ def test_a_volume_is_where_its_pods_are() -> None:
     n1, n2 = example_node("n1", "a"), example_node("n2", "a")
     there: Iterable[Any] = (pod, bound, disk("b", 6, "claim"))
     assert said_of(monitor, UpdateStatus(with_attached(n1, ["b"])), n1, n2, *there) == []
-    assert "no pod there" in said_of(monitor, UpdateStatus(with_attached(n2, ["b"])), n2, *there)[0]
+    assert (
+        "no pod on that node"
+        in said_of(monitor, UpdateStatus(with_attached(n2, ["b"])), n2, *there)[0]
+    )
     other = with_attached(n2, ["b"])
     found = said_of(monitor, UpdateStatus(with_attached(n1, ["b"])), n1, other, *there)
-    assert "b is on n2 still" in found[0]
+    assert "volume b, which is still attached to node n2" in found[0]
     uses = with_in_use(other, ["b"])
-    assert "the node uses it" in said_of(monitor, UpdateStatus(with_attached(uses, [])), uses)[0]
+    assert (
+        "still in the node's volumesInUse"
+        in said_of(monitor, UpdateStatus(with_attached(uses, [])), uses)[0]
+    )
