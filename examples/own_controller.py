@@ -6,7 +6,7 @@ Each Website gets a ConfigMap with its settings. No invariants have to be writte
 built-in ones apply to every controller. docs/own_controller.md fixes the bugs one by one.
 """
 
-from wavetank.own import (
+from wavetank import (
     ConfigMap,
     Create,
     CustomKind,

@@ -4,7 +4,7 @@ wavetank hunt --with examples/own_defect.py --defect X1
 wavetank bench defects X1 --with examples/own_defect.py --by all
 """
 
-from wavetank.own import Defect, Replacement, add_defect
+from wavetank import Defect, Replacement, add_defect
 
 
 def half_is_enough(voters: int) -> int:

@@ -1,6 +1,6 @@
 """Example of a custom fault: wavetank hunt --world raft --with examples/own_fault.py"""
 
-from wavetank.own import (
+from wavetank import (
     Action,
     RaftGroup,
     Transition,
@@ -28,7 +28,7 @@ def lose(group: RaftGroup, action: LoseDisk) -> Transition[RaftGroup]:
 
 
 def is_up(group: RaftGroup, action: LoseDisk) -> str | None:
-    return None if group.node(action.member) is None else "it is up"
+    return None if group.node(action.member) is None else "the member is up"
 
 
 add_rule("raft", fault_rule("crash", LoseDisk, lose, lambda g: (tuple(g.members),), is_up))

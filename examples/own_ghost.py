@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from wavetank.own import BecameLeader, RaftGroup, always, ghost
+from wavetank import BecameLeader, RaftGroup, always, ghost
 
 
 @ghost("raft", start=lambda group: (), sees=(BecameLeader,))
@@ -17,4 +17,4 @@ def who_has_led(
 def leadership_comes_back_to_nobody(group: RaftGroup, led: tuple[int, ...]) -> Iterator[str]:
     """A former leader is never elected again after another member has been leader."""
     if len(led) > 2 and led[-1] != led[-2] and led[-1] in led[:-2]:
-        yield f"member {led[-1]} leads again, after {led[-2]}"
+        yield f"member {led[-1]} is elected again after member {led[-2]}"

@@ -3,7 +3,7 @@
 wavetank hunt --world kube --with examples/own_plugin.py
 """
 
-from wavetank.own import NodeInfo, Plugin, Pod, Refusal, Snapshot, Wait, add_plugin
+from wavetank import NodeInfo, Plugin, Pod, Refusal, Snapshot, Wait, add_plugin
 
 
 def off_zone_c(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:

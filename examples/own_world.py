@@ -10,9 +10,7 @@ schedule reveals. ``parts``, ``touches`` and ``symmetries`` only speed up the se
 from collections.abc import Iterator
 from typing import NewType
 
-from attrs import frozen
-
-from wavetank.own import (
+from wavetank import (
     Action,
     Component,
     FrozenMap,
@@ -23,6 +21,7 @@ from wavetank.own import (
     add_world,
     always,
     eventually,
+    frozen,
 )
 
 Candidate = NewType("Candidate", int)
@@ -69,7 +68,9 @@ def rule(action, state, step, touches=None) -> Rule[Lease]:
         action,
         step,
         domains=lambda lease: (tuple(lease.states),),
-        why_not=lambda lease, a: None if lease.states[a.who] == state else f"it is not {state}",
+        why_not=lambda lease, a: (
+            None if lease.states[a.who] == state else f"the candidate is not {state}"
+        ),
         touches=touches,
     )
 
@@ -98,16 +99,16 @@ add_world(
 )
 
 
-@always("polite", source="what a lease is for")
+@always("polite")
 def at_most_one_leads(lease: Lease) -> Iterator[str]:
     """At most one candidate is the leader."""
     leaders = [who for who, state in lease.states.items() if state == "leading"]
     if len(leaders) > 1:
-        yield f"candidates {leaders} lead"
+        yield f"candidates {leaders} are all leaders"
 
 
-@eventually("polite", source="what a lease is for", within=3)
+@eventually("polite", within=3)
 def some_candidate_leads(lease: Lease) -> Iterator[str]:
     """Some candidate eventually becomes the leader."""
     if "leading" not in lease.states.values():
-        yield "nobody leads"
+        yield "no candidate is the leader"

@@ -25,6 +25,8 @@ from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
+from wavetank.invariants.validation import describe_function, with_usage
+
 V = TypeVar("V", bound=Hashable)
 
 
@@ -56,6 +58,7 @@ class Ghost(Generic[V]):
         return self.fold(value, before, seen, after)
 
 
+@with_usage('"kube", start=lambda cluster: 0')
 def ghost(
     component: str,
     *,
@@ -63,16 +66,15 @@ def ghost(
     sees: tuple[type[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[Callable[[V, Any, Any, Any], V]], Ghost[V]]:
-    """Declare a ghost variable, which invariants can list in their ``ghosts`` argument.
+    """Declare a ghost (history) variable, which invariants can list in their ``ghosts`` argument.
 
-    Raises ``TypeError`` if the function has no docstring to describe the value.
+    ``start(part)`` returns its initial value. The decorated ``fold(value, before, seen, after)``
+    returns its next value: for each observation of a type in ``sees`` or, without ``sees``, after
+    each step that changes the component.
     """
 
     def declare(function: Callable[[V, Any, Any, Any], V]) -> Ghost[V]:
-        name = function.__name__
-        doc = " ".join((function.__doc__ or "").split())
-        if not doc:
-            raise TypeError(f"ghost {name}: say what its value is in the function's docstring")
-        return Ghost(name, component, doc, start, function, sees, when)
+        doc = describe_function(function)
+        return Ghost(function.__name__, component, doc, start, function, sees, when)
 
     return declare

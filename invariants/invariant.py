@@ -8,6 +8,8 @@ members, entries or objects involved in a violation, and yields nothing if it ho
         '''At most one leader in a term.'''
         ...
 
+A failed ``assert`` in a user's invariant counts as one message.
+
 Each invariant has its own exception class, because Hypothesis distinguishes failures by exception
 type and location. Violations of two invariants are therefore found, shrunk and saved separately.
 
@@ -42,7 +44,9 @@ from attrs import field, frozen
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.validation import (
     InvalidInvariantError,
+    describe_function,
     find_declaration_error,
+    with_usage,
     wrap_with_validation,
 )
 
@@ -80,7 +84,7 @@ class Invariant:
     """The declaration of an invariant: its function and the metadata shown in reports.
 
     - ``component``: the component of the state that it receives (see ``model.world.Component``).
-    - ``source``: where the rule is documented (paper section, documentation page, issue).
+    - ``source``: where the rule is documented (paper section, documentation page, issue), or "".
     - ``reads``: selects the function's input from the component. The invariant is not re-evaluated
       while the input is the same object.
     - ``each``: selects a map instead. The function is called for each (key, value) whose value is
@@ -142,8 +146,8 @@ class Invariant:
         if type(rounds) is not int:
             code = unwrap(self.check).__code__
             raise InvalidInvariantError(
-                f"{code.co_filename}:{code.co_firstlineno}: invariant {self.name}: within gives "
-                f"{rounds!r:.60}; it gives a number of rounds"
+                f"{code.co_filename}:{code.co_firstlineno}: invariant {self.name}: within returns "
+                f"{rounds!r:.60}; expected a number of rounds"
             )
         return rounds
 
@@ -169,6 +173,18 @@ def _is_same_function(left: Callable[..., Any], right: Callable[..., Any]) -> bo
     )
 
 
+def _check_kind_filter(name: str, kinds: object) -> None:
+    """Reject a misspelled built-in kind in ``of``, which no observation would match."""
+    if not kinds or not isinstance(kinds, tuple):
+        return
+    from wavetank.model.api.kind_names import built_in_kind_for, kind_name  # not needed for Raft
+
+    for kind in kinds:
+        meant = built_in_kind_for(kind) if isinstance(kind, str) else kind_name(kind)
+        if meant not in (None, kind):
+            raise TypeError(f"invariant {name}: of= takes kind names; write {meant!r}")
+
+
 def _declare(
     function: F,
     component: str,
@@ -177,48 +193,61 @@ def _declare(
     **more: Any,
 ) -> F:
     name = function.__name__
-    doc = " ".join((function.__doc__ or "").split())
-    if not doc:
-        raise TypeError(f"invariant {name}: write its sentence as the function's docstring")
+    doc = describe_function(function)
     earlier = _declared.get(name)
     if earlier is not None and not _is_same_function(unwrap(earlier.check), function):
         raise TypeError(
             f"invariant {name}: declared in {earlier.check.__module__} and again in "
-            f"{function.__module__}; give one of them another name"
+            f"{function.__module__}; rename one of them"
         )
     yields = kind is not Kind.SOMETIMES
     why = find_declaration_error(function, yields=yields)
     if why is not None:
         raise TypeError(f"invariant {name} {why}")
     check: Callable[..., Any] = function
-    if yields and not function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
-        check = wrap_with_validation(function, has_result=kind in (Kind.HISTORY, Kind.EVENTUALLY))
+    if not function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
+        _check_kind_filter(name, more.get("of", ()))
+        if yields:
+            has_result, is_monitor = kind in (Kind.HISTORY, Kind.EVENTUALLY), kind is Kind.HISTORY
+            check = wrap_with_validation(function, has_result=has_result, is_monitor=is_monitor)
     _declared[name] = Invariant(name, component, kind, source, check, doc, **more)
     return function
 
 
+@with_usage('"kube"')
 def always(
     component: str,
     *,
-    source: str,
+    source: str = "",
     reads: Callable[[Any], Any] | None = None,
     each: Callable[[Any], Any] | None = None,
     anomaly: str = "",
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[F], F]:
-    """Declare a state invariant: ``check(part)`` yields evidence of a violation.
+    """Declare an invariant that must hold in every state.
 
-    With ``each``, ``check(key, value)`` is called for every value of the selected map.
+    ``check(part)`` yields a message for each violation, or fails an ``assert``. ``component`` says
+    what it receives: a ``ControlPlane`` for ``"kube"`` and ``"network"``, a ``RaftGroup`` for
+    ``"raft"``, an ``EtcdWorld`` for ``"etcd"`` and a ``FullWorld`` for ``"full"``. It is checked in
+    every model that has the component. The docstring, or else the name, describes it in reports.
+
+    - ``source``: where the rule is documented.
+    - ``reads``: selects the function's argument from the component.
+    - ``each``: selects a map instead; ``check(key, value)`` is called for each changed value.
+    - ``when``: selects the value that must change for the function to be called again.
+    - ``ghosts``: ghost variables, whose values are passed as further arguments.
+    - ``anomaly``: the id of a known anomaly; the invariant is checked only in a hunt for it.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     return lambda f: _declare(f, component, Kind.ALWAYS, source, anomaly=anomaly, **more)
 
 
+@with_usage('"kube"')
 def transition(
     component: str,
     *,
-    source: str,
+    source: str = "",
     reads: Callable[[Any], Any] | None = None,
     each: Callable[[Any], Any] | None = None,
     sees: tuple[type[Any], ...] | None = None,
@@ -242,10 +271,11 @@ def transition(
     return lambda f: _declare(f, component, Kind.TRANSITION, source, **more)
 
 
+@with_usage('"kube", start=0')
 def history(
     component: str,
     *,
-    source: str,
+    source: str = "",
     start: Hashable = None,
     anomaly: str = "",
     sees: tuple[type[Any], ...] | None = None,
@@ -269,10 +299,11 @@ DEFAULT_LASTING_ROUNDS = 2
 """Default number of rounds for which an ``eventually`` invariant must keep holding."""
 
 
+@with_usage('"kube", within=20', "within is a number of rounds of the recovery phase")
 def eventually(
     component: str,
     *,
-    source: str,
+    source: str = "",
     within: int | Callable[[Any], int],
     lasting: int = DEFAULT_LASTING_ROUNDS,
     anomaly: str = "",
@@ -291,10 +322,11 @@ def eventually(
     return lambda f: _declare(f, component, Kind.EVENTUALLY, source, within=within, **more)
 
 
+@with_usage('"kube"')
 def sometimes(
     component: str,
     *,
-    source: str,
+    source: str = "",
     needs: Callable[[Any], bool] | None = None,
     reads: Callable[[Any], Any] | None = None,
     each: Callable[[Any], Any] | None = None,

@@ -1,14 +1,19 @@
-"""Validation of user-defined invariants: they must yield a finite number of strings.
+"""Checks that user-defined invariants follow the protocol, and turns their asserts into evidence.
 
 Built-in invariants are not wrapped, to avoid the overhead at every step.
 """
 
 from __future__ import annotations
 
+import dis
 from collections.abc import Callable, Generator, Iterable
 from functools import wraps
-from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction
-from typing import Any
+from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction, signature, unwrap
+from traceback import extract_tb, walk_tb
+from typing import Any, ParamSpec, TypeVar
+
+P = ParamSpec("P")
+R = TypeVar("R")
 
 MAX_EVIDENCE_MESSAGES = 10_000
 """Maximum number of messages per evaluation. An invariant that yields more is assumed to loop."""
@@ -21,6 +26,49 @@ class InvalidInvariantError(Exception):
     """
 
 
+def with_usage(example: str, note: str = "") -> Callable[[Callable[P, R]], Callable[P, R]]:
+    """Make a decorator factory raise a ``TypeError`` that shows ``example`` if it is misused."""
+
+    def decorate(factory: Callable[P, R]) -> Callable[P, R]:
+        name = f"@{factory.__name__}"
+        usage = f"write {name}({example})" + (f", where {note}" if note else "")
+
+        @wraps(factory)
+        def checked(*arguments: P.args, **options: P.kwargs) -> R:
+            if arguments and not isinstance(arguments[0], str):
+                raise TypeError(f"{name} needs the name of a model in parentheses; {usage}")
+            try:
+                return factory(*arguments, **options)
+            except TypeError:
+                problem = _binding_problem(factory, arguments, options)
+                raise TypeError(f"{name} {problem}; {usage}") from None
+
+        return checked
+
+    return decorate
+
+
+def _binding_problem(
+    factory: Callable[..., Any], arguments: tuple[Any, ...], options: dict[str, Any]
+) -> str:
+    parameters = signature(factory).parameters
+    if unknown := [name for name in options if name not in parameters]:
+        return f"has no option {unknown[0]}= (choose from: {', '.join([*parameters][1:])})"
+    given = {*options, *[*parameters][: len(arguments)]}
+    if len(arguments) > 1 or len(given) < len(arguments) + len(options):
+        return "takes one model, and its options by keyword"
+    if "component" not in given:
+        return "needs the name of a model"
+    missing = [n for n, each in parameters.items() if each.default is each.empty and n not in given]
+    return f"needs {missing[0]}="
+
+
+def describe_function(function: Callable[..., Any]) -> str:
+    """Return the function's docstring on one line or, if it has none, its name as a sentence."""
+    words = function.__name__.replace("_", " ").strip()
+    return " ".join((function.__doc__ or "").split()) or f"{words[:1].upper()}{words[1:]}."
+
+
 def find_declaration_error(function: Callable[..., Any], *, yields: bool) -> str | None:
     """Return an error that is detectable without calling the function, or None.
 
@@ -29,51 +77,100 @@ def find_declaration_error(function: Callable[..., Any], *, yields: bool) -> str
     if iscoroutinefunction(function) or isasyncgenfunction(function):
         return "is async; write def, without async"
     if not yields and isgeneratorfunction(function):
-        return "yields; @sometimes returns True where the situation is reached"
+        return "yields; @sometimes returns True when the coverage target is reached"
     return None
 
 
-def wrap_with_validation(function: Callable[..., Any], *, has_result: bool) -> Callable[..., Any]:
-    """Wrap an invariant so that it raises :class:`InvalidInvariantError` unless it yields strings.
+_HOW_TO_FAIL = 'to report a violation, write yield "what is wrong" or assert condition, "message"'
 
-    ``has_result`` is true if its return value is used too, in which case it must be a generator.
+
+def wrap_with_validation(
+    function: Callable[..., Any], *, has_result: bool, is_monitor: bool = False
+) -> Callable[..., Any]:
+    """Wrap an invariant so that it yields strings or raises :class:`InvalidInvariantError`.
+
+    A failed ``assert`` becomes one message. ``has_result`` is true if the invariant's return value
+    is used too, and ``is_monitor`` if that value is the next state of a history monitor.
     """
+    asserts = _has_assert(function)
 
-    def broken(what: str, line: int | None = None) -> InvalidInvariantError:
-        code = function.__code__
+    def invalid(what: str, line: int | None = None) -> InvalidInvariantError:
+        code = unwrap(function).__code__
         at = f"{code.co_filename}:{line or code.co_firstlineno}"
         return InvalidInvariantError(f"{at}: invariant {function.__name__} {what}")
 
-    def begun(*arguments: Any) -> Any:
-        result = function(*arguments)
-        fits = isinstance(result, Generator if has_result else Iterable)
-        if not fits or isinstance(result, str | bytes):
-            raise broken(f"returns {_describe_type(result)}; it yields sentences")
-        return result
+    @wraps(function)
+    def check(*arguments: Any) -> Generator[str, None, Any]:
+        try:
+            result = function(*arguments)
+            if not isinstance(result, Generator):
+                if asserts and (result is None or is_monitor):
+                    return result
+                if (
+                    has_result
+                    or not isinstance(result, Iterable)
+                    or isinstance(result, str | bytes)
+                ):
+                    raise invalid(f"returns {_describe_type(result)}; {_HOW_TO_FAIL}")
+            value = yield from checked(result)
+        except AssertionError as error:
+            if _is_raised_by_wavetank(error):
+                raise
+            yield _assertion_message(error)
+            return arguments[0] if is_monitor else None
+        if not has_result and (value is False or (value and isinstance(value, str))):
+            raise invalid(f"returns {value!r:.60}, which is ignored; {_HOW_TO_FAIL}")
+        return value
 
     def checked(result: Any) -> Generator[str, None, Any]:
         count = 0
         messages = iter(result)
         while True:
             try:
-                sentence = next(messages)
+                message = next(messages)
             except StopIteration as end:
                 return end.value
-            line = result.gi_frame.f_lineno if isinstance(result, Generator) else None  # type: ignore[attr-defined]
-            if not isinstance(sentence, str):
-                raise broken(f"yields {sentence!r:.60}; it yields sentences, strings", line)
+            frame = getattr(result, "gi_frame", None)
+            line = None if frame is None else frame.f_lineno
+            if not isinstance(message, str):
+                raise invalid(
+                    f"yields {message!r:.60}; yield a string that describes the violation", line
+                )
             count += 1
             if count > MAX_EVIDENCE_MESSAGES:
-                raise broken(
-                    f"yields more than {MAX_EVIDENCE_MESSAGES} sentences; does it end?", line
+                raise invalid(
+                    f"yields more than {MAX_EVIDENCE_MESSAGES} messages; check for an endless loop",
+                    line,
                 )
-            yield sentence
-
-    @wraps(function)
-    def check(*arguments: Any) -> Generator[str, None, Any]:
-        return checked(begun(*arguments))
+            yield message
 
     return check
+
+
+def _has_assert(function: Callable[..., Any]) -> bool:
+    """Return whether the function's own body can raise ``AssertionError``.
+
+    One that neither yields nor asserts could never fail. ``python -O`` removes its asserts.
+    """
+    return any(
+        each.opname == "LOAD_ASSERTION_ERROR" or each.argrepr.endswith("AssertionError")
+        for each in dis.get_instructions(unwrap(function))
+    )
+
+
+def _is_raised_by_wavetank(error: AssertionError) -> bool:
+    """Return whether an internal assertion failed, which says nothing about the user's property."""
+    *_, (frame, _) = walk_tb(error.__traceback__)
+    return str(frame.f_globals.get("__name__")).startswith("wavetank.")
+
+
+def _assertion_message(error: AssertionError) -> str:
+    """Return the assert's message, or else its source line, without pytest's explanation."""
+    message = str(error).partition("\nassert ")[0]
+    if message and not message.startswith("assert "):
+        return message
+    frame = extract_tb(error.__traceback__)[-1]
+    return f"{frame.line or f'the assert on line {frame.lineno}'} failed"
 
 
 def _describe_type(value: object) -> str:

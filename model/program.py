@@ -267,6 +267,9 @@ def _go_on(
 
 def _blame(running: Generator[Any, Any, Any], error: Exception) -> str:
     """Describe an exception with the line of the program that raised it."""
+    from wavetank.model.api.field_hints import add_field_hint  # most runs never need the schema
+
+    add_field_hint(error)
     code = running.gi_code  # type: ignore[attr-defined]
     frames = traceback.extract_tb(error.__traceback__)
     own = [frame for frame in frames if frame.filename == code.co_filename] or frames

@@ -32,14 +32,16 @@ if TYPE_CHECKING:
     from wavetank.invariants.invariant import history as history
     from wavetank.invariants.ghosts import ghost as ghost
     from wavetank.invariants.invariant import Invariant as Invariant
+    from wavetank.invariants.invariant import InvariantViolation as InvariantViolation
 
-    # States
+    # States and queries
+    from wavetank.model.api.queries import Queries as Queries
+    from wavetank.model.api.kind_names import QueryError as QueryError
     from wavetank.model.cluster.cluster import ControlPlane as ControlPlane
     from wavetank.model.worlds.full_world import FullWorld as FullWorld
     from wavetank.model.raft.group.group import RaftGroup as RaftGroup
     from wavetank.model.etcd.cluster import EtcdWorld as EtcdWorld
     from wavetank.model.raft.node import Role as Role
-    from wavetank.model.raft.group.observed import BecameLeader as BecameLeader
 
     # Configuration
     from wavetank.model.cluster.config import KubeConfig as KubeConfig
@@ -48,6 +50,10 @@ if TYPE_CHECKING:
     from wavetank.model.worlds.full_world import FullConfig as FullConfig
     from wavetank.model.scheduler.config import SchedulerConfig as SchedulerConfig
     from wavetank.model.scheduler.config import ProfileConfig as ProfileConfig
+    from wavetank.model.worlds.network import NetworkConfig as NetworkConfig
+    from wavetank.model.machines.behaviour import Behaviour as Behaviour
+    from wavetank.variants.restrictions import Restrictions as Restrictions
+    from wavetank.inventory.configuration import world_of as world_of
 
     # Kubernetes objects
     from wavetank.model.api.pod import Pod as Pod
@@ -68,6 +74,31 @@ if TYPE_CHECKING:
     from wavetank.model.api.storage import PersistentVolumeClaim as PersistentVolumeClaim
     from wavetank.model.api.policy import PodDisruptionBudget as PodDisruptionBudget
     from wavetank.model.api.coordination import Lease as Lease
+    from wavetank.model.api.workloads import ReplicationController as ReplicationController
+    from wavetank.model.api.controller_revision import ControllerRevision as ControllerRevision
+    from wavetank.model.api.autoscaling import HorizontalPodAutoscaler as HorizontalPodAutoscaler
+    from wavetank.model.api.storage import PersistentVolume as PersistentVolume
+    from wavetank.model.api.storage import StorageClass as StorageClass
+    from wavetank.model.api.storage import CSINode as CSINode
+    from wavetank.model.api.quota import ResourceQuota as ResourceQuota
+    from wavetank.model.api.quota import LimitRange as LimitRange
+    from wavetank.model.api.quota import PriorityClass as PriorityClass
+    from wavetank.model.api.endpoints import Endpoints as Endpoints
+    from wavetank.model.api.event import Event as Event
+    from wavetank.model.api.address import IPAddress as IPAddress
+    from wavetank.model.api.runtime_class import RuntimeClass as RuntimeClass
+    from wavetank.model.api.network_policy import NetworkPolicy as NetworkPolicy
+    from wavetank.model.api.network_policy import IngressClass as IngressClass
+    from wavetank.model.api.access import ClusterRole as ClusterRole
+    from wavetank.model.api.access import RoleBinding as RoleBinding
+    from wavetank.model.api.access import ClusterRoleBinding as ClusterRoleBinding
+    from wavetank.model.api.webhooks import (
+        MutatingWebhookConfiguration as MutatingWebhookConfiguration,
+    )
+    from wavetank.model.api.webhooks import (
+        ValidatingWebhookConfiguration as ValidatingWebhookConfiguration,
+    )
+    from wavetank.model.api.custom import CustomResourceDefinition as CustomResourceDefinition
     from wavetank.model.api.custom import CustomKind as CustomKind
     from wavetank.model.api.custom import CustomResource as CustomResource
 
@@ -90,10 +121,17 @@ if TYPE_CHECKING:
     from wavetank.model.api.batch import JobSpec as JobSpec
     from wavetank.model.api.service import ServiceSpec as ServiceSpec
     from wavetank.model.api.service import ServicePort as ServicePort
+    from wavetank.model.api.service import Endpoint as Endpoint
+    from wavetank.model.api.node import NodeSpec as NodeSpec
+    from wavetank.model.api.selectors import Taint as Taint
+    from wavetank.model.api.selectors import Toleration as Toleration
+    from wavetank.model.api.meta import KubeObject as KubeObject
 
     # Functions on objects and values
     from wavetank.model.api.meta import key_of as key_of
     from wavetank.model.api.meta import is_deleting as is_deleting
+    from wavetank.model.api.pod import is_active as is_active
+    from wavetank.model.api.meta import condition as condition
     from wavetank.model.api.meta import controller_of as controller_of
     from wavetank.model.api.kinds import owner_of as owner_of
     from wavetank.model.api.selectors import matches as matches
@@ -104,6 +142,50 @@ if TYPE_CHECKING:
     from attrs import evolve as evolve
     from attrs import frozen as frozen
     from attrs import field as field
+
+    # Actions
+    from wavetank.model.cluster.users import Scale as Scale
+    from wavetank.model.cluster.users import RollOut as RollOut
+    from wavetank.model.cluster.users import Apply as Apply
+    from wavetank.model.cluster.users import DeleteObject as DeleteObject
+    from wavetank.model.cluster.users import DeletePod as DeletePod
+    from wavetank.model.cluster.users import Cordon as Cordon
+    from wavetank.model.cluster.users import Uncordon as Uncordon
+    from wavetank.model.cluster.users import Drain as Drain
+    from wavetank.model.cluster.users import RemoveNode as RemoveNode
+    from wavetank.model.cluster.users import AddNode as AddNode
+    from wavetank.model.cluster.rare_wishes import RollBack as RollBack
+    from wavetank.model.cluster.rare_wishes import TaintNode as TaintNode
+    from wavetank.model.cluster.rare_wishes import UntaintNode as UntaintNode
+    from wavetank.model.cluster.rare_wishes import LabelNode as LabelNode
+    from wavetank.model.cluster.failures import CrashNode as CrashNode
+    from wavetank.model.cluster.failures import CutNode as CutNode
+    from wavetank.model.cluster.failures import HealNode as HealNode
+    from wavetank.model.cluster.failures import BreakWatch as BreakWatch
+    from wavetank.model.cluster.servers import CrashServer as CrashServer
+    from wavetank.model.cluster.servers import RestartServer as RestartServer
+    from wavetank.model.cluster.containers import BecomeReady as BecomeReady
+    from wavetank.model.cluster.containers import LoseReadiness as LoseReadiness
+    from wavetank.model.cluster.containers import ContainerCrashes as ContainerCrashes
+    from wavetank.model.cluster.work import Reconcile as Reconcile
+    from wavetank.model.worlds.action_aliases import CrashProcess as CrashProcess
+    from wavetank.model.worlds.action_aliases import RestartProcess as RestartProcess
+    from wavetank.model.worlds.action_aliases import CrashMember as CrashMember
+    from wavetank.model.worlds.action_aliases import RestartMember as RestartMember
+    from wavetank.model.raft.group.clocks import TimeOut as TimeOut
+    from wavetank.model.raft.group.requests import Propose as Propose
+    from wavetank.model.raft.group.links import Deliver as Deliver
+    from wavetank.model.raft.group.links import Drop as Drop
+    from wavetank.model.raft.group.links import Cut as Cut
+    from wavetank.model.raft.group.links import Isolate as Isolate
+    from wavetank.model.raft.group.links import Heal as Heal
+    from wavetank.model.raft.group.administration import TransferLeadership as TransferLeadership
+
+    # Observations
+    from wavetank.model.cluster.observed import ApiEvent as ApiEvent
+    from wavetank.model.cluster.observed import Bound as Bound
+    from wavetank.model.raft.group.observed import BecameLeader as BecameLeader
+    from wavetank.model.raft.group.observed import Committed as Committed
 
     # Controllers
     from wavetank.model.client.controller import controller as controller
@@ -166,15 +248,37 @@ if TYPE_CHECKING:
 
     # Simulations
     from wavetank.hunts.hunt import hunt as hunt
-    from wavetank.hunts.hunt import Budget as Budget
-    from wavetank.variants.restrictions import Restrictions as Restrictions
+    from wavetank.hunts.budget import Budget as Budget
+    from wavetank.hunts.hunt import HuntResult as HuntResult
+    from wavetank.model.worlds.raft import RAFT as RAFT
+    from wavetank.model.worlds.etcd import ETCD as ETCD
+    from wavetank.model.worlds.kube import KUBE as KUBE
+    from wavetank.model.worlds.network import NETWORK as NETWORK
+    from wavetank.model.worlds.full import FULL as FULL
     from wavetank.worlds import layer_named as layer_named
     from wavetank.extensions import invariants_for as invariants_for
     from wavetank.drivers.machine import machine_for as machine_for
+    from wavetank.defects.bank import defect_named as defect_named
+    from wavetank.defects.bank import put_back as put_back
+    from wavetank.traces.trace import Trace as Trace
     from wavetank.traces.trace_file import read_trace as read_trace
+    from wavetank.traces.trace_file import save_trace as save_trace
     from wavetank.traces.replay import replay as replay
+    from wavetank.traces.replay import ReplayResult as ReplayResult
     from wavetank.serve.cluster import serving as serving
+    from wavetank.serve.cluster import Cluster as Cluster
+    from wavetank.checks.placement import place as place
+    from wavetank.checks.placing.questions import Question as Question
     from wavetank.support.errors import BadInput as BadInput
+
+    # API server rules and Raft state traces
+    from wavetank.model.apiserver.admission.config import Admission as Admission
+    from wavetank.model.apiserver.admission.config import plugins as plugins
+    from wavetank.model.apiserver.apply import apply as apply
+    from wavetank.model.apiserver.managed_fields import track_update as track_update
+    from wavetank.conform.raft_trace.record import Plan as Plan
+    from wavetank.conform.raft_trace.record import record as record
+    from wavetank.conform.raft_trace.write import as_lines as as_lines
 # isort: on
 
 
@@ -204,7 +308,7 @@ if not TYPE_CHECKING:  # a type checker would accept any name if it saw __getatt
             return sorted(_public_names())
         module = _public_names().get(name)
         if module is None:
-            return _compat.deprecated_attribute(__name__, name)
+            return _compat.deprecated_attribute(__name__, name, callers=2)
         value = globals()[name] = getattr(import_module(module), name)
         _compat.add_former_module_names(f"{__name__}.{name}", value)
         return value

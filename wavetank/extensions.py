@@ -2,7 +2,7 @@
 
 A file or module is imported by name (``--with``; in pytest ``--tank-invariants``) or found through
 the entry point group ``wavetank.invariants``. Its invariants register themselves on import, and
-``wavetank.own`` is its API. A trace recognizes a file by its path, its name or its content, however
+``wavetank`` is its API. A trace recognizes a file by its path, its name or its content, however
 it is spelled on the command line.
 """
 
@@ -190,7 +190,7 @@ def _build_import_error(name: str, error: BaseException) -> BadInput:
         return BadInput(str(error))
     at = error_location(error.__traceback__) or name
     if isinstance(error, ImportError) and (error.name or "").split(".")[0] in FORMER_TOP_LEVEL:
-        return BadInput(f"{at}: {error}; if it means wavetank's, import it from wavetank.own")
+        return BadInput(f"{at}: {error}; if it means wavetank's, import it from wavetank")
     kind = "" if isinstance(error, TypeError | ValueError) else f"{type(error).__name__}: "
     return BadInput(f"{at}: cannot be imported: {kind}{error}")
 

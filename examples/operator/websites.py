@@ -41,7 +41,7 @@ def create(spec: kopf.Spec, name: str, namespace: str, uid: str, **_: Any) -> di
             raise
         existing = apps.read_namespaced_deployment(name, namespace)
         if uid not in [owner.uid for owner in existing.metadata.owner_references or ()]:
-            raise kopf.TemporaryError("an earlier Website's is still there", delay=5) from None
+            raise kopf.TemporaryError("an old Website's Deployment exists", delay=5) from None
         # Created by an earlier attempt that crashed. The Website may have changed since.
         apps.patch_namespaced_deployment(name, namespace, deployment)
     return {"deployment": name}

@@ -58,7 +58,7 @@ def _owning_workload_uid(plane: ControlPlane, obj: KubeObject) -> Uid | None:
         return next((s.uid for s in candidates if s.namespace == meta.namespace), None)
     if owner is None:
         return None
-    owner_object = plane.object(owner.kind, f"{meta.namespace}/{owner.name}")
+    owner_object = plane.stored_object(owner.kind, f"{meta.namespace}/{owner.name}")
     return ((owner_object and controller_of(owner_object)) or owner).uid
 
 

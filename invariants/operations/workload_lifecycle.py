@@ -171,7 +171,7 @@ def pods_are_not_replaced_without_end(
         owner, space = controller_of(seen.obj), seen.obj.metadata.namespace
         if owner is None or losses.get(owner.uid, (0, 0))[0] <= MAX_CONSECUTIVE_LOSSES:
             continue
-        owner_object = after.object(owner.kind, f"{space}/{owner.name}")
+        owner_object = after.stored_object(owner.kind, f"{space}/{owner.name}")
         top = (owner_object and controller_of(owner_object)) or owner
         fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is driven out"
         yield f"{top.kind} {space}/{top.name} makes pod after pod, and none stays"

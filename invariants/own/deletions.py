@@ -83,7 +83,7 @@ def a_controller_leaves_the_finalizers_of_others(
                 was, metadata=evolve(was.metadata, finalizers=(FOREIGN_FINALIZER, *held))
             )
             plane = evolve(before, store=before.store.put(store_key_of(was), shared))
-            left = run_trial_restart(controller, plane).plane.object(seen.kind, seen.key)
+            left = run_trial_restart(controller, plane).plane.stored_object(seen.kind, seen.key)
             if left is None or FOREIGN_FINALIZER not in left.metadata.finalizers:
                 yield (
                     f"{seen.by} would also remove another controller's finalizer (tested with "

@@ -69,7 +69,7 @@ def references_deleted_object(plane: ControlPlane, spec: Any) -> bool:
         inside = spec.values() if isinstance(spec, Mapping) else spec
         return any(references_deleted_object(plane, each) for each in inside)
     named = (obj for obj in plane.config.objects if obj.metadata.name == spec)
-    return any(plane.object(obj.kind, key_of(obj)) is None for obj in named)
+    return any(plane.stored_object(obj.kind, key_of(obj)) is None for obj in named)
 
 
 MAX_CONSECUTIVE_WRITES = 8
@@ -187,7 +187,11 @@ def _idempotence_advice(
         controller.reconciles,
         "read the current state first, and write only if it differs",
     )
-    if not kind or len(plane.objects(kind)) < 2 or all(each.kind == kind for each in changes):
+    if (
+        not kind
+        or len(plane.stored_objects(kind)) < 2
+        or all(each.kind == kind for each in changes)
+    ):
         return advice
     return (
         f"{advice}; if two {kind} objects compete for the same object, derive its name from its "
@@ -219,7 +223,7 @@ def what_a_controller_made_is_up_to_date(
     for controller in _running_controllers(plane):
         fresh = _trial_from_scratch(controller, plane, made).plane
         for each, now in _existing_objects(controller, plane, made):
-            wanted = fresh.object(each.kind, each.key)
+            wanted = fresh.stored_object(each.kind, each.key)
             if each.is_changed or wanted is None or is_deleting(now) or each.kind in RETAINED_KINDS:
                 continue
             if _comparable_content(wanted) == _comparable_content(now):
@@ -252,7 +256,9 @@ def a_controller_finishes_what_it_began(plane: ControlPlane, made: CreatedObject
         for seen in _trial_from_scratch(controller, plane, made).changes:
             if seen.verb != "created" or seen.obj.metadata.generate_name or seen.kind == "Job":
                 continue
-            if (seen.kind, seen.key) not in ever and plane.object(seen.kind, seen.key) is None:
+            if (seen.kind, seen.key) not in ever and plane.stored_object(
+                seen.kind, seen.key
+            ) is None:
                 yield (
                     f"{seen.kind} {seen.key} is missing: {controller.name} creates it only when "
                     "none of its other objects exist yet; check for each object separately"
@@ -270,7 +276,7 @@ def _comparable_content(obj: KubeObject) -> object:
 
 def _recreate_object(controller: Controller, plane: ControlPlane, obj: KubeObject) -> Any:
     """Return the object that the controller would create if this one were deleted, or None."""
-    return run_trial_restart(controller, plane, (store_key_of(obj),)).plane.object(
+    return run_trial_restart(controller, plane, (store_key_of(obj),)).plane.stored_object(
         obj.kind, key_of(obj)
     )
 
@@ -280,7 +286,7 @@ def _existing_objects(
 ) -> Iterator[tuple[CreatedObject, Any]]:
     """Yield (record, current object) for each of the controller's objects that still exists."""
     for uid, each in made.items():
-        obj = plane.object(each.kind, each.key) if each.by == controller.name else None
+        obj = plane.stored_object(each.kind, each.key) if each.by == controller.name else None
         if obj is not None and obj.metadata.uid == uid:
             yield each, obj
 
@@ -316,12 +322,14 @@ def a_controller_leaves_nothing_behind(plane: ControlPlane, made: CreatedObjects
     for controller in _running_controllers(plane):
         kind = controller.reconciles
         for each, obj in _existing_objects(controller, plane, made):
-            if not (kind and each.parent) or plane.object(kind, each.parent) is not None:
+            if not (kind and each.parent) or plane.stored_object(kind, each.parent) is not None:
                 continue
             if is_deleting(obj) or obj.metadata.owner_references:
                 continue  # the garbage collector deletes objects with owners
             if (
-                _trial_from_scratch(controller, plane, made).plane.object(each.kind, each.key)
+                _trial_from_scratch(controller, plane, made).plane.stored_object(
+                    each.kind, each.key
+                )
                 is None
             ):
                 yield (
@@ -339,7 +347,9 @@ def a_controller_removes_what_is_not_wanted(
     """A controller deletes objects that only an earlier version of the spec required."""
     for controller in _running_controllers(plane):
         for each, obj in _existing_objects(controller, plane, made):
-            parent = plane.object(controller.reconciles, each.parent) if each.made_for else None
+            parent = (
+                plane.stored_object(controller.reconciles, each.parent) if each.made_for else None
+            )
             if parent is None or parent.spec == each.made_for or each.kind in RETAINED_KINDS:
                 continue
             if is_paused(parent) or references_deleted_object(plane, parent.spec):
@@ -359,7 +369,9 @@ def a_controller_removes_what_is_not_wanted(
 def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName]) -> Iterator[str]:
     """A controller eventually removes its finalizer from a deleted object of its kind."""
     for controller in _running_controllers(plane):
-        objects = plane.objects(controller.reconciles) if put_on and controller.reconciles else ()
+        objects = (
+            plane.stored_objects(controller.reconciles) if put_on and controller.reconciles else ()
+        )
         for obj in filter(is_deleting, objects):
             for name in obj.metadata.finalizers:
                 if put_on.get(name) == controller.name and not is_paused(obj):
@@ -434,7 +446,7 @@ def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: CreatedObjects
     """
     for name, controller in registered_controllers().items():
         runs = controller.reconciles and name in plane.processes
-        for obj in plane.objects(controller.reconciles) if runs else ():
+        for obj in plane.stored_objects(controller.reconciles) if runs else ():
             if not isinstance(obj, CustomResource) or not obj.status or is_deleting(obj):
                 continue
             key, store = key_of(obj), plane.store.put(store_key_of(obj), obj.with_status({}))
@@ -442,14 +454,16 @@ def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: CreatedObjects
             last = {(each.kind, each.key): each for each in made.values() if each.parent == key}
             for at, each in last.items():
                 is_missing = (
-                    each.is_lost and each.kind not in RUN_ONCE_KINDS and not plane.object(*at)
+                    each.is_lost
+                    and each.kind not in RUN_ONCE_KINDS
+                    and not plane.stored_object(*at)
                 )
-                if is_missing and trial.plane.object(*at):
+                if is_missing and trial.plane.stored_object(*at):
                     yield (
                         f"{each.kind} {each.key} was deleted, but {name} does not recreate it, "
                         f"because the status of {obj.kind} {key} says that the work is done"
                     )
-            fresh = trial.plane.object(obj.kind, key)
+            fresh = trial.plane.stored_object(obj.kind, key)
             if fresh is None or any(each.kind != obj.kind for each in trial.changes):
                 continue
             for field in filter(CURRENT_STATE_FIELDS.fullmatch, obj.status):

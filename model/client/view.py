@@ -12,7 +12,10 @@ from typing import Any, TypeVar, overload
 from attrs import field, frozen
 
 from wavetank.model.api.custom import CustomKind, CustomResource
+from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name, suggest_kind
 from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.api.queries import Queries, qualified_key
+from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
 from wavetank.model.client.flags import FLAGS
 from wavetank.model.client.index import Cache
@@ -29,8 +32,8 @@ def _deprecated(what: str) -> None:
 
 
 @frozen(slots=False)
-class View:
-    """A snapshot of one process's informer caches.
+class View(Queries):
+    """A snapshot of one process's informer caches. Only the watched kinds can be queried.
 
     - ``kinds``, ``caches``: the watched kinds and the cache of each, in the same order.
     - ``now``: the time of the snapshot, in seconds on the process's own clock.
@@ -46,31 +49,50 @@ class View:
         """Return the value of a command-line flag, or its default if it is not set."""
         return self.flags.get(name, FLAGS[name])
 
-    def cache(self, kind: type[Any] | CustomKind | str) -> Cache:
-        """Return the cache of a kind. Raises ``LookupError`` if the kind is not watched."""
-        name = kind if isinstance(kind, str) else kind.kind
-        if name not in self.kinds:
-            raise LookupError(
-                f"it has no informer for {name}, only for {', '.join(self.kinds) or 'nothing'}; "
-                "name what it looks at in watches=, or in owns="
-            )
-        return self.caches[self.kinds.index(name)]
+    def cache(self, kind: AnyKind) -> Cache:
+        """Return the cache of a kind. Raises ``QueryError`` if the kind is not watched."""
+        try:
+            return self.caches[self.kinds.index(kind if isinstance(kind, str) else kind.kind)]
+        except (ValueError, AttributeError):
+            name = kind_name(kind)
+        if name in self.kinds:
+            return self.caches[self.kinds.index(name)]
+        if name not in KINDS and (hint := suggest_kind(name, {*self.kinds} - KINDS.keys())):
+            raise QueryError(f"the controller has no informer for {name!r}{hint}")
+        raise QueryError(
+            f"the controller has no informer for {name} (it watches "
+            f"{', '.join(self.kinds) or 'nothing'}); add the kind to watches= or owns="
+        )
+
+    def _list(self, kind: AnyKind) -> tuple[Any, ...]:
+        return tuple([cached.obj for cached in self.cache(kind).objects.values()])
+
+    def _lookup(self, kind: AnyKind, key: str) -> Any:
+        return self.get(kind, key)
+
+    def _can_list(self, kind: str) -> bool:
+        return kind in self.kinds
 
     @overload
-    def get(self, kind: type[Obj], key: str) -> Obj | None: ...
+    def get(self, kind: type[Obj], key: str, *, namespace: str | None = None) -> Obj | None: ...
     @overload
-    def get(self, kind: CustomKind, key: str) -> CustomResource | None: ...
+    def get(
+        self, kind: CustomKind, key: str, *, namespace: str | None = None
+    ) -> CustomResource | None: ...
     @overload
-    def get(self, kind: str, key: str) -> Any: ...
-    def get(self, kind: type[Any] | CustomKind | str, key: str, name: str | None = None) -> Any:
-        """Return the object with this key (``default/web``), or None if it is not cached.
+    def get(self, kind: str, key: str, *, namespace: str | None = None) -> Any: ...
+    def get(
+        self, kind: AnyKind, key: str, name: str | None = None, *, namespace: str | None = None
+    ) -> Any:
+        """Return the cached object with this key (``"shop/web"``, or with ``namespace``), or None.
 
-        ``kind`` is a class (``Pod``), a custom kind or a kind name. The form
-        ``get(kind, namespace, name)`` is deprecated.
+        As with client-go's listers, a name without a namespace finds only a cluster-scoped object.
         """
         if name is not None:
             _deprecated("View.get(kind, namespace, name)")
             key = f"{key}/{name}" if key else name
+        elif namespace:
+            key = qualified_key(key, namespace)
         cached = self.cache(kind).objects.get(key)
         return None if cached is None else cached.obj
 
@@ -87,14 +109,11 @@ class View:
     ) -> tuple[CustomResource, ...]: ...
     @overload
     def list(self, kind: str, namespace: str | None = None) -> tuple[Any, ...]: ...
-    def list(
-        self, kind: type[Any] | CustomKind | str, namespace: str | None = None
-    ) -> tuple[Any, ...]:
+    def list(self, kind: AnyKind, namespace: str | None = None) -> tuple[Any, ...]:
         """Return the objects of a kind, sorted by key; only those in ``namespace`` if given."""
-        cache = self.cache(kind)
         if namespace is None:
-            return tuple(cached.obj for cached in cache.objects.values())
-        return tuple(cache.in_namespace(namespace))
+            return self._list(kind)
+        return tuple(self.cache(kind).in_namespace(namespace))
 
     @overload
     def managed_by(self, kind: type[Obj], uid: str) -> tuple[Obj, ...]: ...
@@ -102,7 +121,7 @@ class View:
     def managed_by(self, kind: CustomKind, uid: str) -> tuple[CustomResource, ...]: ...
     @overload
     def managed_by(self, kind: str, uid: str) -> tuple[Any, ...]: ...
-    def managed_by(self, kind: type[Any] | CustomKind | str, uid: str) -> tuple[Any, ...]:
+    def managed_by(self, kind: AnyKind, uid: str) -> tuple[Any, ...]:
         """Return the objects of a kind whose controller has this UID, sorted by key."""
         return tuple(self.cache(kind).managed_by(uid))
 
@@ -110,7 +129,7 @@ class View:
     def on_node(self, kind: type[Obj], node: str) -> tuple[Obj, ...]: ...
     @overload
     def on_node(self, kind: str, node: str) -> tuple[Any, ...]: ...
-    def on_node(self, kind: type[Any] | CustomKind | str, node: str) -> tuple[Any, ...]:
+    def on_node(self, kind: AnyKind, node: str) -> tuple[Any, ...]:
         """Return the pods bound to a node (unbound pods for ""), sorted by key."""
         return tuple(self.cache(kind).on_node(node))
 

@@ -12,11 +12,26 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
 
+from wavetank.model.api.coordination import Lease
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kind_names import (
+    BUILT_IN_NAMES,
+    AnyKind,
+    QueryError,
+    is_registered,
+    kind_name,
+    suggest_kind,
+    unknown_kind,
+)
 from wavetank.model.api.kinds import store_key, store_prefix
+from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.queries import Queries, choices
 from wavetank.model.apiserver.api_server import ApiServer
+from wavetank.model.apiserver.ranges import RangeAllocation
 from wavetank.model.apiserver.requests import Request
 from wavetank.model.apiserver.transaction import Mint
 from wavetank.model.apiserver.watch_cache import Change, WatchCache
+from wavetank.model.client.candidacy import LEADER_LEASES
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.index import Cache
 from wavetank.model.client.process import Process
@@ -40,6 +55,16 @@ KUBECTL = ProcessName("kubectl")
 CLIENTS = ProcessName("clients")
 """The process that represents all external clients."""
 
+_PREFIXES: dict[Any, str] = {
+    spelling: store_prefix(name)
+    for spelling, name in (
+        *BUILT_IN_NAMES.items(),
+        (RangeAllocation, RangeAllocation.kind),
+        (RangeAllocation.kind, RangeAllocation.kind),
+    )
+}
+"""The storage prefix of each built-in kind, by class and by name."""
+
 
 @frozen
 class Informer:
@@ -62,6 +87,10 @@ def process_and_stream(informer: str) -> tuple[ProcessName, str]:
     return ProcessName(process), stream
 
 
+def _controller_of(process: Process) -> str:
+    return process.name if process.candidacy is None else process.candidacy.component
+
+
 @frozen
 class Sent:
     """A transaction that an API server has sent to a replicated etcd.
@@ -74,8 +103,8 @@ class Sent:
 
 
 @frozen(slots=False)
-class ControlPlane:
-    """The complete state of the ``kube`` model.
+class ControlPlane(Queries):
+    """The complete state of the ``kube`` and ``network`` models. Queries read the objects in etcd.
 
     - ``config``: the configuration.
     - ``store``: the API objects in etcd. With a replicated etcd, this is the store of the server
@@ -125,15 +154,80 @@ class ControlPlane:
         """Return the time on the process's own clock, in seconds."""
         return self.clock + process.skew
 
-    def objects(self, kind: Any) -> tuple[Any, ...]:
-        """Return all stored objects of a kind (a class or a name), ordered by key."""
-        name = kind if isinstance(kind, str) else kind.kind
-        return tuple(kv.value for kv in self.store.range(store_prefix(name)))
+    def object(self, kind: AnyKind, key: str) -> Any:
+        """Return the object with exactly this key (``default/web``), or None; see :meth:`get`."""
+        found = self.store.get((_PREFIXES.get(kind) or self._custom_prefix(kind)) + key)
+        return None if found is None else found.value
 
-    def object(self, kind: str, key: str) -> Any:
-        """Return the stored object, or None if it does not exist."""
+    def stored_objects(self, kind: str) -> tuple[Any, ...]:
+        """Like :meth:`objects`, for a kind name that comes from data and may be undefined."""
+        return tuple([kv.value for kv in self.store.range(store_prefix(kind))])
+
+    def stored_object(self, kind: str, key: str) -> Any:
+        """Like :meth:`object`, for a kind name that comes from data and may be undefined."""
         found = self.store.get(store_key(kind, key))
         return None if found is None else found.value
+
+    _lookup = object
+
+    def _list(self, kind: AnyKind) -> tuple[Any, ...]:
+        prefix = _PREFIXES.get(kind) or self._custom_prefix(kind)
+        return tuple([kv.value for kv in self.store.range(prefix)])
+
+    def _configured(self) -> tuple[KubeObject, ...]:
+        config = self.config
+        objects = (*config.objects, *config.edits, *(config.running or ()), *config.static_pods)
+        return (*objects, *config.nodes, *config.spare_nodes)
+
+    def _custom_prefix(self, kind: AnyKind) -> str:
+        """Return the storage prefix of a kind that is not built in. Raises ``QueryError``."""
+        name = kind_name(kind)
+        if name in self.informers or is_registered(name):
+            return store_prefix(name)
+        prefix = store_prefix(name)
+        if any(kv.value.kind == name for kv in self.store.range(prefix)):
+            return prefix
+        custom = self._custom_kinds()
+        # External clients can install a definition at any time.
+        may_be_defined = CLIENTS in self.processes and name[:1].isupper() and name.count(".") > 1
+        if name in custom or (may_be_defined and not suggest_kind(name, custom)):
+            return prefix
+        raise unknown_kind(name, custom)
+
+    def _custom_kinds(self) -> set[str]:
+        """Return the custom kinds that are defined or have objects, now or in the configuration."""
+        kinds = set()
+        for obj in (*self._configured(), *self._list(CustomResourceDefinition)):
+            if isinstance(obj, CustomResourceDefinition):
+                kinds.add(f"{obj.spec.names.kind}.{obj.spec.group}")
+            elif isinstance(obj, CustomResource):
+                kinds.add(obj.kind)
+        return kinds
+
+    def controller_leaders(self, controller: str) -> tuple[str, ...]:
+        """Return the processes of a controller (``"scheduler"``) that consider themselves leader.
+
+        A former leader that has not noticed its loss is included. Without leader election
+        (``controller_replicas=1``) the controller's only process counts while it is up.
+        """
+        replicas = [each for each in self.processes.values() if _controller_of(each) == controller]
+        if not replicas:
+            known = {_controller_of(each) for each in self.processes.values()} - {KUBECTL, CLIENTS}
+            raise QueryError(f"no controller {controller!r:.100} runs{choices(controller, known)}")
+        return tuple(
+            each.name
+            for each in replicas
+            if each.up and (each.candidacy is None or each.candidacy.leads)
+        )
+
+    def controller_leader(self, controller: str) -> str | None:
+        """Return the one of :meth:`controller_leaders` that holds the Lease, or None."""
+        lease = self.object(Lease, f"{LEADER_LEASES}/{controller}")
+        for name in self.controller_leaders(controller):
+            candidacy = self.processes[ProcessName(name)].candidacy
+            if candidacy is None or (lease and lease.spec.holder_identity == candidacy.identity):
+                return name
+        return None
 
     def machine(self, node: str) -> Machine:
         """Return the actual state of a node's machine."""

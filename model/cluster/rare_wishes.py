@@ -200,7 +200,7 @@ def _unhashed(template: PodTemplate) -> ObjectMeta:
 
 def _delete_with(plane: ControlPlane, action: DeleteWith) -> Wish | None:
     wanted = configured(plane.config).get(action.obj)
-    now = None if wanted is None else plane.object(wanted.kind, key_of(wanted))
+    now = None if wanted is None else plane.stored_object(wanted.kind, key_of(wanted))
     if now is None or is_deleting(now):
         return None
     return Wish(delete, (now.kind, key_of(now), None, action.propagation), key_of(now))
@@ -225,7 +225,7 @@ def loaded(target: Any, scaler: HorizontalPodAutoscaler, pods: int) -> Any:
 
 def _put_load(plane: ControlPlane, action: PutLoad) -> Wish | None:
     kind, key = kind_and_key(action.workload)
-    workload = plane.object(kind, key)
+    workload = plane.stored_object(kind, key)
     for scaler in () if workload is None else plane.objects(HorizontalPodAutoscaler.kind):
         target = scaler.spec.scale_target_ref
         if scaler.metadata.namespace == workload.metadata.namespace and (

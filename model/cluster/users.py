@@ -227,14 +227,14 @@ class Wish:
 
 
 def _scale(plane: ControlPlane, action: Scale) -> Wish | None:
-    workload = plane.object(*kind_and_key(action.deployment))
+    workload = plane.stored_object(*kind_and_key(action.deployment))
     if scaled(workload, action.replicas) is None:
         return None
     return Wish(scale, (action.deployment, action.replicas), action.deployment)
 
 
 def _roll_out(plane: ControlPlane, action: RollOut) -> Wish | None:
-    workload = plane.object(*kind_and_key(action.deployment))
+    workload = plane.stored_object(*kind_and_key(action.deployment))
     if rolled_out(workload, action.image) is None:
         return None
     return Wish(roll_out, (action.deployment, action.image), action.deployment)
@@ -247,7 +247,7 @@ def _apply(plane: ControlPlane, action: Apply) -> Wish | None:
     key = key_of(wanted)
     return (
         None
-        if applied(plane.object(wanted.kind, key), wanted) is None
+        if applied(plane.stored_object(wanted.kind, key), wanted) is None
         else (Wish(apply, (wanted,), key))
     )
 
@@ -255,7 +255,7 @@ def _apply(plane: ControlPlane, action: Apply) -> Wish | None:
 def _delete(plane: ControlPlane, action: DeleteObject) -> Wish | None:
     wanted = configured(plane.config).get(action.obj)
     names = kind_and_key(action.obj) if wanted is None else (wanted.kind, key_of(wanted))
-    now = plane.object(*names)
+    now = plane.stored_object(*names)
     if now is None or is_deleting(now):
         return None
     return Wish(delete, (now.kind, key_of(now), None), key_of(now))

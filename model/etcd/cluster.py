@@ -113,6 +113,14 @@ class EtcdWorld:
         """Yield (id, server) for each running server, in ascending order."""
         return servers_of(self.group.members)
 
+    def leaders(self) -> tuple[MemberId, ...]:
+        """Return the members that consider themselves leader; see ``RaftGroup.leaders``."""
+        return self.group.leaders()
+
+    def leader(self) -> MemberId | None:
+        """Return the id of the current leader, or None; see ``RaftGroup.leader``."""
+        return self.group.leader()
+
     def with_server(self, server_id: MemberId, server: Server) -> EtcdWorld:
         """Return the state with one running server replaced."""
         return evolve(self, group=hosting(self.group, server))
@@ -315,7 +323,7 @@ def cannot_commit_backend(world: EtcdWorld, server_id: MemberId) -> str | None:
     if server is None:
         return f"server {server_id} is down"
     if world.backend(server_id).consistent_index >= server.applied:
-        return f"the backend of server {server_id} has all that is applied"
+        return f"server {server_id} has already committed all applied entries to its backend"
     return None
 
 

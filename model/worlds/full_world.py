@@ -10,6 +10,9 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.model.api.kind_names import AnyKind
+from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.queries import Queries
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
@@ -20,7 +23,7 @@ from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import REPLICATION_ONLY, RaftConfig, RaftGroup
-from wavetank.model.sorts import Moment
+from wavetank.model.sorts import MemberId, Moment
 from wavetank.model.world import Transition
 
 Moved = Transition["FullWorld"]
@@ -56,7 +59,7 @@ class FullConfig:
 
 
 @frozen
-class FullWorld:
+class FullWorld(Queries):
     """The state of the control plane and of the replicated etcd beneath it.
 
     ``config``: the configuration of both. ``plane``: the control plane, which contains its etcd.
@@ -70,9 +73,30 @@ class FullWorld:
         """The state of the underlying etcd."""
         return etcd_of(self.plane)
 
-    def objects(self, kind: Any) -> tuple[Any, ...]:
-        """Return all stored objects of a kind (a class or a name), ordered by key."""
-        return self.plane.objects(kind)
+    def _list(self, kind: AnyKind) -> tuple[Any, ...]:
+        return self.plane._list(kind)
+
+    def _lookup(self, kind: AnyKind, key: str) -> Any:
+        return self.plane.object(kind, key)
+
+    def _configured(self) -> tuple[KubeObject, ...]:
+        return self.plane._configured()
+
+    def leaders(self) -> tuple[MemberId, ...]:
+        """Return the etcd members that consider themselves leader; see ``RaftGroup.leaders``."""
+        return self.etcd.leaders()
+
+    def leader(self) -> MemberId | None:
+        """Return the id of etcd's current leader, or None; see ``RaftGroup.leader``."""
+        return self.etcd.leader()
+
+    def controller_leaders(self, controller: str) -> tuple[str, ...]:
+        """Return the processes of a controller that consider themselves leader."""
+        return self.plane.controller_leaders(controller)
+
+    def controller_leader(self, controller: str) -> str | None:
+        """Return the process of a controller that holds its Lease, or None."""
+        return self.plane.controller_leader(controller)
 
 
 def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:

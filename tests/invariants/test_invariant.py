@@ -2,8 +2,6 @@
 
 from collections.abc import Iterator
 
-import pytest
-
 from wavetank.invariants import InvariantViolation, Kind, always, history
 from wavetank.invariants.invariant import declared_invariants
 
@@ -43,9 +41,10 @@ def test_each_has_an_exception_class_of_its_own() -> None:
     assert str(first(("n1 and n2",))) == "first_law: n1 and n2"
 
 
-def test_an_invariant_without_its_sentence_is_refused() -> None:
-    with pytest.raises(TypeError, match="nameless: write its sentence"):
+def test_the_docstring_and_the_source_are_optional() -> None:
+    @always("toy")
+    def tank_is_never_empty(world: int) -> Iterator[str]:
+        yield from ()
 
-        @always("toy", source="this test")
-        def nameless(world: int) -> Iterator[str]:
-            yield from ()
+    declared = found("tank_is_never_empty")
+    assert (declared.doc, declared.source) == ("Tank is never empty.", "")

@@ -14,19 +14,6 @@ import pytest
 
 from tests.paths import ROOT
 
-
-@pytest.mark.parametrize("path", sorted((ROOT / "examples").glob("*.py")), ids=lambda p: p.stem)
-def test_the_examples_use_no_other_door(path: Path) -> None:
-    ours = re.findall(r"^\s*(?:from|import) (wavetank[\w.]*)", path.read_text(), re.MULTILINE)
-    assert set(ours) == {"wavetank.own"}
-
-
-def test_the_readme_uses_no_other_door() -> None:
-    text = (ROOT / "README.md").read_text()
-    section = text[text.index("## Add your own") :]
-    assert set(re.findall(r"^from (wavetank[\w.]*)", section, re.MULTILINE)) == {"wavetank.own"}
-
-
 WORLD = '''
 from collections.abc import Iterator
 
@@ -219,14 +206,10 @@ BROKEN = {
         + "def no_sinking(part, led):\n    'It does not.'\n    yield\n",
         r"mine.py:3: ghost led: no world has a component 'rafft'; did you mean 'raft'",
     ),
-    "a ghost without a sentence": (
-        GHOST.replace("    'Who led.'\n", ""),
-        r"mine.py:3: .*ghost led: say what its value is in the function's docstring",
-    ),
     "an invariant of a name that is taken": (
         FAULT
         + "@always('raft', source='us')\ndef election_safety(group):\n    'As well.'\n    yield\n",
-        r"mine.py:9: .*invariant election_safety: declared in .* give one of them another name",
+        r"mine.py:9: .*invariant election_safety: declared in .* rename one of them",
     ),
     "a controller of a name that is taken": (
         "from wavetank.own import add_controller, controller\n"
@@ -315,7 +298,11 @@ add_controller(controller('welcomer', 'Deployment', reconcile))
             r"^wavetank: \S*mine.py:2: reconcile returns 7; it returns",
         ),
         ("(yield Get('Deployment', key)).obj.speck", 1, r"mine.py:3: reconcile raises AttributeE"),
-        ("view.get('Pod', key); yield None", 1, r"mine.py:3: .* it has no informer for Pod, only "),
+        (
+            "view.get('Pod', key); yield None",
+            1,
+            r"mine.py:3: .* has no informer for Pod \(it watches ",
+        ),
     ],
 )
 def test_a_program_that_asks_for_nonsense_is_bad_input_and_one_that_throws_is_a_finding(

@@ -30,14 +30,14 @@ ASYNC = (ALWAYS[0], "async def it_is_so(group):")
 
 MISTAKES = {
     "an end of the program": (ALWAYS, "sys.exit('enough')", r"mine.py:7: SystemExit: enough"),
-    "a bool": (ALWAYS, "return True", r"mine.py:4: invariant it_is_so returns a bool; it yields"),
-    "nothing": (ALWAYS, "pass", r"mine.py:4: invariant it_is_so returns None; it yields"),
-    "a string": (ALWAYS, "return 'no'", r"mine.py:4: invariant it_is_so returns a str; it yields"),
-    "a number": (ALWAYS, "yield 5", r"mine.py:7: invariant it_is_so yields 5; it yields sentenc"),
+    "a bool": (ALWAYS, "return True", r"mine.py:4: invariant it_is_so returns a bool; to rep"),
+    "nothing": (ALWAYS, "pass", r"mine.py:4: invariant it_is_so returns None; to rep"),
+    "a string": (ALWAYS, "return 'no'", r"mine.py:4: invariant it_is_so returns a str; to rep"),
+    "a number": (ALWAYS, "yield 5", r"mine.py:7: invariant it_is_so yields 5; yield a string"),
     "no end": (
         ALWAYS,
         "while True: yield 'no'",
-        r"mine.py:7: invariant it_is_so yields more than 10000 sentences",
+        r"mine.py:7: invariant it_is_so yields more than 10000 messages",
     ),
     "a loop": (
         ALWAYS,
@@ -52,11 +52,11 @@ MISTAKES = {
     ),
     "async": (ASYNC, "return ()", r"mine.py:4: .*invariant it_is_so is async"),
     "a list of a monitor": (HISTORY, "return []", r"mine.py:4: invariant it_is_so returns a list"),
-    "a list of what is missing": (EVENTUALLY, "return []", r"mine.py:4: .* returns a list; it yie"),
+    "a list of what is missing": (EVENTUALLY, "return []", r"mine.py:4: .* returns a list; to rep"),
     "a bound that is none": (
         BOUNDED,
         "yield from ()",
-        r"mine.py:4: .* within gives None; it gives",
+        r"mine.py:4: .* within returns None; expected",
     ),
     "sentences of a situation": (SOMETIMES, "yield 'so'", r"mine.py:4: .*@sometimes returns True"),
 }

@@ -104,6 +104,34 @@ def test_the_plugin_costs_a_foreign_run_nothing(site: Path, project: Path) -> No
     assert f"OURS: {ours}" in done.stdout, done.stdout
 
 
+TYPED = """\
+from typing import assert_type
+
+from wavetank import ControlPlane, CustomKind, CustomResource, Endpoint, FullWorld, Pod, View
+from wavetank import Nonsense
+from wavetank.own import RaftGroup, add_rule
+
+
+def query(cluster: ControlPlane, full: FullWorld, view: View, group: RaftGroup) -> None:
+    assert_type(cluster.objects(Pod, labels={"app": "web"}), tuple[Pod, ...])
+    assert_type(full.objects(CustomKind("a.io/v1", "A")), tuple[CustomResource, ...])
+    assert_type(view.get(Pod, "web", namespace="shop"), Pod | None)
+    assert_type(full.ready_endpoints("web"), tuple[Endpoint, ...])
+    print(group.leader(), add_rule, cluster.ready_pods("web")[0].spec.nodeName)
+"""
+
+
+def test_mypy_sees_the_public_names_and_their_types(site: Path, tmp_path: Path) -> None:
+    pytest.importorskip("mypy")
+    (tmp_path / "typed.py").write_text(TYPED)
+    example = str(ROOT / "examples" / "kube_invariant.py")
+    done = python(site, tmp_path, "-m", "mypy", "--strict", "typed.py", example)
+    errors = [line for line in done.stdout.splitlines() if ": error: " in line]
+    assert len(errors) == 2, done.stdout + done.stderr
+    assert 'no attribute "Nonsense"' in errors[0]
+    assert 'no attribute "nodeName"' in errors[1]
+
+
 def test_it_can_be_used_from_there(site: Path, project: Path) -> None:
     shown = python(site, project, "-m", "wavetank", "--version")
     assert shown.stdout == f"wavetank {__version__}\n"

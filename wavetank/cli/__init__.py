@@ -261,7 +261,7 @@ def _report_crash(error: Exception) -> int:
         error = error.__cause__
     if _is_malformed_invariant(error):
         return _print_error(_truncate_message(str(error)), 2)
-    description = f"{type(error).__name__}: {truncate_name(str(error))}"
+    description = f"{type(error).__name__}: {_truncate_message(str(error))}"
     place = _extension_location(error)
     if place is not None:
         return _print_error(f"{place}: {description}", 2)

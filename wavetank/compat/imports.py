@@ -46,11 +46,11 @@ def former_names(name: str) -> list[str]:
     return names[1:]
 
 
-def warn_deprecated(old: str, new: str | None) -> None:
-    """Warn that ``new`` replaces ``old``, at the line that called the calling function."""
+def warn_deprecated(old: str, new: str | None, callers: int = 1) -> None:
+    """Warn that ``new`` replaces ``old``, at the line ``callers`` frames above the caller."""
     advice = "it has no direct replacement" if new is None else f"use {new.replace(':', '.')}"
     message = f"{old.replace(':', '.')} is deprecated; {advice}"
-    warnings.warn(message, DeprecationWarning, stacklevel=3)
+    warnings.warn(message, DeprecationWarning, stacklevel=2 + callers)
 
 
 def _replacement(target: str) -> str | None:
@@ -66,15 +66,18 @@ def _replacement(target: str) -> str | None:
     return replacements.get(name, replacements.get(""))
 
 
-def deprecated_attribute(module: str, name: str) -> Any:
-    """Resolve a name that ``module`` no longer has. Serves as the module's ``__getattr__``."""
+def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
+    """Resolve a name that ``module`` no longer has. Serves as the module's ``__getattr__``.
+
+    A module that calls this from its own ``__getattr__`` passes ``callers=2``.
+    """
     if not name.startswith("_"):
         for old in (f"{module}:{name}", f"{module}.{name}"):
             if new := aliases().get(old):
                 place, _, attribute = new.partition(":")
                 target = import_module(place)
                 shown = name if module.startswith("wavetank.compat.") else old
-                warn_deprecated(shown, _replacement(new))
+                warn_deprecated(shown, _replacement(new), callers)
                 return getattr(target, attribute) if attribute else target
     raise AttributeError(f"module {module!r} has no attribute {name!r}")
 

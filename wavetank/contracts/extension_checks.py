@@ -28,7 +28,13 @@ from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.digest import digest
 from wavetank.model.faults import Faults
 from wavetank.model.world import Action, Component, Layer, Observation, Row, Rule, Schedule
-from wavetank.runs.step_failures import KNOWN_HANG_TIMEOUT, StepHangs, hang_watchdog, running_step
+from wavetank.runs.step_failures import (
+    KNOWN_HANG_TIMEOUT,
+    StepHangs,
+    describe_error,
+    hang_watchdog,
+    running_step,
+)
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.worlds import layer_named, world_names
 
@@ -194,7 +200,7 @@ def _call_user_code(place: str, what: str, call: Callable[[], Any]) -> Any:
         raise BadInput(f"{place}: {what} does not end") from None
     except Exception as error:
         location = error_location(error.__traceback__) or place
-        raise BadInput(f"{location}: {what} raises {type(error).__name__}: {error}") from None
+        raise BadInput(f"{location}: {what} raises {describe_error(error)}") from None
 
 
 def check_invariants(invariants: Iterable[Invariant]) -> None:

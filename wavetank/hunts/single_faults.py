@@ -140,7 +140,9 @@ def _child_deletion_scenarios(controller: Controller, plane: ControlPlane) -> It
     kind.
     """
     for kind in controller.kinds:
-        children = [obj for obj in plane.objects(kind) if key_of_owner(controller.reconciles, obj)]
+        children = [
+            obj for obj in plane.stored_objects(kind) if key_of_owner(controller.reconciles, obj)
+        ]
         yield from ((None, DeleteObject(f"{kind} {key_of(obj)}"), None) for obj in children[:1])
 
 

@@ -55,7 +55,16 @@ def raise_invariant_error(error: BaseException) -> NoReturn:
     if isinstance(error, StepHangs):
         message = f"an invariant does not come to its end ({error})"
         error = InvariantHangs(message).with_traceback(error.__traceback__)
-    raise InvariantRaised(f"{type(error).__name__}: {error}") from error
+    raise InvariantRaised(describe_error(error)) from error
+
+
+def describe_error(error: BaseException) -> str:
+    """Return an exception's type and message, with a suggestion if it is about an unknown field."""
+    if isinstance(error, AttributeError):
+        from wavetank.model.api.field_hints import add_field_hint  # slow to import
+
+        add_field_hint(error)
+    return f"{type(error).__name__}: {error}"
 
 
 def _implicit_invariant(name: str, doc: str) -> Invariant:
@@ -158,7 +167,7 @@ def finding_for_error(action: Action, error: BaseException) -> Finding:
         location = (
             "" if last is None else f" ({Path(last.filename).name}:{last.lineno}, {last.name})"
         )
-        message = f"{action.sentence()}: {type(error).__name__}: {error}{location}"
+        message = f"{action.sentence()}: {describe_error(error)}{location}"
     return Finding(EVERY_STEP_ENDS, (message,))
 
 

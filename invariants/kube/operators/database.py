@@ -45,7 +45,7 @@ def a_database_has_its_volumes(plane: ControlPlane) -> Iterator[str]:
         return
     wanted = {
         (database.metadata.uid, f"{database.metadata.name}-{nth}"): database.spec["gigabytes"] * GIB
-        for database in plane.objects(DATABASE_KIND)
+        for database in plane.stored_objects(DATABASE_KIND)
         for nth in range(database.spec["members"])
     }
     for claim in plane.objects(PersistentVolumeClaim.kind):
@@ -78,7 +78,7 @@ def a_database_has_its_pods(plane: ControlPlane) -> Iterator[str]:
 
     A Database that is being deleted eventually loses the operator's finalizer.
     """
-    for database in plane.objects(DATABASE_KIND) if has_operator(plane) else ():
+    for database in plane.stored_objects(DATABASE_KIND) if has_operator(plane) else ():
         pods = [pod for pod in plane.objects("Pod") if _is_owned_by(pod, database)]
         if not all(pod.metadata.labels for pod in pods):
             continue  # a user has hidden a pod from the operator by removing its labels
@@ -218,7 +218,7 @@ def a_database_says_more_than_it_has(plane: ControlPlane) -> bool:
     """A Database's status reports a volume size that one of its claims does not have yet."""
     reported = {
         database.metadata.uid: database.status.get("gigabytes", 0) * GIB
-        for database in plane.objects(DATABASE_KIND)
+        for database in plane.stored_objects(DATABASE_KIND)
     }
     return any(
         claim.spec.resources.requests["storage"] < reported.get(owner.uid, 0)
@@ -243,7 +243,7 @@ def _stale_terminating_databases(plane: ControlPlane) -> Iterator[tuple[str, Any
         cache = server.cache
         if cache is not None:
             for key, shown in cache.objects.get(DATABASE_KIND, NO_OBJECTS).items():
-                now = plane.object(DATABASE_KIND, key)
+                now = plane.stored_object(DATABASE_KIND, key)
                 is_gone = now is None or now.metadata.uid != shown.obj.metadata.uid
                 if is_gone and is_deleting(shown.obj):
                     yield name, now

@@ -69,7 +69,7 @@ def an_operator_deletes_nothing_long_wanted(
         request = seen.request
         if seen.process != DATABASE_OPERATOR or not isinstance(request, Delete) or not seen.first:
             continue
-        obj = before.object(request.kind, request.key)
+        obj = before.stored_object(request.kind, request.key)
         owner = None if obj is None else controller_of(obj)
         if owner is not None and owner.uid in wanted:
             members, since = wanted[owner.uid]
@@ -97,5 +97,5 @@ def an_operator_believes_in_a_wish_taken_back(plane: ControlPlane) -> bool:
     return any(
         known.obj.spec["members"] < min(claims, now.spec["members"])
         for key, known in plane.informers[DATABASE_KIND][DATABASE_OPERATOR].objects.items()
-        if (now := plane.object(DATABASE_KIND, key)) is not None
+        if (now := plane.stored_object(DATABASE_KIND, key)) is not None
     )

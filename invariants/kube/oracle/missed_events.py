@@ -104,7 +104,7 @@ def _controlling_workload(plane: ControlPlane, obj: Any) -> Any:
     owner = controller_of(obj)
     if owner is None or owner.kind not in ("Deployment", "ReplicaSet"):
         return None
-    return plane.object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
+    return plane.stored_object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))

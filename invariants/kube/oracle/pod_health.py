@@ -138,7 +138,7 @@ def _can_get_volume(plane: ControlPlane, namespace: str, volume: Mapping[str, An
         not claim
         or claim.status.phase == "Bound"
         or all(
-            plane.object(each.kind, key_of(each)) is not None
+            plane.stored_object(each.kind, key_of(each)) is not None
             for each in plane.config.objects
             if each.kind == "StorageClass"
         )

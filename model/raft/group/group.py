@@ -21,7 +21,7 @@ from wavetank.model.raft.group.disk import Disk
 from wavetank.model.raft.group.member import Input, Member, Outcome, new_member, step_member
 from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import Node, Stable
+from wavetank.model.raft.node import Node, Role, Stable
 from wavetank.model.sorts import Ascending, MemberId
 from wavetank.model.world import Transition
 
@@ -57,8 +57,20 @@ class RaftGroup:
     def running(self, member: MemberId) -> Node:
         """Return the node of a member that is known to be up."""
         node = self.node(member)
-        assert node is not None
+        assert node is not None, f"member {member} is down; node({member}) returns None instead"
         return node
+
+    def leaders(self) -> tuple[MemberId, ...]:
+        """Return the running members that consider themselves leader, in ascending order.
+
+        There can be several, because a deposed leader may not have seen the newer term yet.
+        """
+        nodes = map(self.node, self.members)
+        return tuple(node.id for node in nodes if node is not None and node.role is Role.LEADER)
+
+    def leader(self) -> MemberId | None:
+        """Return the one of :meth:`leaders` with the highest term, or None if there is none."""
+        return max(self.leaders(), key=lambda member: self.running(member).term, default=None)
 
     def gone(self) -> tuple[MemberId, ...]:
         """Return the crashed minority that stays down after the faults stop, if configured."""

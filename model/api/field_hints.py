@@ -1,0 +1,146 @@
+"""Suggests the right field when code reads one that a model value does not have.
+
+The suggestion is added where the ``AttributeError`` is reported. A ``__getattr__`` on the value
+classes would disable CPython's fast attribute access for every field.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Any, get_args, get_type_hints
+
+import attrs
+
+from wavetank.model.api.causes import nearest
+from wavetank.model.api.codec import layout
+from wavetank.model.api.kind_names import built_in_kind_for
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.queries import Queries
+from wavetank.model.api.rows import ROWS
+from wavetank.model.api.schema.openapi import struct, struct_of
+from wavetank.model.frozen_map import FrozenMap
+
+_PARTS = ("metadata", "spec", "status", "plane", "group", "conditions")
+"""Fields in which a misplaced attribute is looked for: ``pod.name`` is ``pod.metadata.name``."""
+
+_QUERY_SYNONYMS = {
+    **dict.fromkeys(("list", "all", "select", "query", "filter"), "objects"),
+    **dict.fromkeys(("find", "lookup", "read"), "get"),
+}
+
+
+def add_field_hint(error: BaseException) -> None:
+    """Append a suggestion to the message of an ``AttributeError`` about a model value.
+
+    Any other exception is left unchanged, as is one that has its suggestion already.
+    """
+    if not isinstance(error, AttributeError) or not error.name:
+        return
+    message = str(error)
+    if message.endswith(f"has no attribute {error.name!r}"):
+        error.args = (message + field_hint(error.obj, error.name),)
+
+
+def field_hint(obj: object, name: str) -> str:
+    """Return a hint such as ``; did you mean 'node_name'?`` for a missing attribute, or ""."""
+    if isinstance(obj, FrozenMap):
+        keys = [key for key in obj if isinstance(key, str)]
+        key = next((key for key in keys if _folded(key) == _folded(name)), name)
+        return f"; it is a mapping, so use [{key!r}] or .get({key!r})"
+    if isinstance(obj, str) and name in ("metadata", "spec", "status"):
+        return f"; {obj!r:.60} is a name; objects(kind) and get(kind, name) return objects"
+    if not type(obj).__module__.startswith("wavetank.model.") or not attrs.has(type(obj)):
+        return ""
+    paths = _attribute_paths(obj)
+    if (meant := paths.get(_folded(name))) is not None:
+        return f"; did you mean {meant!r}?"
+    return _query_hint(obj, name) or _rest_hint(obj, name) or _near_miss(obj, name, paths)
+
+
+def _folded(name: str) -> str:
+    return name.replace("_", "").lower()
+
+
+def _attributes(obj: object) -> list[str]:
+    return [name for name in dir(obj) if not name.startswith("_") and not name.isupper()]
+
+
+def _attribute_paths(obj: object) -> dict[str, str]:
+    """Return the paths of the attributes of a value and its parts, by their folded names."""
+    paths = {_folded(name): name for name in _attributes(obj)}
+    for part in _PARTS:
+        value = getattr(obj, part, None)
+        for name in _attributes(value) if attrs.has(type(value)) else ():
+            paths.setdefault(_folded(name), f"{part}.{name}")
+    return paths
+
+
+def _query_hint(obj: object, name: str) -> str:
+    if not isinstance(obj, Queries):
+        return ""
+    if name in _QUERY_SYNONYMS:
+        return f"; did you mean {_QUERY_SYNONYMS[name]!r}?"
+    kind = built_in_kind_for(_folded(re.sub("^(get|list)_", "", name)))
+    return "" if kind is None else f"; use objects({kind}) or get({kind}, name)"
+
+
+def _rest_hint(obj: object, name: str) -> str:
+    """Return a hint for a Kubernetes field that has no attribute, or ""."""
+    if isinstance(obj, ObjectMeta) and _folded(name) == "resourceversion":
+        return "; objects do not carry it; a controller can use view.resource_version(obj)"
+    for part in ("", *_PARTS):
+        for key in _untyped_fields(getattr(obj, part, None) if part else obj):
+            if _folded(key) == _folded(name):
+                rest = f"{part}.rest" if part else "rest"
+                return f"; the model keeps this field as JSON, so use .{rest}.get({key!r})"
+    return ""
+
+
+def _near_miss(obj: object, name: str, paths: Mapping[str, str]) -> str:
+    snake_case = re.sub("(?<=[a-z0-9])(?=[A-Z])", "_", name).lower()
+    untyped = {key: f'rest.get("{key}")' for key in _untyped_fields(obj)}
+    targets = untyped | {path.rpartition(".")[2]: path for path in paths.values()}
+    hint = re.sub(r"'(\w+)'", lambda found: repr(targets[found[1]]), nearest(snake_case, targets))
+    fields = ", ".join(each.name for each in attrs.fields(type(obj)))  # type: ignore[arg-type]
+    return hint or f"; its fields are: {fields}"
+
+
+def _untyped_fields(obj: Any) -> list[str]:
+    """Return the JSON names of the fields that an API value can have only in its ``rest``."""
+    rest = getattr(obj, "rest", None)
+    if not isinstance(rest, FrozenMap):
+        return []
+    cls: Any = type(obj)
+    name = _structs().get(cls)
+    typed = {slot.key for slot in layout(cls)} if name else set()
+    known = {*rest, *(struct(name) if name else ())}
+    return sorted(known - typed - {"apiVersion", "kind"})
+
+
+@cache
+def _structs() -> dict[type[Any], str]:
+    """Return the name of the OpenAPI struct that each API class represents."""
+    found: dict[type[Any], str] = {}
+    pending: list[tuple[Any, str | None]] = [
+        (row.cls, struct_of(row.api_version, row.kind)) for row in ROWS
+    ]
+    while pending:
+        cls, name = pending.pop()
+        if name is None or "/" not in name or cls in found:
+            continue
+        found[cls] = name
+        hints, fields = get_type_hints(cls), struct(name)
+        for slot in layout(cls):
+            if slot.key in fields:
+                inner = fields[slot.key].type.lstrip("[]{}")
+                pending += [(each, inner) for each in _value_classes(hints[slot.name])]
+    return found
+
+
+def _value_classes(hint: Any) -> Iterator[type[Any]]:
+    if isinstance(hint, type) and attrs.has(hint) and hint.__name__ != "Unread":
+        yield hint
+    for argument in get_args(hint):
+        yield from _value_classes(argument)

@@ -1,0 +1,371 @@
+"""Queries on API objects, shared by invariants (the stored objects) and controllers (their caches).
+
+The queries read objects and their owner references only. They call no controller's code, so an
+invariant that uses them is independent of what it checks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain
+from typing import Any, TypeVar, overload
+
+from wavetank.model.api.causes import nearest
+from wavetank.model.api.custom import CustomKind, CustomResource
+from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name
+from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, is_active
+from wavetank.model.api.rows import KINDS
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
+from wavetank.model.frozen_map import FrozenMap
+
+Obj = TypeVar("Obj")
+Labels = Mapping[str, str] | LabelSelector
+
+WORKLOAD_DEPENDENTS = {
+    "Deployment": "ReplicaSet",
+    "StatefulSet": "Pod",
+    "DaemonSet": "Pod",
+    "ReplicaSet": "Pod",
+    "ReplicationController": "Pod",
+    "CronJob": "Job",
+    "Job": "Pod",
+}
+"""The kind that each kind of workload owns, on the way to its pods."""
+
+
+class Queries:
+    """The queries that ``ControlPlane``, ``FullWorld`` and ``View`` have in common.
+
+    A kind is a class (``Pod``), a ``CustomKind`` or a name (``"Pod"``, ``"Website.example.com"``).
+    An object's name is ``"web"``, or ``"shop/web"`` with its namespace. Results are sorted by
+    namespace and name.
+
+    An unknown kind raises ``QueryError``. So does a workload, Service, node or namespace that
+    neither exists nor is in the configuration; one that has been deleted gives an empty result. A
+    controller's ``View`` may be stale, so there a missing object always gives an empty result.
+    """
+
+    __slots__ = ()
+
+    def _list(self, kind: AnyKind) -> tuple[Any, ...]:
+        """Return all objects of a kind. Raises ``QueryError`` if it cannot be queried."""
+        raise NotImplementedError
+
+    def _lookup(self, kind: AnyKind, key: str) -> Any:
+        """Return the object with exactly this key, or None. Raises like :meth:`_list`."""
+        raise NotImplementedError
+
+    def _can_list(self, kind: str) -> bool:
+        """Return whether a built-in kind can be queried."""
+        return True
+
+    def _configured(self) -> Sequence[KubeObject] | None:
+        """Return the objects that the configuration names, or None if that is unknown."""
+        return None
+
+    @overload
+    def objects(
+        self,
+        kind: type[Obj],
+        namespace: str | None = None,
+        *,
+        labels: Labels | None = None,
+        owner: KubeObject | None = None,
+    ) -> tuple[Obj, ...]: ...
+    @overload
+    def objects(
+        self,
+        kind: CustomKind,
+        namespace: str | None = None,
+        *,
+        labels: Labels | None = None,
+        owner: KubeObject | None = None,
+    ) -> tuple[CustomResource, ...]: ...
+    @overload
+    def objects(
+        self,
+        kind: str,
+        namespace: str | None = None,
+        *,
+        labels: Labels | None = None,
+        owner: KubeObject | None = None,
+    ) -> tuple[Any, ...]: ...
+    def objects(
+        self,
+        kind: AnyKind,
+        namespace: str | None = None,
+        *,
+        labels: Labels | None = None,
+        owner: KubeObject | None = None,
+    ) -> tuple[Any, ...]:
+        """Return the objects of a kind, including those that are being deleted.
+
+        - ``namespace``: only those in this namespace; by default, all.
+        - ``labels``: only those with these labels (``{"app": "web"}``) or a ``LabelSelector``.
+        - ``owner``: only those with an owner reference to this object. A Deployment owns
+          ReplicaSets; use :meth:`pods_of` for its pods.
+        """
+        found = self._list(kind)
+        if namespace:
+            found = tuple([obj for obj in found if obj.metadata.namespace == namespace])
+            if not found:
+                self._check_namespace(kind_name(kind), namespace)
+        if labels is not None:
+            selector = _selector(labels)
+            found = tuple([obj for obj in found if matches(selector, obj.metadata.labels)])
+        if owner is not None:
+            uid = self._owner_uid(kind_name(kind), owner)
+            found = tuple(_owned_by(found, {uid}))
+        return found
+
+    @overload
+    def get(self, kind: type[Obj], key: str, *, namespace: str | None = None) -> Obj | None: ...
+    @overload
+    def get(
+        self, kind: CustomKind, key: str, *, namespace: str | None = None
+    ) -> CustomResource | None: ...
+    @overload
+    def get(self, kind: str, key: str, *, namespace: str | None = None) -> Any: ...
+    def get(self, kind: AnyKind, key: str, *, namespace: str | None = None) -> Any:
+        """Return the object with this name (``"web"`` or ``"shop/web"``), or None.
+
+        A name without a namespace is looked up in all of them. If several have it, ``default`` is
+        preferred; otherwise that is an error.
+        """
+        if namespace:
+            key = qualified_key(key, namespace)
+        found = self._lookup(kind, key)
+        if found is not None or "/" in key or _is_cluster_scoped(kind_name(kind)):
+            return found
+        found = _unique(key, self._known((kind_name(kind),)))
+        return None if found is None else self._lookup(kind, key_of(found))
+
+    def pods_of(
+        self,
+        workload: KubeObject | str,
+        namespace: str | None = None,
+        *,
+        kind: AnyKind | None = None,
+    ) -> tuple[Pod, ...]:
+        """Return a workload's pods, including those that are terminating or have finished.
+
+        ``workload`` is a Deployment, StatefulSet, DaemonSet, ReplicaSet, ReplicationController,
+        Job, CronJob or custom resource, or its name. Owner references are followed, so the pods of
+        a Deployment are those of all its ReplicaSets. With a name, ``kind`` is needed for a custom
+        resource, or if workloads of two kinds have that name.
+        """
+        if not isinstance(workload, str):
+            kinds: tuple[str, ...] = (_kind_of(workload, "a workload or its name"),)
+        elif kind is not None:
+            kinds = (kind_name(kind),)
+        else:
+            kinds = tuple(filter(self._can_list, WORKLOAD_DEPENDENTS)) or ("Deployment",)
+        _check_is_workload(kinds[0])
+        owner = self._resolve(workload, namespace, kinds)
+        return tuple(_owned_by(self._list(Pod), self._pod_owners(owner) if owner else set()))
+
+    def ready_pods(
+        self,
+        workload: KubeObject | str,
+        namespace: str | None = None,
+        *,
+        kind: AnyKind | None = None,
+    ) -> tuple[Pod, ...]:
+        """Return those of :meth:`pods_of` that are Ready and neither terminating nor finished."""
+        pods = self.pods_of(workload, namespace, kind=kind)
+        return tuple([pod for pod in pods if pod.status.ready and is_active(pod)])
+
+    def pods_on_node(self, node: Node | str) -> tuple[Pod, ...]:
+        """Return the pods bound to a node, given as an object or by name; unbound pods for ""."""
+        if not isinstance(node, Node | str):
+            raise QueryError(f"expected a Node or its name, found {_describe(node)}")
+        name = node if isinstance(node, str) else node.metadata.name
+        pods = tuple([pod for pod in self._list(Pod) if pod.spec.node_name == name])
+        if not pods and node and isinstance(node, str) and self._can_list(Node.kind):
+            self._resolve(name, None, (Node.kind,))
+        return pods
+
+    def endpoints(
+        self, service: Service | str, namespace: str | None = None
+    ) -> tuple[Endpoint, ...]:
+        """Return the endpoints in a Service's EndpointSlices, ready or not, one for each pod."""
+        return _distinct(self._all_endpoints(service, namespace))
+
+    def ready_endpoints(
+        self, service: Service | str, namespace: str | None = None
+    ) -> tuple[Endpoint, ...]:
+        """Return those of :meth:`endpoints` that are ready to receive requests."""
+        return _distinct(each for each in self._all_endpoints(service, namespace) if each.ready)
+
+    def _all_endpoints(self, service: Service | str, namespace: str | None) -> list[Endpoint]:
+        if not isinstance(service, Service | str):
+            raise QueryError(f"expected a Service or its name, found {_describe(service)}")
+        found = self._resolve(service, namespace, (Service.kind,))
+        slices: tuple[EndpointSlice, ...] = self._list(EndpointSlice)
+        return [
+            endpoint
+            for each in (slices if found else ())
+            if each.metadata.namespace == found.metadata.namespace
+            and each.metadata.labels.get(SERVICE_NAME_LABEL) == found.metadata.name
+            for endpoint in each.endpoints
+        ]
+
+    def _resolve(
+        self, given: KubeObject | str, namespace: str | None, kinds: tuple[str, ...]
+    ) -> Any:
+        """Return the object that an argument refers to, or None if it does not exist now."""
+        if not isinstance(given, str):
+            if given.metadata.uid:
+                return given
+            given, namespace = key_of(given), None  # from a manifest, so it has no UID
+        name = qualified_key(given, namespace) if namespace else given
+        known = self._known(kinds)
+        found = _unique(name, known)
+        if found is not None:
+            return self._lookup(found.kind, key_of(found))
+        if self._configured() is None:
+            return None
+        raise _unknown_object(name, kinds[0] if len(kinds) == 1 else "workload", known)
+
+    def _known(self, kinds: tuple[str, ...]) -> list[KubeObject]:
+        """Return the objects of these kinds that exist or are in the configuration."""
+        configured = [obj for obj in self._configured() or () if obj.kind in kinds]
+        return [*(obj for kind in kinds for obj in self._list(kind)), *configured]
+
+    def _owner_uid(self, kind: str, owner: KubeObject) -> str:
+        owners_kind = _kind_of(owner, "owner= to be an object, as get() returns it")
+        if kind == Pod.kind and WORKLOAD_DEPENDENTS.get(owners_kind, kind) != kind:
+            raise QueryError(
+                f"a {owners_kind} owns {WORKLOAD_DEPENDENTS[owners_kind]}s, not Pods; "
+                "use pods_of(workload)"
+            )
+        found = self._resolve(owner, None, (owners_kind,))
+        return "" if found is None else str(found.metadata.uid)
+
+    def _pod_owners(self, workload: KubeObject) -> set[str]:
+        """Return the UIDs of a workload and of the workloads that it owns, transitively."""
+        uids: set[str] = {workload.metadata.uid}
+        pending = [workload]
+        while pending:
+            owner = pending.pop()
+            dependents = WORKLOAD_DEPENDENTS.get(owner.kind)
+            kinds = (dependents,) if dependents else filter(self._can_list, WORKLOAD_DEPENDENTS)
+            for kind in kinds if dependents != Pod.kind else ():
+                for obj in _owned_by(self._list(kind), {owner.metadata.uid}):
+                    if obj.metadata.uid not in uids:
+                        uids.add(obj.metadata.uid)
+                        pending.append(obj)
+        return uids
+
+    def _check_namespace(self, kind: str, namespace: str) -> None:
+        if _is_cluster_scoped(kind):
+            raise QueryError(f"{kind} is cluster-scoped; omit the namespace")
+        configured = self._configured()
+        if configured is None or namespace in _SYSTEM_NAMESPACES:
+            return
+        known = set(_SYSTEM_NAMESPACES)
+        for objects in chain((configured,), map(self._list, KINDS)):
+            known.update(
+                obj.metadata.name if obj.kind == "Namespace" else obj.metadata.namespace
+                for obj in objects
+            )
+            if namespace in known:
+                return
+        raise QueryError(f"unknown namespace {namespace!r:.100}{choices(namespace, known - {''})}")
+
+
+_SYSTEM_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
+
+MAX_CHOICES = 12
+"""Maximum number of valid names that an error lists."""
+
+
+def choices(name: str, known: Iterable[str]) -> str:
+    """Return the end of an error message: the valid names closest to ``name``, or all of them."""
+    names = sorted({*known})
+    listed = ", ".join(names[:MAX_CHOICES]) + (", ..." if len(names) > MAX_CHOICES else "")
+    return nearest(str(name), names) or (f"; choose from: {listed}" if names else "; there is none")
+
+
+def _unknown_object(name: str, what: str, known: Sequence[KubeObject]) -> QueryError:
+    names = [key_of(obj) if "/" in name else obj.metadata.name for obj in known]
+    return QueryError(
+        f"no {what} {name!r:.100} in the cluster or its configuration{choices(name, names)} "
+        "(if it is created later or only in some configurations, check for it with get() first)"
+    )
+
+
+def _unique(name: str, known: Sequence[KubeObject]) -> KubeObject | None:
+    """Return the object with this name or key, or None. Raises ``QueryError`` if ambiguous."""
+    candidates = [obj for obj in known if name in (obj.metadata.name, key_of(obj))]
+    if len(candidates) > 1:
+        candidates = [
+            obj for obj in candidates if obj.metadata.namespace == "default"
+        ] or candidates
+        names = sorted({(obj.kind, key_of(obj)) for obj in candidates})
+        if len(names) > 1:
+            listed = " and ".join(f"{kind} {key}" for kind, key in names[:MAX_CHOICES])
+            argument = "namespace" if names[0][0] == names[-1][0] else "kind"
+            raise QueryError(f"{name!r} matches {listed}; add {argument}=")
+    return candidates[0] if candidates else None
+
+
+def qualified_key(name: str, namespace: str) -> str:
+    """Return the key for a name in a namespace. The name may include the namespace already."""
+    if "/" not in name:
+        return f"{namespace}/{name}"
+    if not name.startswith(f"{namespace}/"):
+        raise QueryError(f"{name!r} is not in the namespace {namespace!r}; give it only once")
+    return name
+
+
+def _is_cluster_scoped(kind: str) -> bool:
+    return kind in KINDS and not KINDS[kind].namespaced
+
+
+def _describe(value: object) -> str:
+    if value is None or isinstance(value, str):
+        return f"{value!r:.60}"
+    if isinstance(value, type):
+        return f"the class {value.__name__}"
+    return f"an object of type {type(value).__name__}"
+
+
+def _kind_of(obj: Any, expected: str) -> str:
+    if isinstance(obj, type) or not (hasattr(obj, "kind") and hasattr(obj, "metadata")):
+        raise QueryError(f"expected {expected}, found {_describe(obj)}")
+    return str(obj.kind)
+
+
+def _check_is_workload(kind: str) -> None:
+    if kind in KINDS and kind not in WORKLOAD_DEPENDENTS:
+        hint = {"Service": "; use endpoints()", "Node": "; use pods_on_node()"}.get(kind, "")
+        raise QueryError(f"{kind} is not a kind of workload{hint}")
+
+
+def _selector(labels: Any) -> LabelSelector:
+    if isinstance(labels, LabelSelector):
+        return labels
+    if isinstance(labels, Mapping) and all(isinstance(each, str) for each in labels.values()):
+        return LabelSelector(FrozenMap(labels))
+    raise QueryError(
+        f'labels: expected strings such as {{"app": "web"}} or a LabelSelector, '
+        f"found {labels!r:.60}"
+    )
+
+
+def _owned_by(objects: Iterable[Any], uids: set[str]) -> Iterator[Any]:
+    for obj in objects:
+        if any(owner.uid in uids for owner in obj.metadata.owner_references):
+            yield obj
+
+
+def _distinct(endpoints: Iterable[Endpoint]) -> tuple[Endpoint, ...]:
+    """Drop duplicates: a pod can be in several slices, for each address family or temporarily."""
+    found: dict[tuple[str, ...], Endpoint] = {}
+    for each in endpoints:
+        found.setdefault((each.pod,) if each.pod else ("", *each.addresses), each)
+    return tuple(found[key] for key in sorted(found))

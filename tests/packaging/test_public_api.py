@@ -1,0 +1,82 @@
+"""``from wavetank import ...``: complete, lazy, documented, and all that the examples use."""
+
+import ast
+import runpy
+import subprocess
+import sys
+from importlib import import_module
+
+import pytest
+
+import wavetank
+from tests.paths import ROOT
+from wavetank.model.api.rows import ROWS
+
+PUBLIC_MODULES = {"wavetank", "wavetank.stateful", "wavetank.strategies"}
+
+
+def python(code):
+    command = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", code]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def test_run_time_names_are_those_that_type_checkers_see():
+    tree = ast.parse((ROOT / "wavetank" / "__init__.py").read_text())
+    block = next(node for node in tree.body if isinstance(node, ast.If))
+    imports = [(node.module, alias) for node in block.body for alias in node.names]
+    assert sorted(alias.asname for _, alias in imports) == wavetank.__all__
+    assert set(wavetank.__all__) <= set(dir(wavetank))
+    own = import_module("wavetank.own")
+    for module, alias in imports:
+        value = vars(import_module(module))[alias.name]
+        assert getattr(wavetank, alias.name) is getattr(own, alias.name) is value
+
+
+def test_every_kind_is_exported():
+    missing = [row.kind for row in ROWS if getattr(wavetank, row.kind, None) is not row.cls]
+    assert missing == ["Role"]  # wavetank.Role is a Raft member's role; query the kind by name
+
+
+def test_names_are_imported_on_first_use():
+    loaded = "print(*sorted(m for m in sys.modules if m.startswith(('wavetank.', 'attr'))))"
+    before, after = python(
+        f"import sys, wavetank; dir(wavetank); {loaded}; from wavetank import Pod; {loaded}"
+    ).splitlines()
+    assert before == "wavetank.compat wavetank.compat.imports wavetank.version"
+    assert "wavetank.model.api.pod" in after
+    assert "wavetank.model.cluster" not in after
+
+
+def test_hunt_and_replay_are_functions_and_still_the_first_releases_modules():
+    python(
+        "import inspect, wavetank.hunt, wavetank.replay\n"
+        "from wavetank.hunt import Budget, hunt as old\n"
+        "from wavetank import hunt, replay\n"
+        "assert hunt is old and inspect.isfunction(replay)\n"
+        "assert wavetank.hunt.hunt is hunt and wavetank.hunt.Budget is Budget\n"
+        "assert wavetank.replay.Replay is wavetank.ReplayResult"
+    )
+    python(
+        "import wavetank; hunt = wavetank.hunt\n"
+        "from wavetank.hunt import hunt as old\n"
+        "assert wavetank.hunt is hunt is old"
+    )
+
+
+@pytest.mark.parametrize("path", sorted((ROOT / "examples").rglob("*.py")), ids=lambda p: p.stem)
+def test_examples_import_only_the_public_api(path):
+    for node in ast.walk(ast.parse(path.read_text())):
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            names = [alias.name for alias in node.names]
+            modules = [node.module] if isinstance(node, ast.ImportFrom) else names
+            ours = {m for m in modules if m.split(".")[0] in ("wavetank", "model", "invariants")}
+            assert ours <= PUBLIC_MODULES
+            if modules == ["wavetank"] and isinstance(node, ast.ImportFrom):
+                assert set(names) <= {*wavetank.__all__, "stateful", "strategies"}
+
+
+def test_the_reference_is_up_to_date():
+    tool = runpy.run_path(str(ROOT / "tools" / "api_reference.py"))
+    assert tool["TARGET"].read_text() == tool["render"](), "run: python tools/api_reference.py"
