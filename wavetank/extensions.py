@@ -18,14 +18,19 @@ from functools import cache
 from hashlib import blake2b
 from pathlib import Path
 from traceback import extract_tb
-from types import TracebackType
+from types import ModuleType, TracebackType
 from typing import Any
 
 from attrs import frozen
 
 from wavetank.compat.first_release.invariant_names import RENAMED_INVARIANTS
 from wavetank.compat.imports import FORMER_TOP_LEVEL, warn_deprecated
-from wavetank.contracts.extension_checks import check_invariants, error_location, relative_filename
+from wavetank.contracts.extension_checks import (
+    check_invariants,
+    error_location,
+    is_wavetank_file,
+    relative_filename,
+)
 from wavetank.invariants.invariant import Invariant, declared_invariants
 from wavetank.model.program import NoProgram
 from wavetank.model.world import Action, Layer
@@ -149,7 +154,21 @@ def missing_extensions(needed: Iterable[tuple[str, str]]) -> tuple[str, ...]:
         name
         for name, content in needed
         if not any(extension.is_meant_by(name, content) for extension in _loaded)
+        and not _is_imported(name)
     )
+
+
+def _is_imported(name: str) -> bool:
+    """Return whether the user's own code has imported an extension, as pytest does with tests."""
+    if Path(name).suffix != ".py":
+        return name in sys.modules
+    files = (
+        vars(module).get("__file__")
+        for module in list(sys.modules.values())
+        if isinstance(module, ModuleType)
+    )
+    same_name = (file for file in files if file and Path(file).name == Path(name).name)
+    return any("site-packages" not in file and not is_wavetank_file(file) for file in same_name)
 
 
 def extensions_needed_by(
@@ -161,7 +180,17 @@ def extensions_needed_by(
         or any(not type(action).__module__.startswith("wavetank.model.") for action in actions)
         or is_extended(layer)
     )
-    return tuple(_loaded) if own else ()
+    if not own:
+        return ()
+    module = sys.modules.get(invariant.check.__module__)
+    file = getattr(module, "__file__", None)
+    is_listed = any(
+        each.given == invariant.check.__module__ or (file and each.path == Path(file).resolve())
+        for each in _loaded
+    )
+    if file is None or is_listed or is_wavetank_file(file) or "site-packages" in file:
+        return tuple(_loaded)
+    return (*_loaded, Extension.of(relative_filename(file)))  # imported by a test module
 
 
 def _import(name: str) -> None:
@@ -219,11 +248,17 @@ def _import_file(path: Path) -> None:
     assert spec is not None and spec.loader is not None
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module
+    # As under pytest, the file can import its neighbours and the project's packages.
+    folders = [str(path.resolve().parent), str(Path.cwd())]
+    sys.path += folders
     try:
         spec.loader.exec_module(module)
     except BaseException:
         del sys.modules[name]
         raise
+    finally:
+        for folder in folders:
+            del sys.path[max(n for n, each in enumerate(sys.path) if each == folder)]
     _module_names[path.resolve()] = name
 
 

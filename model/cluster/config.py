@@ -154,6 +154,7 @@ class KubeConfig:
       with statuses and with UIDs numbered from ``uid-0001`` (``cluster/taken_over.py``); or None.
     - ``user_operations``: the kinds of user operation that may happen, by action name (``scale``,
       ``roll_out``, ``drain``); None for all.
+    - ``timely_heartbeats``: a node becomes NotReady only through a fault (``heartbeats.py``).
     """
 
     nodes: tuple[Node, ...] = (
@@ -190,3 +191,4 @@ class KubeConfig:
     running: tuple[KubeObject, ...] | None = None
     taints: tuple[Taint, ...] = (MAINTENANCE,)
     user_operations: tuple[str, ...] | None = None
+    timely_heartbeats: bool = False

@@ -18,6 +18,7 @@ from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.clock import clock_rules
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.handling import send
+from wavetank.model.cluster.heartbeats import awaits_heartbeat
 from wavetank.model.cluster.informers import receive, relist
 from wavetank.model.cluster.leadership import Campaign, leadership_rules, why_not_campaign
 from wavetank.model.cluster.processes import hear, reconcile, start_process
@@ -201,6 +202,8 @@ def _why_not_work(controller: Controller, plane: ControlPlane, key: str = "") ->
     for stream in () if why else plane.watched_by(controller):
         if not informers[stream][name].position:
             return "it has not listed all that it watches"
+    if why is None and plane.config.timely_heartbeats and awaits_heartbeat(controller, plane):
+        return "it is waiting for the heartbeat of a healthy node"
     return why
 
 

@@ -90,7 +90,7 @@ def test_a_trace_that_does_not_break_any_more_fails_and_says_how_to_go_on(
     result.assert_outcomes(failed=1, passed=1)
     result.stdout.fnmatch_lines(
         [
-            "*step 2 is not possible any more: member 1 restarts: member 1 is up",
+            "*step 2 is no longer possible: member 1 restarts: member 1 is up",
             "*wavetank replay *stale.json --rebase",
         ]
     )
@@ -108,7 +108,7 @@ def test_a_trace_that_breaks_without_its_defect_fails(session: pytest.Pytester) 
     result = _run(session, *own)
     result.assert_outcomes(failed=2, passed=1)
     result.stdout.fnmatch_lines(
-        ["*the clean model still breaks it", "*member 2 is in term 1", "*breaks it too*"]
+        ["*: still violated", "*member 2 is in term 1", "*is violated as well*"]
     )
 
 
@@ -160,7 +160,7 @@ def test_options_hunt_and_nothing_else_runs(session: pytest.Pytester) -> None:
     result.stdout.fnmatch_lines(
         [
             "tank::hunt?raft-R3? FAILED*",
-            "*breaks in * steps:",
+            "*is violated in * steps:",
             "  1. *",
             "raft with R3: 1 counterexample in *, seed 0, 1 saved",
             "saved traces/raft-R3-*.json",
@@ -215,23 +215,28 @@ def test_a_failed_machine_is_told_as_a_story_and_saved(session: pytest.Pytester)
     result = _run(session, "--tank-invariants", "mine.py", "test_machine.py")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
-        ["member_2_keeps_out breaks in 1 step:", "* 1. *", "*member 2 is in term *", "saved *"]
+        ["member_2_keeps_out is violated in 1 step:", "* 1. *", "*member 2 is in term *", "saved *"]
     )
     result.stdout.no_fnmatch_line("*Traceback*")
     (saved,) = (session.path / "traces").iterdir()
     assert saved.name.startswith("raft-member_2_keeps_out-")
 
 
-def test_the_trace_of_an_own_invariant_is_skipped_where_that_is_not_loaded(
+def test_the_trace_of_an_own_invariant_fails_where_that_is_not_loaded(
     session: pytest.Pytester,
 ) -> None:
     session.makepyfile(mine=OWN_INVARIANT)
     own = ("--tank-invariants", "mine.py")
     _run(session, *own, "--tank-invariant", "member_2_keeps_out").assert_outcomes(failed=1)
-    result = _run(session, "-rs")
-    result.assert_outcomes(skipped=1)
+    result = _run(session)
+    result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*the trace needs --with mine.py*"])
-    _run(session, *own).assert_outcomes(failed=1)
+    _run(session, *own).stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
+    session.makeini("[pytest]\ntank_with = mine.py")
+    _run(session, "traces").stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
+    session.makeini("[pytest]")
+    session.makepyfile(test_mine="import mine")
+    _run(session, "traces").stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
 
 
 INTERRUPTED = """
@@ -252,7 +257,9 @@ def test_an_interrupt_while_shrinking_keeps_the_counterexample_and_ends_the_sess
     result = _run(session, "--tank-defect", "R6", "--tank-budget", "20000")
     assert result.ret == pytest.ExitCode.INTERRUPTED
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["*one_change_at_a_time breaks in *", "*, 1 saved, interrupted*"])
+    result.stdout.fnmatch_lines(
+        ["*one_change_at_a_time is violated in *", "*, 1 saved, interrupted*"]
+    )
     assert len(list((session.path / "traces").iterdir())) == 1
 
 
@@ -260,7 +267,9 @@ def test_a_counterexample_that_cannot_be_written_is_told(session: pytest.Pyteste
     (session.path / "traces").write_text("not a folder")
     result = _run(session, "--tank-defect", "R3", "--tank-budget", "5000")
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["*breaks in * steps:", "  1. *", "not saved: *traces: cannot *"])
+    result.stdout.fnmatch_lines(
+        ["*is violated in * steps:", "  1. *", "not saved: *traces: cannot *"]
+    )
 
 
 def test_a_defect_that_is_not_found_is_no_pass(session: pytest.Pytester) -> None:
@@ -285,7 +294,9 @@ def test_hypothesis_profiles_of_ours_can_be_asked_for(session: pytest.Pytester) 
 
 def test_help_has_one_group(session: pytest.Pytester) -> None:
     result = _run(session, "--help")
-    result.stdout.fnmatch_lines(["wavetank: a scale model of Kubernetes:", "  --tank-world=W *"])
+    result.stdout.fnmatch_lines(
+        ["wavetank: simulator and model checker for Kubernetes:", "  --tank-model=MODEL *"]
+    )
 
 
 def test_the_root_conftest_loads_the_plugin_where_it_is_not_installed(

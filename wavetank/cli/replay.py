@@ -14,8 +14,16 @@ from wavetank.cli.terminal import print_line, wait_for_enter
 from wavetank.defects.bank import put_back
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
-from wavetank.report.terminal import VERDICT_TEXT, describe_calm_phase, format_loop, truncate_line
+from wavetank.report.configuration import format_configuration
+from wavetank.report.terminal import (
+    VERDICT_TEXT,
+    describe_calm_phase,
+    format_loop,
+    format_rule_calls,
+    truncate_line,
+)
 from wavetank.support.bundled_files import is_bundled
+from wavetank.support.errors import BadInput
 from wavetank.traces.replay import (
     ReplayResult,
     ReplayStep,
@@ -48,7 +56,7 @@ def add_to(commands: Any) -> None:
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("file", type=Path, metavar="FILE")
+    parser.add_argument("files", nargs="+", type=Path, metavar="FILE", help="Saved traces")
     parser.add_argument("--step", action="store_true", help="wait for Enter after each step")
     parser.add_argument("--rebase", action="store_true", help="find an equivalent trace, save it")
     parser.add_argument("--json", action="store_true", help="print the outcome as JSON")
@@ -62,17 +70,39 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Replay the trace and print the result."""
     load_extensions(options.extensions)
-    trace = read_trace(options.file)
+    if len(options.files) == 1:
+        return _replay_file(options.files[0], options)
+    codes = []
+    for path in options.files:
+        try:
+            codes.append(_replay_file(path, options))
+        except BadInput as error:
+            print(f"wavetank: {error}", file=sys.stderr)
+            codes.append(2)
+    if not options.json:
+        counts = (
+            f"{codes.count(code)} {label}" for code, label in _TOTALS.items() if code in codes
+        )
+        print_line(f"{len(codes)} traces: {', '.join(counts)}")
+    return next(code for code in _TOTALS if code in codes)
+
+
+_TOTALS = {1: "violated", 2: "unreadable", 3: "not replayable", 0: "passed"}
+"""Labels by exit code. With several files, the first code that occurs is the command's."""
+
+
+def _replay_file(path: Path, options: argparse.Namespace) -> int:
+    trace = read_trace(path)
     if options.rebase:
-        return _rebase(trace, options.file)
+        return _rebase(trace, path)
     if options.operator:
-        return replay_operator(trace, options.file, options.operator)
+        return replay_operator(trace, path, options.operator)
     outcome = replay(trace)
     if options.json:
         print(
             json.dumps(
                 {
-                    "file": str(options.file),
+                    "file": str(path),
                     "outcome": outcome.outcome,
                     "step": outcome.step,
                     "why": outcome.why,
@@ -81,8 +111,9 @@ def run(options: argparse.Namespace) -> int:
             )
         )
         return _exit_code(outcome)
-    _print_steps(trace, pause=options.step)
-    clean = replay_clean(trace)
+    if len(options.files) == 1 or options.step:
+        _print_steps(trace, pause=options.step)
+    clean = replay_clean(trace) if len(options.files) == 1 else None
     if clean is not None:
         print_line(f"without {trace.defect}: {clean.why}")
     if outcome.drifted is not None:
@@ -90,9 +121,7 @@ def run(options: argparse.Namespace) -> int:
             f"the model has changed: from step {outcome.drifted} on the states differ "
             "from those that the trace was saved with (--rebase saves it again)"
         )
-    print_line(
-        f"{options.file}: {_OUTCOME_LABELS[outcome.outcome]} (step {outcome.step}): {outcome.why}"
-    )
+    print_line(f"{path}: {_OUTCOME_LABELS[outcome.outcome]} (step {outcome.step}): {outcome.why}")
     return _exit_code(outcome)
 
 
@@ -114,12 +143,16 @@ def _print_steps(trace: Trace, *, pause: bool) -> None:
     with put_back(defect):
         if defect is not None:
             print_line(f"{defect.id} {defect.name} is put back: {defect.title}")
+        for line in format_configuration(trace):
+            print_line(line.strip())
         for moment in replay_steps(trace):
             if not isinstance(moment, ReplayStep):
                 print_line(f"then the faults end: {describe_calm_phase(moment)}, {moment.verdict}")
                 for line in format_loop(moment) if trace.loop else ():
                     print_line(line)
                 continue
+            for line in format_rule_calls(trace, moment.number - 1):
+                print_line(line.strip())
             description = scene.told(moment.before, moment.action)
             print_line(truncate_line(f"{moment.number:>3}. {description}"), style="bold")
             after = scene.cards(moment.transition.world)
@@ -129,6 +162,8 @@ def _print_steps(trace: Trace, *, pause: bool) -> None:
                 print_line(truncate_line(f"     > {observation}"))
             if pause and sys.stdin.isatty():
                 pause = wait_for_enter("Enter for the next step ")
+    for line in format_rule_calls(trace, len(trace.actions)):
+        print_line(line.strip())
     style = "bold" if trace.verdict == "held" else "bold red"
     print_line(f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}", style=style)
     for sentence in trace.evidence:

@@ -23,16 +23,18 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from hypothesis import Phase, event, settings, target
+from hypothesis import event, settings, target
 from hypothesis import strategies as st
 from hypothesis.control import current_build_context, currently_in_test_context
-from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_state_machine_as_test
+from hypothesis.stateful import precondition, rule, run_state_machine_as_test
 
 from wavetank.compat.imports import warn_deprecated
 from wavetank.drivers.corpus import decode_actions, encode_actions, read_corpus, sequences_for
 from wavetank.drivers.entry_point import BACKEND, register
 from wavetank.drivers.pool import RunPool
 from wavetank.drivers.random_walk import FRESH_START_SHARE, MAX_RARE_WEIGHT
+from wavetank.drivers.scripted_machine import ScriptedMachine
+from wavetank.drivers.scripted_machine import without_shrinking as without_shrinking
 from wavetank.drivers.step_cache import StepCache
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, InvariantViolation
@@ -51,13 +53,6 @@ def violation_of(run: Run[Any]) -> InvariantViolation:
     """Return the exception for the run's first finding, with the run attached as ``trace``."""
     finding = run.findings[0]
     return finding.invariant.violation(finding.evidence, run)
-
-
-def without_shrinking(wanted: settings) -> settings:
-    """Return the settings without Hypothesis's shrink and explain phases."""
-    left_out = (Phase.shrink, Phase.explain)
-    phases = tuple(phase for phase in wanted.phases if phase not in left_out)
-    return settings(wanted, phases=phases)
 
 
 _last_shrunk: list[tuple[Run[Any], Run[Any]]] = []
@@ -86,7 +81,7 @@ def _step_cache_for(_test: object, _start: Run[Any]) -> StepCache:
     return StepCache()
 
 
-class LayerMachine(RuleBasedStateMachine):
+class LayerMachine(ScriptedMachine[Any]):
     """Base class of the state machines; :func:`machine_for` adds a model and its rules."""
 
     layer: Layer[Any]
@@ -104,16 +99,24 @@ class LayerMachine(RuleBasedStateMachine):
         self.tank: Run[Any] = Run.resume(start)
         self.known = _step_cache_for(test, start)
         self.known.make_room()
-        has_only_our_rules = "places" in vars(type(self))  # a subclass may add its own
-        if has_only_our_rules and _can_select_rules(self, getattr(context, "data", None)):
+        if not self._definitions.rules and _can_select_rules(self, getattr(context, "data", None)):
             self._rules_strategy = _NextStepStrategy(self)  # type: ignore[assignment]
         self._possible = self.tank.readings.unreached
         self._is_enabled: dict[int, bool] = {}
         self._pool: RunPool[Any] | None = None
         self._is_steered = currently_in_test_context() and settings().backend == BACKEND
-        if self._is_steered and not self.tank.findings:
+        if self._is_steered and not self.tank.findings and not self._is_replay:
             self._begin()
         self._broken()
+
+    @classmethod
+    def _has_own_code(cls) -> bool:
+        return bool(cls._definitions.rules or cls._definitions.invariants)
+
+    @property
+    def state(self) -> Any:
+        """The present state of the model."""
+        return self.tank.world
 
     def _begin(self) -> None:
         """Draw a path to a coverage target as the first choice, so Hypothesis can replay it."""
@@ -158,7 +161,10 @@ class LayerMachine(RuleBasedStateMachine):
         """Take one step. If it violates an invariant, raise that invariant's exception."""
         self._is_enabled.clear()
         world, readings = self.tank.world, self.tank.readings
-        self.known.take(self.tank, row, action)
+        if self._has_own_code():
+            self._advance(action)
+        else:
+            self.known.take(self.tank, row, action)
         self._broken()
         if self._pool is not None and self.tank.readings.unreached is not readings.unreached:
             self._pool.keep_last(self.tank, world, readings)
@@ -166,16 +172,18 @@ class LayerMachine(RuleBasedStateMachine):
     def _broken(self) -> None:
         if self.tank.findings:
             self.on_run(self.tank)
+            if self._has_own_code():
+                self._raise_findings()
             raise violation_of(_shrink_cached(self.tank))
 
     def teardown(self) -> None:
         """Run the calm phase, unless an invariant is already violated."""
-        if self.tank.findings:
+        if self.tank.findings or self._has_failed:
             return
-        event(f"leads to: {len(self.tank.actions) // 10 * 10}+ steps")
+        event(f"run length: {len(self.tank.actions) // 10 * 10}+ steps")
         reached = [each for each in self._possible if each not in self.tank.readings.unreached]
         for coverage_target in reached:
-            event(f"comes to: {coverage_target.name}")
+            event(f"reaches: {coverage_target.name}")
         if self._is_steered and not current_build_context().data.frozen:
             target(len(reached), label="situations")
         self.tank.settle()
@@ -295,10 +303,9 @@ def machine_for(
         "corpus": None if corpus is None else Path(corpus),
         "on_run": staticmethod(on_run),
         "checker": Checker.of(layer, invariants),
-        "__doc__": f"The {layer.name} layer, driven by Hypothesis.",
+        "__doc__": f"The {layer.name} model, driven by Hypothesis.",
     }
     machine: type[LayerMachine] = type(f"{layer.name.capitalize()}Machine", (LayerMachine,), body)
-    machine.TestCase.settings = without_shrinking(machine.TestCase.settings)
     return machine
 
 

@@ -20,6 +20,8 @@ class StepCache:
 
     def __init__(self) -> None:
         self._known: dict[tuple[Any, ...], tuple[Any, ...]] = {}
+        self.executed = 0
+        """The number of steps that were not in the cache."""
 
     def enabled(self, row: Row[Any], world: Any) -> list[Action]:
         """Return the rule's enabled actions in this state."""
@@ -36,7 +38,9 @@ class StepCache:
         if known := self._known.get(key):
             run.actions.append(action)
             _, run.world, run.readings, run.observed = known
-        elif not run.take(row, action):
+            return
+        self.executed += 1
+        if not run.take(row, action):
             self._known[key] = before, run.world, run.readings, run.observed
 
     def make_room(self) -> None:

@@ -9,24 +9,37 @@ the invariant holds.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from wavetank.defects.defect import Anomaly
-from wavetank.extensions import load_extensions
+from wavetank.extensions import Extension, invariants_for, load_extensions
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.request import HuntRequest
+from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.plugin.project import import_project_tests
 from wavetank.report.hunt_summary import format_hunt_summary
 from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.support.errors import BadInput
 from wavetank.support.interrupts import sigterm_as_interrupt
-from wavetank.traces.replay import ReplayResult, defect_of, replay, replay_clean
+from wavetank.traces.machines import find_machine
+from wavetank.traces.replay import ReplayResult, defect_of, replay, replay_clean, run_enabled_steps
 from wavetank.traces.saving import save_traces
 from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import NeedsExtensions, read_trace
+from wavetank.traces.trace_file import needed_extensions, read_trace
+from wavetank.worlds import layer_named
+
+_DRIVER_TEXT = {
+    "walk": "random walk (--tank-driver machine uses Hypothesis)",
+    "explore": "exhaustive search",
+    "machine": "Hypothesis state machine",
+    "backend": "Hypothesis state machine with wavetank's backend",
+    "binary": "Hypothesis test over bytes",
+}
 
 
 class TraceDrift(pytest.PytestWarning):
@@ -45,14 +58,8 @@ class TraceFile(pytest.File):
     def collect(self) -> Iterator[pytest.Item]:
         """Yield the trace's tests. An unreadable file yields one test that reports the error."""
         try:
-            load_extensions()
-            trace = read_trace(self.path)
+            trace = self._read()
             defect = defect_of(trace)
-        except NeedsExtensions as error:
-            item = TraceItem.from_parent(self, name="is_readable", error=error)
-            item.add_marker(pytest.mark.skip(reason=str(error)))
-            yield item
-            return
         except BadInput as error:
             yield TraceItem.from_parent(self, name="is_readable", error=error)
             return
@@ -66,6 +73,20 @@ class TraceFile(pytest.File):
             yield TraceItem.from_parent(self, name=defect_name, trace=trace)
             clean_name = f"without_{defect.id}_it_holds"
             yield TraceItem.from_parent(self, name=clean_name, trace=trace, clean=True)
+
+    def _read(self) -> Trace:
+        """Read the trace. If it needs the user's code, load the project's tests first."""
+        load_extensions()
+        with suppress(BadInput):
+            trace = read_trace(self.path)
+            if trace.machine is None or find_machine(trace.machine) is not None:
+                return trace
+        failed = import_project_tests(self.session)
+        try:
+            return read_trace(self.path)
+        except BadInput as error:
+            hint = f"; these tests could not be imported: {', '.join(failed)}" if failed else ""
+            raise BadInput(f"{error}{hint}") from None
 
 
 class TraceItem(pytest.Item):
@@ -94,8 +115,7 @@ class TraceItem(pytest.Item):
             return
         outcome = replay(trace)
         if defect is None:
-            if outcome.outcome in ("same", "other"):
-                raise UnexpectedResult(_format_failure(trace, "the clean model still breaks it"))
+            _check_open_counterexample(self.path, trace, outcome)
         elif outcome.outcome != "same":
             raise UnexpectedResult(_format_stale_trace(self.path, trace, outcome))
         if outcome.drifted is not None:
@@ -112,6 +132,39 @@ class TraceItem(pytest.Item):
         return self.path, 0, f"{self.path.name}: {self.name.replace('_', ' ')}"
 
 
+def _check_open_counterexample(path: Path, trace: Trace, outcome: ReplayResult) -> None:
+    """Fail unless a trace without an injected bug holds now."""
+    if outcome.outcome == "not_enabled" and trace.machine is None and _extensions_changed(trace):
+        # A fixed controller or rule may no longer take the step. The remaining ones must hold.
+        run = run_enabled_steps(trace, trace.config, invariants_for(layer_named(trace.layer)))
+        if not run.findings:
+            return
+        raise UnexpectedResult(
+            _format_failure(trace, f"{run.findings[0].invariant.name} is violated")
+        )
+    if outcome.outcome == "not_enabled":
+        raise UnexpectedResult(
+            f"{path.name} cannot be replayed: step {outcome.step}: {outcome.why}\n"
+            "Delete the trace if it no longer applies"
+            + ("." if trace.machine else f", or run: wavetank replay {path} --rebase")
+        )
+    if outcome.outcome != "holds":
+        message = _format_failure(
+            trace, "still violated" if outcome.outcome == "same" else outcome.why
+        )
+        if trace.manifests:
+            message += (
+                "\nThe trace has its own copy of the manifests. Delete it once they are fixed."
+            )
+        raise UnexpectedResult(message)
+
+
+def _extensions_changed(trace: Trace) -> bool:
+    """Return whether one of the user's files may differ from when the trace was saved."""
+    needed = needed_extensions(trace.made_by)
+    return any(not content or Extension.of(name).content != content for name, content in needed)
+
+
 def _format_failure(trace: Trace, why: str) -> str:
     return "\n".join([f"{trace.invariant}: {why}", *format_counterexample(trace)])
 
@@ -119,14 +172,14 @@ def _format_failure(trace: Trace, why: str) -> str:
 def _format_stale_trace(path: Path, trace: Trace, outcome: ReplayResult) -> str:
     """Explain why a trace no longer violates its invariant, and how to update it."""
     with_it = f" with {trace.defect}" if trace.defect else ""
-    lines = [f"{path.name}: {trace.invariant} should break{with_it}, and does not"]
+    lines = [f"{path.name}: {trace.invariant} should be violated{with_it}, but is not"]
     if outcome.outcome == "not_enabled":
-        lines.append(f"  step {outcome.step} is not possible any more: {outcome.why}")
+        lines.append(f"  step {outcome.step} is no longer possible: {outcome.why}")
     else:
         lines.append(f"  after step {outcome.step}: {outcome.why}")
     if outcome.drifted is not None:
         lines.append(f"  the states differ from the saved ones from step {outcome.drifted} on")
-    lines.append(f"  an equivalent trace may be found by: wavetank replay {path} --rebase")
+    lines.append(f"  to search for an equivalent trace, run: wavetank replay {path} --rebase")
     return "\n".join(lines)
 
 
@@ -155,12 +208,22 @@ class HuntItem(pytest.Item):
             if (path := save_counterexample(self, trace, self.folder))
         ]
         line = format_hunt_summary(result, saved)
-        self.user_properties.append(("wavetank hunt", line))
+        targets = (
+            f"; {len(result.unreached)} coverage targets not reached"
+            if result.unreached and not result.traces
+            else ""
+        )
+        checked = sum(each.kind is not Kind.SOMETIMES for each in result.invariants)
+        details = (
+            f"  driver: {_DRIVER_TEXT[self.order.driver]}; "
+            f"{format_count(checked, 'invariant')} checked{targets}"
+        )
+        self.user_properties.append(("wavetank hunt", f"{line}\n{details}"))
         if result.interrupted:
             self.session.shouldstop = line
         if result.traces:
             raise UnexpectedResult(
-                "\n".join(line for trace in result.traces for line in _format_counterexample(trace))
+                "\n".join(line for trace in result.traces for line in format_with_headline(trace))
             )
         if result.interrupted or result.is_missed:
             pytest.skip(line)
@@ -176,9 +239,10 @@ class HuntItem(pytest.Item):
         return self.config.rootpath / "tank", 0, self.name
 
 
-def _format_counterexample(trace: Trace) -> list[str]:
+def format_with_headline(trace: Trace) -> list[str]:
+    """Return a counterexample's lines, under one that gives its invariant and length."""
     return [
-        f"{trace.invariant} breaks in {format_count(len(trace.actions), 'step')}:",
+        f"{trace.invariant} is violated in {format_count(len(trace.actions), 'step')}:",
         *format_counterexample(trace),
     ]
 

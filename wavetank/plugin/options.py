@@ -5,12 +5,22 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from attrs import evolve
 
-from wavetank.hunts import DEFAULT_BUDGET
+from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
+from wavetank.hunts.budget import Budget, parse_seconds
 from wavetank.hunts.request import HuntRequest
-from wavetank.support.errors import BadInput
+from wavetank.support.errors import BadInput, did_you_mean
 from wavetank.traces.saving import why_not_writable
-from wavetank.worlds import world_names
+from wavetank.variants.restrictions import (
+    UNRESTRICTED,
+    Restrictions,
+    parse_fault_limits,
+    parse_names,
+)
+from wavetank.worlds import MANIFESTS_WORLD, world_names
+
+_MODEL_OPTIONS = ("model", "world", "layer")
 
 
 def get_setting(config: pytest.Config, name: str) -> str | None:
@@ -27,30 +37,71 @@ def trace_folder_of(config: pytest.Config) -> Path | None:
 
 def requested_hunts(config: pytest.Config) -> list[HuntRequest]:
     """Return the hunts that the command line requests. Raises ``BadInput``."""
-    seed = get_setting(config, "seed") or "0"
-    try:
-        number = int(seed)
-    except ValueError:
-        raise BadInput(f"--tank-seed {seed}: expected a whole number") from None
-    world, layer = get_setting(config, "world"), get_setting(config, "layer")
-    if world and layer and world != layer:
-        raise BadInput(f"--tank-world {world} and --tank-layer {layer}: give one of them")
+    given = [config.getoption(f"tank_{name}") for name in _MODEL_OPTIONS]
+    models = set(filter(None, given)) or {config.getini(f"tank_{name}") for name in _MODEL_OPTIONS}
+    if len(models := models - {""}) > 1:
+        raise BadInput(f"--tank-model: give one of them, not {' and '.join(sorted(models))}")
+    driver = get_setting(config, "driver") or WALK
+    if driver not in DRIVER_NAMES:
+        raise BadInput(
+            f"--tank-driver: unknown driver {driver!r}{did_you_mean(driver, DRIVER_NAMES)}; "
+            f"choose from: {', '.join(DRIVER_NAMES)}"
+        )
     folder = trace_folder_of(config)
     if config.getoption("tank_save") and folder is not None:
         why = why_not_writable(folder)
         if why is not None:
             raise BadInput(f"--tank-save {why}")
     defect, invariant = get_setting(config, "defect"), get_setting(config, "invariant")
-    worlds: tuple[str | None, ...] = (world or layer,)
+    restrictions = _restrictions_of(config)
+    worlds: tuple[str | None, ...] = (next(iter(models), None),)
     if worlds == (None,) and defect is None and invariant is None:
-        worlds = world_names()
+        needs_cluster = evolve(restrictions, faults=None) != UNRESTRICTED
+        worlds = (MANIFESTS_WORLD,) if needs_cluster else world_names()
     return [
         HuntRequest.of(
             world=each,
-            budget=get_setting(config, "budget") or DEFAULT_BUDGET,
-            seed=number,
+            budget=_budget_of(config),
+            seed=_number_of(config, "seed") or 0,
+            driver=driver,
+            restrictions=restrictions,
             defect=defect,
             invariant=invariant,
         )
         for each in worlds
     ]
+
+
+def _number_of(config: pytest.Config, name: str) -> int | None:
+    text = get_setting(config, name)
+    try:
+        return None if text is None else int(text)
+    except ValueError:
+        raise BadInput(f"--tank-{name.replace('_', '-')} {text}: expected a whole number") from None
+
+
+def _budget_of(config: pytest.Config) -> Budget:
+    """Return the limits of each hunt. Any limit on the command line replaces the configured
+    ones.
+    """
+    names = ("tank_timeout", "tank_steps", "tank_budget")
+    read = config.getoption if any(map(config.getoption, names)) else config.getini
+    timeout, steps, old = (read(name) for name in names)
+    seconds = parse_seconds(timeout) if timeout else None
+    if timeout and seconds is None:
+        raise BadInput(f"--tank-timeout {timeout}: expected a duration such as 30s or 2m")
+    if steps and not (steps.isdecimal() and int(steps)):
+        raise BadInput(f"--tank-steps {steps}: expected a positive whole number")
+    if timeout or steps:
+        return Budget(seconds, int(steps) if steps else None)
+    return Budget.parse(old or DEFAULT_BUDGET)
+
+
+def _restrictions_of(config: pytest.Config) -> Restrictions:
+    faults, operations = get_setting(config, "faults"), get_setting(config, "user_operations")
+    return Restrictions(
+        bool(get_setting(config, "start_converged")),
+        None if faults is None else parse_fault_limits(faults),
+        None if operations is None else parse_names(operations),
+        _number_of(config, "max_user_operations"),
+    )

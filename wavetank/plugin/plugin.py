@@ -1,6 +1,6 @@
 """pytest plugin: collects saved traces as tests, runs hunts, and saves counterexamples.
 
-Each ``--tank-...`` option has an equivalent in the configuration file (``tank_layer`` and so on);
+Each ``--tank-...`` option has an equivalent in the configuration file (``tank_model`` and so on);
 the command line takes precedence. With a hunt option on the command line, pytest runs the hunt
 instead of the tests, unless paths are also given.
 
@@ -12,13 +12,14 @@ invariant violation needs them.
 from __future__ import annotations
 
 import sys
+from argparse import SUPPRESS
 from collections.abc import Generator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from wavetank.hunts import DEFAULT_BUDGET
+from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
 from wavetank.plugin.trace_files import is_trace_file
 
 if TYPE_CHECKING:
@@ -27,15 +28,29 @@ if TYPE_CHECKING:
     from wavetank.serve import Cluster
 
 OPTIONS = {
-    "world": ("W", "hunt in this world: raft, etcd, kube, full, or a path of manifests"),
-    "layer": ("L", "the same: hunt in this layer"),
-    "defect": ("D", "put this real bug back and hunt for it (`wavetank defects`)"),
-    "invariant": ("I", "ask only this invariant (`wavetank invariants`)"),
-    "budget": ("B", f"for each hunt: 60s, 2m or a number of steps (default {DEFAULT_BUDGET})"),
-    "seed": ("N", "seed of the hunts: the same seed, the same hunt (default 0)"),
-    "save": ("DIR", "where counterexamples are saved (default traces; 'no' saves none)"),
+    "model": ("MODEL", "Hunt in this model (raft, etcd, kube, network, full) or these manifests"),
+    "driver": (
+        "DRIVER",
+        f"Choose actions with this driver: {', '.join(DRIVER_NAMES)} (default {WALK}; "
+        "machine is a Hypothesis state machine)",
+    ),
+    "defect": ("ID", "Inject this bug and hunt for it (see `wavetank defects`)"),
+    "invariant": ("NAME", "Check only this invariant (see `wavetank invariants`)"),
+    "timeout": (
+        "TIME",
+        f"Stop each hunt after this time, such as 30s or 2m (default {DEFAULT_BUDGET})",
+    ),
+    "steps": ("N", "Stop each hunt after N steps"),
+    "faults": ("LIST", "Allow only these faults in hunts, such as crash_node=2,cut_node or none"),
+    "user-operations": ("LIST", "Allow only these user operations in hunts, such as rollout,drain"),
+    "max-user-operations": ("N", "Allow at most N user operations per run"),
+    "seed": ("N", "Seed the hunts (default 0)"),
+    "save": ("DIR", "Save counterexamples in this folder (default traces; 'no' saves none)"),
 }
-HUNT_OPTIONS = ("world", "layer", "defect", "invariant", "budget")
+OLD_OPTIONS = {"world": "model", "layer": "model", "budget": "timeout or tank_steps"}
+"""Hidden options of earlier releases, with their replacements."""
+
+HUNT_OPTIONS = ("model", "driver", "defect", "invariant", "timeout", "steps", *OLD_OPTIONS)
 """Options that start a hunt when given on the command line."""
 
 PROFILES = ("quick", "soak")
@@ -46,13 +61,23 @@ _HUNTS_KEY = pytest.StashKey[list["HuntRequest"]]()
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Register the options in one group, each with an ini setting of the same name."""
-    group = parser.getgroup("wavetank", "wavetank: a scale model of Kubernetes")
+    group = parser.getgroup("wavetank", "wavetank: simulator and model checker for Kubernetes")
     for name, (metavar, text) in OPTIONS.items():
         group.addoption(f"--tank-{name}", metavar=metavar, default=None, help=text)
-        parser.addini(f"tank_{name}", text, default="")
-    text = "file or module with your own invariants, faults, controllers, worlds; may be repeated"
-    group.addoption("--tank-invariants", metavar="FILE", action="append", default=[], help=text)
-    parser.addini("tank_invariants", text, type="linelist", default=[])
+        parser.addini(f"tank_{name.replace('-', '_')}", text, default="")
+    for name, replacement in OLD_OPTIONS.items():
+        group.addoption(f"--tank-{name}", default=None, help=SUPPRESS)
+        parser.addini(f"tank_{name}", f"Use tank_{replacement} instead", default="")
+    text = "Begin each run of a hunt with all pods ready"
+    group.addoption("--tank-start-converged", action="store_true", help=text)
+    parser.addini("tank_start_converged", text, type="bool", default=False)
+    text = (
+        "Load your invariants, faults, controllers or models from this file or module (repeatable)"
+    )
+    group.addoption("--tank-with", metavar="FILE", action="append", default=[], help=text)
+    parser.addini("tank_with", text, type="linelist", default=[])
+    group.addoption("--tank-invariants", action="append", default=[], help=SUPPRESS)
+    parser.addini("tank_invariants", "Use tank_with instead", type="linelist", default=[])
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -65,7 +90,9 @@ def pytest_configure(config: pytest.Config) -> None:
         from wavetank.plugin.profiles import register_profiles
 
         register_profiles()
-    names = [*config.getini("tank_invariants"), *config.getoption("tank_invariants")]
+    configured = (*config.getini("tank_with"), *config.getini("tank_invariants"))
+    names = [_from_root(config, name) for name in configured]
+    names += [*config.getoption("tank_with"), *config.getoption("tank_invariants")]
     hunts = any(config.getoption(f"tank_{name}") for name in HUNT_OPTIONS)
     config.stash[_HUNTS_KEY] = []
     if not (names or hunts):
@@ -80,6 +107,12 @@ def pytest_configure(config: pytest.Config) -> None:
             config.stash[_HUNTS_KEY] = requested_hunts(config)
     except BadInput as error:
         raise pytest.UsageError(str(error)) from None
+
+
+def _from_root(config: pytest.Config, name: str) -> str:
+    """Resolve a file named in the configuration, when pytest runs in another folder."""
+    in_root = config.rootpath / name
+    return str(in_root) if not Path(name).exists() and in_root.is_file() else name
 
 
 def _is_hunt_only(config: pytest.Config) -> bool:
@@ -151,6 +184,10 @@ def pytest_runtest_makereport(
 ) -> Generator[None, Any, Any]:
     """Save a failed test's counterexamples, and report them in place of the Python traceback."""
     report: Any = yield
+    if call.when == "call" and (statistics := sys.modules.get("wavetank.stateful.statistics")):
+        for totals in statistics.take_totals():
+            item.user_properties.append(("wavetank hunt", "\n".join(totals.describe())))
+        report.user_properties = list(item.user_properties)
     if call.excinfo is not None and "wavetank.invariants.invariant" in sys.modules:
         from wavetank.plugin.violations import report_violations
 
@@ -169,8 +206,8 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
     ]
     lines = [value for name, value in properties if name == "wavetank hunt"]
     for path, command in sorted({value for name, value in properties if name == "wavetank trace"}):
-        lines += [f"saved {path}", f"  replay it: {command}"]
-        lines.append(f"  look at it: {command.replace(' replay ', ' show ', 1)}")
+        lines += [f"saved {path}", f"  replay: {command}"]
+        lines.append(f"  view:   {command.replace(' replay ', ' show ', 1)}")
     if lines:
         terminalreporter.section("wavetank")
     for line in lines:

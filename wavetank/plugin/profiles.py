@@ -1,6 +1,6 @@
 """Hypothesis profiles that set how long tests run, from a quick check to a long soak.
 
-A plain pytest run uses ``quick``, and ``soak`` is for nightly runs. ``ci`` is Hypothesis's own
+``quick`` is for a fast check, and ``soak`` for nightly runs. ``ci`` is Hypothesis's own
 profile (the same cases every time, no database), which it loads automatically on a CI system.
 Select one with ``--hypothesis-profile``. Seeds, databases and all other settings keep Hypothesis's
 defaults.

@@ -9,9 +9,8 @@ import pytest
 
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.invariants.plurals import format_count
-from wavetank.plugin.items import save_counterexample
+from wavetank.plugin.items import format_with_headline, save_counterexample
 from wavetank.plugin.options import trace_folder_of
-from wavetank.report.terminal import format_counterexample
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.support.errors import BadInput
@@ -24,31 +23,35 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
     """Save the counterexamples attached to a test failure, and add their steps to the report."""
     counterexamples = [_save_and_format(item, violation) for violation in _find_violations(error)]
     report.user_properties = list(item.user_properties)
-    if counterexamples and item.config.get_verbosity() >= 2:
-        report.sections.insert(0, ("counterexample", "\n\n".join(counterexamples)))
-    elif counterexamples:
-        report.longrepr = "\n\n".join(counterexamples) + "\n(-vv shows the Python traceback)"
+    text = "\n\n".join(counterexamples)
+    if isinstance(error, BadInput) and getattr(item, "name", "") == "runTest":
+        text = str(error)  # a machine's option is wrong: the traceback would show only our code
+    if text and item.config.get_verbosity() >= 2:
+        report.sections.insert(0, ("counterexample", text))
+    elif text:
+        report.longrepr = f"{text}\n(-vv shows the Python traceback)"
 
 
-def _find_violations(error: BaseException) -> Iterator[InvariantViolation]:
-    """Yield the invariant violations that carry a run or trace, including in exception groups."""
+def _find_violations(error: BaseException) -> Iterator[Any]:
+    """Yield the exceptions that carry a run or trace, including in exception groups."""
     if isinstance(error, BaseExceptionGroup):
         for inner in error.exceptions:
             yield from _find_violations(inner)
-    elif isinstance(error, InvariantViolation) and isinstance(error.trace, Trace | Run):
+    elif hasattr(error, "wavetank_trace") or (
+        isinstance(error, InvariantViolation) and isinstance(error.trace, Trace | Run)
+    ):
         yield error
 
 
-def _save_and_format(item: pytest.Item, violation: InvariantViolation) -> str:
+def _save_and_format(item: pytest.Item, violation: Any) -> str:
     """Save a violation's trace if it can be replayed, and return the formatted counterexample."""
-    trace = violation.trace
+    trace = getattr(violation, "wavetank_trace", None) or violation.trace
     if isinstance(trace, Run):
         trace = shrink_to_trace(trace)
     if trace is None:
         return "\n".join(format_run(violation))
     save_counterexample(item, trace, trace_folder_of(item.config))
-    steps = format_count(len(trace.actions), "step")
-    return "\n".join([f"{trace.invariant} breaks in {steps}:", *format_counterexample(trace)])
+    return "\n".join(format_with_headline(trace))
 
 
 def shrink_to_trace(run: Run[Any]) -> Trace | None:
@@ -74,7 +77,7 @@ def shrink_to_trace(run: Run[Any]) -> Trace | None:
 def format_run(violation: InvariantViolation) -> list[str]:
     """Format a run as numbered steps, followed by the violated invariant and the evidence."""
     run: Run[Any] = violation.trace
-    lines = [f"{violation.name} breaks in {format_count(len(run.actions), 'step')}:"]
+    lines = [f"{violation.name} is violated in {format_count(len(run.actions), 'step')}:"]
     lines += [f"  {n:>3}. {action.sentence()}" for n, action in enumerate(run.actions, start=1)]
     lines.append(f"  {violation.name}:")
     return [*lines, *(f"    {sentence}" for sentence in violation.evidence)]

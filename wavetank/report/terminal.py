@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.defects.bank import put_back
-from wavetank.extensions import loaded_extensions
+from wavetank.extensions import Extension, loaded_extensions
 from wavetank.invariants.plurals import format_count
+from wavetank.report.configuration import format_configuration
 from wavetank.runs.calm import CalmResult
 from wavetank.traces.replay import ReplayStep, defect_of, replay_steps
 from wavetank.traces.trace import Trace
@@ -18,7 +19,7 @@ from wavetank.traces.trace_file import needed_extensions
 from wavetank.views import scene_of
 
 VERDICT_TEXT = {
-    "violated": "is broken",
+    "violated": "is violated",
     "livelock": "is not reached, and the state repeats",
     "not_reached": "is not reached within its bound",
     "held": "held all the time",
@@ -34,12 +35,13 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
 
     With ``with_loop``, a livelock also lists the steps of the fair rounds that repeat.
     """
-    lines = []
+    lines = format_configuration(trace)
     width = len(str(len(trace.actions)))
     scene = scene_of(trace.layer)
     with put_back(defect_of(trace)):
         for moment in replay_steps(trace):
             if isinstance(moment, ReplayStep):
+                lines += format_rule_calls(trace, moment.number - 1)
                 description = scene.told(moment.before, moment.action)
                 lines.append(truncate_line(f"  {moment.number:>{width}}. {description}"))
                 observations = filter(None, map(scene.said, moment.transition.observed))
@@ -50,8 +52,19 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
             else:
                 lines.append(f"  then the faults end: {describe_calm_phase(moment)}")
                 lines.extend(format_loop(moment) if with_loop or trace.loop else ())
+    lines += format_rule_calls(trace, len(trace.actions))
     lines.append(f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:")
     lines.extend(f"    {sentence}" for sentence in trace.evidence)
+    return lines
+
+
+def format_rule_calls(trace: Trace, position: int) -> list[str]:
+    """Return a line for each call of a user's rule that begins after ``position`` actions."""
+    calls = trace.machine.calls if trace.machine else ()
+    lines = [f"  rule {call.text}" for call in calls if call.start == position]
+    is_last = position == len(trace.actions)
+    if is_last and trace.machine and trace.machine.ends and trace.machine.is_own_check:
+        lines.append("  then the faults stop, the system converges, and teardown runs")
     return lines
 
 
@@ -99,6 +112,6 @@ def replay_command(trace: Trace, path: Path) -> str:
     loaded = {extension.given: extension for extension in loaded_extensions()}
     argv = ["wavetank", "replay", str(path.resolve())]
     for name, _ in needed_extensions(trace.made_by):
-        file = loaded[name].path if name in loaded else None
+        file = (loaded.get(name) or Extension.of(name)).path
         argv += ["--with", name if file is None else str(file)]
     return shlex.join(argv)

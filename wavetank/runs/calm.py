@@ -15,7 +15,7 @@ before the bound.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from typing import Generic, TypeVar
 
 from attrs import define, frozen
@@ -60,8 +60,16 @@ class CalmResult(Generic[W]):
     certain: bool = True
 
 
-def run_calm_phase(checker: Checker[W], readings: CheckerState, world: W) -> CalmResult[W]:
-    """Run fair rounds until every ``eventually`` invariant holds stably or exceeds its bound."""
+def run_calm_phase(
+    checker: Checker[W],
+    readings: CheckerState,
+    world: W,
+    on_action: Callable[[Action, W], None] | None = None,
+) -> CalmResult[W]:
+    """Run fair rounds until every ``eventually`` invariant holds stably or exceeds its bound.
+
+    ``on_action`` is called with each action that violates nothing, and the state after it.
+    """
     layer = checker.layer
     streaks = {inv.name: _Streak(inv) for inv in checker.invariants if inv.kind is Kind.EVENTUALLY}
     bounds = checker.bounds(world)
@@ -129,6 +137,8 @@ def run_calm_phase(checker: Checker[W], readings: CheckerState, world: W) -> Cal
             if findings:
                 ends.append(len(actions))
                 return CalmResult("violated", findings, rounds, tuple(actions), world, tuple(ends))
+            if on_action is not None:
+                on_action(action, world)
         rounds += 1
         ends.append(len(actions))
     return CalmResult("reached", (), rounds, tuple(actions), world, tuple(ends))

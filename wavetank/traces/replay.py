@@ -34,7 +34,9 @@ from wavetank.runs.step_failures import (
     record_progress,
     running_step,
 )
+from wavetank.support.errors import BadInput
 from wavetank.traces.drift import DriftDetector
+from wavetank.traces.machines import find_machine, machine_check
 from wavetank.traces.record import build_trace
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
@@ -81,7 +83,8 @@ def defect_of(trace: Trace) -> Defect | None:
 
 
 def _invariants_to_check(trace: Trace, layer: Layer[Any], *, only: bool) -> tuple[Invariant, ...]:
-    known = invariants_for(layer, trace.defect or "")
+    is_own_check = trace.machine is not None and trace.machine.is_own_check
+    known = () if is_own_check else invariants_for(layer, trace.defect or "")
     return tuple(inv for inv in known if inv.name == trace.invariant) if only else known
 
 
@@ -90,13 +93,31 @@ def replay(trace: Trace) -> ReplayResult:
 
     If that invariant holds, the trace is replayed with all invariants. The calm phase then lasts
     until all of them are satisfied, and by then the trace's own may be unsatisfied again.
+
+    A trace of a Hypothesis machine is replayed on that class, with its present manifests, if the
+    class is loaded. Raises ``BadInput`` if the class is needed and is not loaded.
     """
     with put_back(defect_of(trace)), hang_watchdog(_watchdog_interval(trace)):
+        if (machine := _machine_of(trace)) is not None:
+            result: ReplayResult = machine.replay_trace(trace)
+            return result
         own = _replay(trace, only=True)
         if own.outcome == "holds":
             others = _replay(trace, only=False)
             return others if others.findings else own
         return own
+
+
+def _machine_of(trace: Trace) -> Any:
+    """Return the machine class on which to replay a trace, or None to replay only its actions."""
+    record = trace.machine
+    machine = None if record is None else find_machine(record)
+    if machine is None and record is not None and record.is_own_check:
+        raise BadInput(
+            f"the trace needs the class {record.name}, which {record.file or 'the loaded code'} "
+            "does not define at its top level; restore the class, or delete the trace"
+        )
+    return machine
 
 
 def _watchdog_interval(trace: Trace) -> float:
@@ -112,11 +133,16 @@ def replay_clean(trace: Trace) -> ReplayResult | None:
     defect = defect_of(trace)
     if defect is None or isinstance(defect, Anomaly):
         return None
+    if trace.machine is not None and trace.machine.is_own_check:
+        result: ReplayResult = _machine_of(trace).replay_trace(trace)
+        if result.findings:
+            return ReplayResult("other", result.step, f"it is violated as well: {result.why}")
+        return ReplayResult("holds", result.step, "the invariant holds")
     layer = layer_named(trace.layer)
     run = run_enabled_steps(trace, trace.config, _invariants_to_check(trace, layer, only=True))
     if run.findings:
         evidence = "; ".join(run.findings[0].evidence)
-        return ReplayResult("other", len(run.actions), f"the clean model breaks it too: {evidence}")
+        return ReplayResult("other", len(run.actions), f"it is violated as well: {evidence}")
     return ReplayResult("holds", len(run.actions), "the invariant holds")
 
 
@@ -166,7 +192,7 @@ def _classify_findings(
             return ReplayResult("same", step, why, findings, drifted)
     if findings:
         return ReplayResult(
-            "other", step, f"breaks {findings[0].invariant.name}", findings, drifted
+            "other", step, f"{findings[0].invariant.name} is violated", findings, drifted
         )
     return ReplayResult("holds", step, f"{trace.invariant} holds now", (), drifted)
 
@@ -200,6 +226,10 @@ def replay_steps(trace: Trace) -> Iterator[ReplayStep | CalmResult[Any]]:
                         break
         except STEP_ERRORS as error:
             findings = (finding_for_error(action, error),)
+        if (record := trace.machine) and record.is_own_check and number == len(trace.actions):
+            findings = (
+                Finding(machine_check(trace.invariant, record.description), trace.evidence),
+            )
         whole = Transition(world, tuple(observed))
         yield ReplayStep(number, action, before, whole, findings, tuple(done))
         if findings:
@@ -220,12 +250,22 @@ def _run_full_calm_phase(trace: Trace, layer: Layer[Any]) -> CalmResult[Any] | N
     return run.calm if any(each.invariant.name == trace.invariant for each in findings) else None
 
 
+def reject_machine_trace(trace: Trace, operation: str) -> None:
+    """Raise ``BadInput`` if only a Hypothesis machine can check the trace's invariant."""
+    if trace.machine is not None and trace.machine.is_own_check:
+        raise BadInput(
+            f"a trace of {trace.machine.name}.{trace.invariant} cannot be {operation}; "
+            "delete it and run the test again, which saves a new, shrunk trace"
+        )
+
+
 def rebase(trace: Trace) -> Trace | None:
     """Return a trace that violates the same invariant in the present model, or None.
 
     Steps that are no longer enabled are dropped. The rest is tried with fault-free steps in
     between, and then shrunk.
     """
+    reject_machine_trace(trace, "rebased")
     defect = defect_of(trace)
     layer = layer_named(trace.layer)
     with put_back(defect):

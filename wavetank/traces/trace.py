@@ -17,6 +17,45 @@ TRACE_VERSION = 2
 
 
 @frozen
+class RuleCall:
+    """A call of a user's rule in a Hypothesis machine.
+
+    - ``rule``: the method's name, and ``text``, the call as it is displayed.
+    - ``arguments``: the arguments as a Python literal, or None if they cannot be written as one.
+    - ``start``, ``stop``: the range of the trace's actions that the call took; may be empty.
+    """
+
+    rule: str
+    text: str
+    arguments: str | None
+    start: int
+    stop: int
+
+
+@frozen
+class MachineRecord:
+    """How a Hypothesis machine produced a trace.
+
+    - ``name``, ``file``: the machine's class and the file that defines it.
+    - ``start``, ``stop``: the range of the actions that its rules took. Earlier ones are its
+      set-up.
+    - ``calls``: the calls of the user's own rules, in order.
+    - ``ends``: whether the failure needs the calm phase or ``teardown``.
+    - ``is_own_check``: whether the trace's invariant is a method of the class.
+    - ``description``: that method's docstring.
+    """
+
+    name: str
+    file: str
+    start: int
+    stop: int
+    calls: tuple[RuleCall, ...] = ()
+    ends: bool = False
+    is_own_check: bool = False
+    description: str = ""
+
+
+@frozen
 class Trace:
     """One run of a model from its initial state, and the violation that it shows.
 
@@ -36,6 +75,7 @@ class Trace:
     - ``manifests``: the paths of the manifests that the configuration came from, if any.
     - ``version``: the format, which determines how ``digests`` were computed.
     - ``loop``: the repeating steps of a livelock whose fair order differs from the model's rounds.
+    - ``machine``: the Hypothesis machine that found the trace, if one did.
     """
 
     layer: str
@@ -52,3 +92,4 @@ class Trace:
     manifests: tuple[str, ...] = ()
     version: int = TRACE_VERSION
     loop: tuple[Action, ...] = ()
+    machine: MachineRecord | None = None

@@ -24,7 +24,8 @@ from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput, did_you_mean, short_repr
 from wavetank.traces.bounds import check_config
 from wavetank.traces.codec import check_text, from_json_data, to_json_data
-from wavetank.traces.trace import TRACE_VERSION, Trace
+from wavetank.traces.machines import machine_check
+from wavetank.traces.trace import TRACE_VERSION, MachineRecord, Trace
 from wavetank.worlds import layer_named
 
 T = TypeVar("T")
@@ -47,6 +48,7 @@ FIELD_TYPES = {
     "seed": (int, type(None)),
     "made_by": dict,
     "manifests": list,
+    "machine": dict,
 }
 TYPE_DESCRIPTIONS: dict[Any, str] = {
     str: "a string",
@@ -86,6 +88,7 @@ def dump_trace(trace: Trace) -> str:
         "seed": trace.seed,
         "made_by": trace.made_by,
         "manifests": list(trace.manifests),
+        **({"machine": to_json_data(trace.machine, terse=True)} if trace.machine else {}),
     }
     lines = []
     for name, value in parts.items():
@@ -113,12 +116,14 @@ def load_trace(text: str, where: str) -> Trace:
     if not isinstance(parts, dict) or parts.get("format") != FORMAT:
         raise BadInput(f'{where}: not a trace: expected an object with "format": "{FORMAT}"')
     parts.setdefault("loop", [])
+    parts.setdefault("machine", {})
     _check_fields(parts, where)
     missing = missing_extensions(needed_extensions(parts["made_by"]))
     if missing:
         needs = " ".join(f"--with {name}" for name in missing)
         raise NeedsExtensions(
-            f"{where}: the trace needs {needs}: give that here too (in pytest --tank-invariants)"
+            f"{where}: the trace needs {needs}; add that option (in pytest, list the file under "
+            "tank_with in the configuration, or import it in conftest.py)"
         )
     layer = _look_up(where, "layer", lambda: layer_named(parts["layer"]))
     if parts["version"] == 1:
@@ -153,7 +158,11 @@ def _build_unique_object(pairs: list[tuple[str, Any]], where: str) -> dict[str, 
 
 def _build_trace(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
     """Build the trace from JSON fields whose presence and types have been checked."""
-    invariant = _look_up(where, "invariant", lambda: invariant_named(layer, parts["invariant"]))
+    machine = _parse_machine(parts, where)
+    if machine is not None and machine.is_own_check:
+        invariant = machine_check(parts["invariant"])
+    else:
+        invariant = _look_up(where, "invariant", lambda: invariant_named(layer, parts["invariant"]))
     if parts["verdict"] not in ("violated", "held") and invariant.kind is not Kind.EVENTUALLY:
         raise BadInput(
             f"{where}: $.verdict: {parts['verdict']!r} is said of what must happen eventually; "
@@ -188,7 +197,21 @@ def _build_trace(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
         made_by=parts["made_by"],
         manifests=tuple(parts["manifests"]),
         version=parts["version"],
+        machine=machine,
     )
+
+
+def _parse_machine(parts: dict[str, Any], where: str) -> MachineRecord | None:
+    if not parts.get("machine"):
+        return None
+    record: MachineRecord = from_json_data(MachineRecord, parts["machine"], where, "$.machine")
+    ranges = (position for call in record.calls for position in (call.start, call.stop))
+    positions = [0, record.start, *ranges, record.stop, len(parts["actions"])]
+    if positions != sorted(positions):
+        raise BadInput(f"{where}: $.machine: its ranges of actions are out of order or too long")
+    if record.is_own_check and not parts["invariant"].isidentifier():
+        raise BadInput(f"{where}: $.invariant: expected the name of a method of {record.name}")
+    return record
 
 
 def _parse_actions(
@@ -280,6 +303,7 @@ def trace_name(trace: Trace) -> str:
             trace.layer,
             to_json_data(trace.config, terse=True),
             [[type(a).kind(), to_json_data(a)] for a in trace.actions],
+            *([trace.machine.name, [c.text for c in trace.machine.calls]] if trace.machine else []),
         ]
     )
     short = blake2b(what.encode(), digest_size=4).hexdigest()

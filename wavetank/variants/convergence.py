@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections import deque
+from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.meta import is_deleting, key_of
@@ -15,6 +16,9 @@ from wavetank.support.errors import BadInput
 MAX_ROUNDS = 100
 """Fair rounds, of ten simulated seconds each, that a cluster gets to converge."""
 
+MAX_IDLE_ROUNDS = 32
+"""Rounds without progress after which it is given up: longer than the largest restart back-off."""
+
 
 def pending_work(state: Any) -> list[str]:
     """Return what keeps a state from being converged; empty if it is.
@@ -25,8 +29,8 @@ def pending_work(state: Any) -> list[str]:
     plane = getattr(state, "plane", state)
     if isinstance(plane, ControlPlane):
         return [*_unavailable_workloads(plane), *_unsettled_pods(plane)]
-    members = getattr(state, "group", state).members.values()
-    has_leader = any(each.node is not None and each.node.role is Role.LEADER for each in members)
+    group = getattr(state, "group", state)
+    has_leader = any(node and node.role is Role.LEADER for node in map(group.node, group.members))
     return [] if has_leader else ["no leader is elected"]
 
 
@@ -59,18 +63,15 @@ def rounds_to_converge(layer: Layer[Any], config: Any) -> int:
     It must be converged in two rounds in a row, so that endpoints and budgets have caught up.
     Raises ``BadInput`` if it never is.
     """
-    state, was_converged = layer.start(config), False
-    shapes: set[Hashable] = set()
+    state, recent = layer.start(config), deque[list[str]](maxlen=MAX_IDLE_ROUNDS)
     for rounds in range(1, MAX_ROUNDS + 1):
         state = fair_round(layer, state)
         pending = pending_work(state)
-        if was_converged and not pending:
+        if recent and not recent[-1] and not pending:
             return rounds
-        was_converged = not pending
-        if pending and (shape := layer.shape(state)) in shapes:
+        if recent.count(pending) == MAX_IDLE_ROUNDS:
             break
-        if pending:
-            shapes.add(shape)
+        recent.append(pending)
     raise BadInput(
         f"cannot start converged: {'; '.join(pending[:3]) or 'the cluster keeps changing'}; "
         "`wavetank check` on the manifests shows why"

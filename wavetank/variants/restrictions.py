@@ -142,7 +142,8 @@ class Restrictions:
     """Limits on what happens in a run. None leaves the configuration's own setting.
 
     - ``start_converged``: begin with all pods ready.
-    - ``faults``: the maximum count of each fault per run. Faults that are not named never happen.
+    - ``faults``: the maximum count of each fault per run. Faults that are not named never happen,
+      and healthy nodes do not miss their heartbeats.
     - ``user_operations``: the operations that users may perform, such as ``rollout``.
     - ``max_user_operations``: the maximum number of them per run.
     """
@@ -156,6 +157,8 @@ class Restrictions:
         """Return ``config`` under these restrictions. Raises ``BadInput``."""
         if self.faults is not None:
             config = _with_faults(layer, config, self.faults)
+            if cluster_config(config) is not None:
+                config = with_cluster_config(config, timely_heartbeats=True)
         changes: dict[str, Any] = {}
         if self.max_user_operations is not None:
             changes["wishes"] = _count("max_user_operations", self.max_user_operations)

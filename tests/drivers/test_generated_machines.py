@@ -1,14 +1,11 @@
-"""Every layer as a Hypothesis rule machine and through the binary fast path, clean.
-
-These are ordinary Hypothesis tests: ``--hypothesis-profile soak``, ``--hypothesis-seed``.
-"""
+"""The machines that ``machine_for`` builds from any model, and the binary driver."""
 
 import pytest
 from hypothesis import HealthCheck, Phase, settings
 
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.drivers.binary import binary_test, run_binary
-from wavetank.drivers.machine import machine_for
+from wavetank.drivers.machine import machine_for, run_machine
 from wavetank.extensions import invariants_for
 from wavetank.invariants import InvariantViolation
 from wavetank.runs.shrink import shrink
@@ -32,24 +29,9 @@ def ordinary(examples: int, steps: int = 40):
     )
 
 
-class TestRaft(machine("raft").TestCase):  # type: ignore[misc]
-    settings = ordinary(20)
-
-
-class TestEtcd(machine("etcd").TestCase):  # type: ignore[misc]
-    settings = ordinary(15)
-
-
-class TestKube(machine("kube").TestCase):  # type: ignore[misc]
-    settings = ordinary(10)
-
-
-class TestNetwork(machine("network").TestCase):  # type: ignore[misc]
-    settings = ordinary(5)
-
-
-class TestFull(machine("full").TestCase):  # type: ignore[misc]
-    settings = ordinary(2, steps=15)
+@pytest.mark.parametrize("name", world_names())
+def test_a_generated_machine_holds(name: str) -> None:
+    run_machine(machine(name), ordinary(2, steps=15) if name == "full" else ordinary(5))
 
 
 @pytest.mark.parametrize("name", world_names())

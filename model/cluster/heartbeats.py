@@ -1,0 +1,33 @@
+"""Timely heartbeats: with ``KubeConfig.timely_heartbeats``, a healthy node never appears lost.
+
+Processes normally run in any order while time passes. A kubelet can then miss its heartbeats for
+minutes without any fault, and its node becomes NotReady. That is an outage in all but name, so runs
+with a fixed list of faults exclude it: the node lifecycle controller waits for such heartbeats.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.coordination import NODE_LEASES, Lease
+from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
+from wavetank.model.kubelet.kubelet import kubelet_of
+
+
+def awaits_heartbeat(controller: Controller, plane: ControlPlane) -> bool:
+    """Return whether this is the node lifecycle controller, and a healthy node looks lost to it.
+
+    It does not wait while its own watch is disconnected, because that is a fault.
+    """
+    name = controller.name
+    if not name.startswith(NODE_LIFECYCLE.name) or not plane.is_watching(name, Lease.kind):
+        return False
+    view = plane.view(controller)
+    grace = view.flag("node-monitor-grace-period")
+    for node in plane.nodes:
+        kubelet = plane.processes[kubelet_of(node)]
+        lease = view.get(Lease, f"{NODE_LEASES}/{node}")
+        is_healthy = kubelet.up and node not in plane.cut
+        if is_healthy and lease is not None and plane.now(kubelet) - lease.spec.renew_time > grace:
+            return True
+    return False

@@ -1,0 +1,124 @@
+"""From a failing machine in a user's project to a saved trace that passes once the cause is
+fixed.
+"""
+
+import json
+
+import pytest
+
+from tests.apart import pytest_apart
+from tests.paths import ROOT
+
+MANIFEST = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 2
+  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 2}}
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: web, image: web:1}]}
+"""
+
+MACHINE = """
+from hypothesis import settings
+from hypothesis.stateful import invariant
+from wavetank import Pod
+from wavetank.stateful import KubeMachine
+
+@settings(max_examples=5, derandomize=True)
+class Shop(KubeMachine):
+    manifests = "k8s/"
+    start_converged = True
+    faults = {}
+    user_operations = ["rollout"]
+
+    @invariant()
+    def a_pod_serves(self):
+        pods = self.state.objects(Pod)
+        assert any(p.status.ready and not p.metadata.deletion_timestamp for p in pods)
+
+TestShop = Shop.TestCase
+"""
+
+
+@pytest.fixture
+def project(tmp_path):
+    for name, text in {"k8s/web.yaml": MANIFEST, "tests/test_shop.py": MACHINE}.items():
+        (tmp_path / name).parent.mkdir()
+        (tmp_path / name).write_text(text)
+    (tmp_path / "pytest.ini").write_text("[pytest]\n")
+    return tmp_path
+
+
+def test_fail_replay_fix_and_pass(project, wavetank):
+    result = pytest_apart(project)
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(
+        [
+            "a_pod_serves is violated in ? steps:",
+            "  Configuration: model kube, 3 nodes, Deployment web (2 replicas)*",
+            "  1. *web:*",
+            "    test_shop.py:17: assert any(*",
+            "Shop (kube): * run*, * steps, * invariants checked, coverage * of * targets",
+            "  replay: wavetank replay *.json --with *tests/test_shop.py",
+        ]
+    )
+    (trace,) = map(str, (project / "traces").iterdir())
+    with_class = ("--with", "tests/test_shop.py")
+    assert wavetank("replay", trace, *with_class).returncode == 1
+    assert wavetank("show", trace, *with_class, "-o", "page.html").returncode == 0
+    without = wavetank("replay", trace)
+    assert without.returncode == 2 and "--with tests/test_shop.py" in without.stderr
+    pytest_apart(project, "traces").assert_outcomes(failed=1)
+
+    (project / "k8s/web.yaml").write_text(MANIFEST.replace("Unavailable: 2", "Unavailable: 0"))
+    assert wavetank("replay", trace, *with_class).returncode == 0
+    pytest_apart(project).assert_outcomes(passed=2)
+
+    (project / "tests/test_shop.py").write_text(MACHINE.replace("a_pod_serves", "renamed"))
+    result = pytest_apart(project, "traces")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*Shop has no invariant or rule 'a_pod_serves'*"])
+
+
+def test_a_trace_causes_no_import(project):
+    pytest_apart(project).assert_outcomes(failed=1)
+    (trace,) = (project / "traces").iterdir()
+    (project / "tests/test_shop.py").unlink()
+    (project / "elsewhere.py").write_text("open('imported', 'w')\n" + MACHINE)
+    data = json.loads(trace.read_text())
+    data["machine"]["file"] = data["made_by"]["extensions"] = "elsewhere.py"
+    trace.write_text(json.dumps(data))
+    result = pytest_apart(project, "traces")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*the trace needs --with elsewhere.py*"])
+    assert not (project / "imported").exists()
+
+
+def test_replay_takes_several_files(wavetank):
+    traces = [str(path) for path in sorted((ROOT / "traces").glob("raft-R3-*.json"))]
+    done = wavetank("replay", *traces, "missing.json")
+    assert done.returncode == 1 and "missing.json" in done.stderr
+    assert done.stdout.splitlines()[-1].endswith(f"{len(traces)} violated, 1 unreadable")
+
+
+def test_hunts_take_a_driver_and_restrictions(tmp_path):
+    result = pytest_apart(
+        tmp_path,
+        *(
+            "--tank-defect",
+            "B1",
+            "--tank-invariant",
+            "expectations_prevent_surplus_pods",
+            "--tank-driver",
+            "machine",
+            "--tank-steps",
+            "5000",
+        ),
+        *("--tank-start-converged", "--tank-faults", "none", "--tank-user-operations", "scale"),
+    )
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*faults none; user operations scale", "*driver: Hypothesis*"])

@@ -1,0 +1,46 @@
+"""The Hypothesis state machines of all five models, with every built-in invariant.
+
+These are ordinary Hypothesis tests: try ``--hypothesis-profile soak`` or ``--hypothesis-seed``.
+"""
+
+from hypothesis.stateful import initialize, invariant
+
+from wavetank import Deployment
+from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMachine, RaftMachine
+
+
+class Raft(RaftMachine):
+    default_examples = 40
+
+
+class Etcd(EtcdMachine):
+    default_examples = 20
+
+
+class Kube(KubeMachine):
+    default_examples = 40
+    default_rules = 40
+
+
+class Network(NetworkMachine):
+    default_examples = 8
+
+
+class Full(FullMachine):
+    default_examples = 5
+
+    @initialize()
+    def deployment_runs(self):
+        assert self.converge()
+        assert [each.status.ready_replicas for each in self.state.objects(Deployment)] == [3]
+
+    @invariant()
+    def etcd_has_three_members(self):
+        assert len(self.state.etcd.group.members) == 3
+
+
+TestRaft = Raft.TestCase
+TestEtcd = Etcd.TestCase
+TestKube = Kube.TestCase
+TestNetwork = Network.TestCase
+TestFull = Full.TestCase

@@ -1,0 +1,252 @@
+"""Converts a machine's failure into a trace, and replays such a trace on the machine.
+
+A replay uses the class as it is now, with its present manifests and options. A saved trace is
+therefore a regression test: it fails until the cause is fixed, and again if the cause comes back.
+"""
+
+from __future__ import annotations
+
+import ast
+import traceback
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, TypeVar
+
+import attrs
+from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import strategies as st
+from hypothesis.control import currently_in_test_context
+
+from wavetank.drivers.scripts import Call, Draws, Failure, InvalidScript, Script, Span
+from wavetank.extensions import Extension, extensions_needed_by, loaded_extensions
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.invariant import InvariantViolation
+from wavetank.invariants.plurals import format_count
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.world import Action
+from wavetank.runs.run import Run, state_digests
+from wavetank.support.errors import BadInput
+from wavetank.traces.machines import machine_check, source_file
+from wavetank.traces.record import describe_provenance
+from wavetank.traces.replay import ReplayResult
+from wavetank.traces.trace import MachineRecord, RuleCall, Trace
+from wavetank.worlds import layer_named
+
+T = TypeVar("T")
+
+MAX_EVIDENCE_LINES = 4
+MAX_EVIDENCE_LENGTH = 200
+"""Limits on the text taken from an exception. pytest's explanation of an assert can be huge."""
+
+_OBJECT, _DRAWS = "<object>", "<draws>"
+
+
+def attach_trace(failure: Failure, defect: str | None) -> None:
+    """Add the numbered steps to a failure's exception, and its trace as ``wavetank_trace``."""
+    error, run = failure.error, failure.run
+    steps = (f"  {number}. {action.sentence()}" for number, action in enumerate(run.actions, 1))
+    error.add_note(
+        "\n".join([f"{failure.name} fails in {format_count(len(run.actions), 'step')}:", *steps])
+    )
+    is_typo = not run.actions and isinstance(error, NameError | AttributeError | TypeError)
+    with suppress(BadInput):  # a model that is not registered has no trace files
+        if not is_typo and layer_named(run.layer.name).config is run.layer.config:
+            vars(error)["wavetank_trace"] = _build_trace(failure, defect)
+
+
+def _build_trace(failure: Failure, defect: str | None) -> Trace:
+    run, file = failure.run, source_file(failure.machine)
+    if failure.is_built_in:
+        needed = extensions_needed_by(run.layer.name, run.findings[0].invariant, run.actions)
+    else:
+        needed = tuple(
+            dict.fromkeys((*loaded_extensions(), *([Extension.of(file)] if file else [])))
+        )
+    check = getattr(failure.machine, failure.name, None)
+    record = MachineRecord(
+        name=failure.machine.__qualname__,
+        file=file,
+        start=failure.first_action,
+        stop=failure.spans[-1].stop if failure.spans else failure.first_action,
+        calls=tuple(_record_call(span) for span in failure.spans if isinstance(span.entry, Call)),
+        ends=failure.ends,
+        is_own_check=not failure.is_built_in,
+        description="" if failure.is_built_in else " ".join((check.__doc__ or "").split()),
+    )
+    ends_in_teardown = failure.ends and not failure.is_built_in
+    actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
+    return Trace(
+        layer=run.layer.name,
+        config=run.config,
+        actions=actions,
+        invariant=failure.name,
+        evidence=_evidence(failure),
+        defect=defect,
+        verdict="violated" if run.calm is None or not failure.is_built_in else run.calm.verdict,
+        digests=state_digests(run.layer, run.config, actions),
+        driver="Hypothesis machine",
+        made_by=describe_provenance(needed),
+        machine=record,
+    )
+
+
+def _evidence(failure: Failure) -> tuple[str, ...]:
+    """Return the failing line of the user's code, and the start of the exception's message."""
+    error = failure.error
+    if isinstance(error, InvariantViolation):
+        return error.evidence
+    frames = traceback.extract_tb(failure.traceback)
+    entry = next((each for each in frames if each.name == failure.name), None)
+    frame = [each for each in frames if entry and each.filename == entry.filename][-1:]
+    lines = [f"{f.filename.rpartition('/')[2]}:{f.lineno}: {f.line}" for f in frame]
+    message = str(error) if isinstance(error, AssertionError) else _with_type(error)
+    lines += [
+        line for line in message.splitlines() if line.strip() and not line.lstrip().startswith("+")
+    ]
+    return tuple(_printable(line) for line in lines[:MAX_EVIDENCE_LINES] or [type(error).__name__])
+
+
+def _with_type(error: BaseException) -> str:
+    return f"{type(error).__name__}: {error}"
+
+
+def _printable(text: str) -> str:
+    text = "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+    return text if len(text) <= MAX_EVIDENCE_LENGTH else f"{text[: MAX_EVIDENCE_LENGTH - 3]}..."
+
+
+def _record_call(span: Span) -> RuleCall:
+    call = span.entry
+    assert isinstance(call, Call)
+    shown = ", ".join(f"{name}={_describe(value)}" for name, value in call.arguments.items())
+    arguments: str | None = None
+    with suppress(ValueError, SyntaxError, TypeError, RecursionError):
+        literal = ascii(_to_literal(dict(call.arguments)))
+        if _from_literal(ast.literal_eval(literal)) == call.arguments:
+            arguments = literal
+    return RuleCall(
+        call.rule, _printable(f"{call.rule}({shown})"), arguments, span.start, span.stop
+    )
+
+
+def _is_api_object(value: Any) -> bool:
+    return attrs.has(type(value)) and hasattr(value, "metadata") and hasattr(value, "kind")
+
+
+def _describe(value: Any) -> str:
+    if isinstance(value, Draws):
+        return f"[{', '.join(map(_describe, value))}]"
+    return f"{value.kind} {key_of(value)}" if _is_api_object(value) else repr(value)
+
+
+def _to_literal(value: Any) -> Any:
+    """Replace API objects and draws with tagged tuples, so that the value is a Python literal."""
+    if isinstance(value, Draws):
+        return _DRAWS, list(map(_to_literal, value))
+    if _is_api_object(value):
+        return _OBJECT, encode_object(value)
+    if type(value) in (list, tuple):
+        return type(value)(map(_to_literal, value))
+    if type(value) is dict:
+        return {key: _to_literal(item) for key, item in value.items()}
+    return value
+
+
+def _from_literal(value: Any) -> Any:
+    if type(value) is tuple and len(value) == 2 and value[0] in (_DRAWS, _OBJECT):
+        tag, content = value
+        return Draws(map(_from_literal, content)) if tag == _DRAWS else decode_object(content)
+    if type(value) in (list, tuple):
+        return type(value)(map(_from_literal, value))
+    if type(value) is dict:
+        return {key: _from_literal(item) for key, item in value.items()}
+    return value
+
+
+def _script_of(trace: Trace, record: MachineRecord, names: set[str]) -> Script:
+    """Rebuild a trace's script. A call that cannot be made is replaced by its recorded actions."""
+    entries: list[Action | Call] = []
+    position = record.start
+    for call in record.calls:
+        if call.arguments is not None and call.rule in names:
+            try:
+                arguments = dict(_from_literal(ast.literal_eval(call.arguments)))
+            except (ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
+                raise BadInput(f"the saved arguments of {call.rule} are damaged") from None
+            entries += [*trace.actions[position : call.start], Call(call.rule, arguments)]
+            position = call.stop
+    return Script((*entries, *trace.actions[position : record.stop]), record.ends)
+
+
+def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
+    """Replay a trace on its machine class. Raises ``BadInput`` if the class no longer fits it."""
+    record, names = trace.machine, machine.own_names()
+    assert record is not None
+    if record.is_own_check and trace.invariant not in names:
+        raise BadInput(
+            f"{record.name} has no invariant or rule {trace.invariant!r} any more; "
+            "restore it, or delete the trace"
+        )
+    script = _script_of(trace, record, names)
+    try:
+        failure, run, skipped = _in_hypothesis_test(lambda: machine.replay_script(script))
+    except InvalidScript as error:
+        return ReplayResult("not_enabled", 0, str(error))
+    if failure is not None:
+        evidence = _evidence(failure)
+        found = (
+            run.findings
+            if failure.is_built_in
+            else (Finding(machine_check(failure.name), evidence),)
+        )
+        if failure.name == trace.invariant:
+            return ReplayResult("same", len(run.actions), "; ".join(evidence), found)
+        return ReplayResult(
+            "other", len(run.actions), f"{failure.name}: {'; '.join(evidence)}", found
+        )
+    if lost := [each for each in record.calls if each.arguments is None or each.rule not in names]:
+        why = "its arguments could not be saved" if lost[0].rule in names else "the rule is gone"
+        return ReplayResult("not_enabled", lost[0].start, f"{lost[0].text} cannot be called: {why}")
+    return _judge_clean_run(trace, run, skipped)
+
+
+def _judge_clean_run(trace: Trace, run: Run[Any], skipped: list[Action | Call]) -> ReplayResult:
+    """Accept skipped steps only if the user has changed something that explains them."""
+    assert trace.machine is not None
+    if not skipped:
+        return ReplayResult("holds", len(run.actions), f"{trace.invariant} holds now")
+    saved_code = trace.made_by.get("extension_contents", "")
+    same_code = not saved_code or Extension.of(trace.machine.file).content in saved_code.split(", ")
+    if run.config == trace.config and same_code and isinstance(skipped[0], Action):
+        step = trace.actions.index(skipped[0]) + 1
+        return ReplayResult("not_enabled", step, f"{skipped[0].sentence()}: no longer possible")
+    left_out = format_count(len(skipped), "step")
+    why = f"{trace.invariant} holds now ({left_out} no longer possible after your changes)"
+    return ReplayResult("holds", len(run.actions), why)
+
+
+def _in_hypothesis_test(work: Callable[[], T]) -> T:
+    """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``."""
+    if currently_in_test_context():
+        return work()
+    results: list[T] = []
+    errors: list[BaseException] = []
+
+    @settings(
+        database=None,
+        deadline=None,
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    @given(st.none())
+    def run_once(_: None) -> None:
+        try:
+            results.append(work())
+        except (Exception, InvalidScript) as error:
+            errors.append(error)
+
+    run_once()
+    if errors:
+        raise errors[0]
+    return results[0]

@@ -1,0 +1,430 @@
+"""Base class of the Hypothesis machines: records each run as a script, and shrinks its failures.
+
+Every rule and invariant of a subclass is wrapped, so that any failure is handled alike, whether a
+built-in invariant or the user's ``assert`` raised it. The script is shrunk on new instances of the
+machine, and the shrunk run's exception is raised with its trace attached as ``wavetank_trace``.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from functools import partial, wraps
+from typing import Any, ClassVar, Generic, Self, TypeVar
+from unittest import SkipTest
+
+from attrs import define, field, frozen
+from hypothesis import Phase, settings
+from hypothesis.control import current_build_context, currently_in_test_context
+from hypothesis.errors import HypothesisException, InvalidDefinition, UnsatisfiedAssumption
+from hypothesis.stateful import Bundle, RuleBasedStateMachine
+
+from wavetank.drivers.machine_traces import attach_trace, replay_on_machine
+from wavetank.drivers.scripts import Call, Failure, InvalidScript, Script, Span, shrink_entries
+from wavetank.drivers.step_cache import StepCache
+from wavetank.invariants.checker import Checker, CheckerState
+from wavetank.invariants.invariant import InvariantViolation
+from wavetank.model.evolve import evolve
+from wavetank.model.world import Action
+from wavetank.runs.run import Run, why_not_enabled
+from wavetank.support.errors import BadInput
+from wavetank.traces.machines import register_machine
+from wavetank.traces.replay import ReplayResult
+from wavetank.traces.trace import Trace
+
+W = TypeVar("W")
+T = TypeVar("T")
+
+SHRINK_STEPS = 15_000
+"""Actions that shrinking may execute. A limit in steps keeps the result deterministic."""
+
+_REPLAYING: ContextVar[bool] = ContextVar("replaying", default=False)
+
+
+def without_shrinking(wanted: settings) -> settings:
+    """Return the settings without Hypothesis's shrink and explain phases."""
+    left_out = (Phase.shrink, Phase.explain)
+    return settings(wanted, phases=[phase for phase in wanted.phases if phase not in left_out])
+
+
+def _is_failure(error: BaseException) -> bool:
+    """Return whether an exception is a test failure, and not control flow or bad input."""
+    if isinstance(error, Exception):
+        return not isinstance(error, HypothesisException | BadInput | SkipTest)
+    return type(error).__name__ == "Failed"  # raised by pytest.fail
+
+
+def _is_built_in(function: Callable[..., Any]) -> bool:
+    return function.__module__.startswith(("wavetank.drivers.", "wavetank.stateful."))
+
+
+@frozen
+class _Definitions:
+    """The user's own rules, initializers and invariants of one machine class."""
+
+    rules: dict[str, Any]
+    initializers: frozenset[str]
+    invariants: tuple[Any, ...]
+
+
+@define
+class _Shrinking:
+    """What the attempts to shrink one failure share: a checker for it alone, and known steps."""
+
+    checker: Checker[Any]
+    known: StepCache = field(factory=StepCache)
+    readings: dict[int, tuple[CheckerState, CheckerState]] = field(factory=dict)
+
+    def attach(self, machine: ScriptedMachine[Any]) -> None:
+        run = machine.tank
+        without_targets = run.readings, evolve(run.readings, unreached=())
+        run.readings = self.readings.setdefault(id(run.readings), without_targets)[1]
+        run.checker, machine.known = self.checker, self.known
+        self.known.make_room()
+
+
+class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
+    """A machine over one run of a model. Subclasses set ``tank``, the run, in ``__init__``."""
+
+    tank: Run[W]
+    known: StepCache
+    _definitions: ClassVar[_Definitions]
+    _wrapped_state: ClassVar[Any]
+    _last_failure: ClassVar[tuple[str, Failure] | None] = None
+    _construct: Callable[[], Self]
+
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        super().__init_subclass__(**kwargs)
+        register_machine(cls)
+
+    def __new__(cls, *args: Any, **kwargs: Any) -> Self:
+        machine = super().__new__(cls)
+        machine._construct = partial(cls, *args, **kwargs)
+        return machine
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._is_replay = _REPLAYING.get()
+        self._spans: list[Span] = []
+        self._first_action: int | None = None
+        self._in_call = self._is_checked = self._has_failed = self._is_ending = False
+        self._running = ""
+        self._uninitialized = set(self._definitions.initializers)
+        self._outer_error = sys.exception()
+        if self._has_own_code():
+            self.teardown = self._finish  # type: ignore[method-assign]
+
+    # Hooks into Hypothesis.
+
+    @classmethod
+    def setup_state(cls) -> Any:
+        """Return Hypothesis's table of rules, with each rule wrapped to record its failures."""
+        if "_wrapped_state" not in vars(cls):
+            state = super().setup_state()
+            rules = (*state.rules, *state.initializers)
+            cls._definitions = _Definitions(
+                {each.function.__name__: each for each in rules if not _is_built_in(each.function)},
+                frozenset(each.function.__name__ for each in state.initializers),
+                tuple(state.invariants),
+            )
+            if cls._has_own_code():
+                state = dataclasses.replace(
+                    state,
+                    rules=list(map(_recorded, state.rules)),
+                    initializers=list(map(_recorded, state.initializers)),
+                )
+            cls._wrapped_state = state
+        return cls._wrapped_state
+
+    @classmethod
+    def _has_own_code(cls) -> bool:
+        """Return whether runs are recorded. Without this, Hypothesis runs the rules as they are."""
+        return True
+
+    @classmethod
+    def _to_test_case(cls) -> Any:
+        if "_test_case" not in vars(cls):
+            case: Any = super()._to_test_case()
+            case.settings = cls._default_settings(case.settings)
+        return vars(cls)["_test_case"]
+
+    @classmethod
+    def _default_settings(cls, base: settings) -> settings:
+        return without_shrinking(base)
+
+    def check_invariants(self, *args: Any, **kwargs: Any) -> None:
+        """Check the user's invariants. Hypothesis calls this first, and after every rule."""
+        if self._has_own_code():
+            self._begin_script()
+            self._guarded(self._check_own_invariants)
+
+    # Running.
+
+    def _begin_script(self) -> None:
+        """End the set-up. Its actions belong to every run, and are not part of the script."""
+        if self._first_action is None:
+            self._first_action = len(self.tank.actions)
+
+    def _advance(self, action: Action) -> None:
+        """Take an enabled action, and check all invariants. Within a call only built-in ones."""
+        row, start = self.tank.layer.rule_of(action), len(self.tank.actions)
+        assert row is not None
+        is_entry = not self._in_call and self._first_action is not None
+        if is_entry:
+            self._spans.append(Span(action, start, start + 1))
+        self.known.take(self.tank, row, action)
+        self._is_checked = False
+        self._raise_findings()
+        if is_entry:
+            self._check_own_invariants()
+
+    def _raise_findings(self) -> None:
+        if self.tank.findings:
+            finding = self.tank.findings[0]
+            raise finding.invariant.violation(finding.evidence, self.tank)
+
+    def _check_own_invariants(self) -> None:
+        self._raise_findings()
+        if self._is_checked:
+            return
+        self._is_checked = True
+        for each in self._definitions.invariants:
+            self._running = name = each.function.__name__
+            if self._uninitialized and not each.check_during_init:
+                continue
+            if all(condition(self) for condition in each.preconditions):
+                result = each.function(self)
+                if result is not None:
+                    raise InvalidDefinition(
+                        f"@invariant {name} returned {result!r:.60}, which is ignored; use assert"
+                    )
+
+    def _call(self, call: Call, function: Callable[..., T], arguments: dict[str, Any]) -> T:
+        """Run one of the user's rules as a single entry of the script."""
+        start = len(self.tank.actions)
+        self._running, self._in_call, self._is_checked = call.rule, True, False
+        try:
+            return function(self, **arguments)
+        finally:
+            self._in_call = False
+            self._uninitialized.discard(call.rule)
+            self._spans.append(Span(call, start, len(self.tank.actions)))
+
+    def _settle(self) -> None:
+        """Run the calm phase before ``teardown``."""
+
+    def _end(self) -> None:
+        try:
+            self._settle()
+        except BaseException:
+            self._clean_up()
+            raise
+        self._running, self._in_call, self._is_ending = "teardown", True, True
+        type(self).teardown(self)
+
+    def _clean_up(self) -> None:
+        """Run ``teardown`` after a run that was cut short, when its own failures mean nothing."""
+        self._has_failed = True
+        with suppress(Exception):
+            type(self).teardown(self)
+
+    def _finish(self) -> None:
+        if sys.exception() is not self._outer_error or self._first_action is None:
+            self._clean_up()
+        else:
+            self._guarded(self._end)
+
+    # Failures.
+
+    def _failure(self, error: BaseException) -> Failure:
+        is_built_in = isinstance(error, InvariantViolation) and bool(self.tank.findings)
+        name = self.tank.findings[0].invariant.name if is_built_in else self._running
+        spans, first = tuple(self._spans), self._first_action or 0
+        return Failure(
+            type(self), name, error, is_built_in, self.tank, first, spans, self._is_ending
+        )
+
+    def _guarded(self, work: Callable[[], T]) -> T:
+        """Run ``work``. If it fails, raise the exception of the shrunk run instead."""
+        try:
+            return work()
+        except BaseException as error:
+            if isinstance(error, BadInput | InvalidDefinition):
+                _stop_hypothesis_shrinking()
+            if not _is_failure(error):
+                raise
+            found = self._failure(error)
+        # Hypothesis repeats a failing case to report it. Until then it must see the same error.
+        key, last = repr(found.script), type(self)._last_failure
+        is_final = _stop_hypothesis_shrinking()
+        if last is None or last[0] != key:
+            last = key, self._shrunk(found)
+        type(self)._last_failure = None if is_final else last
+        raise last[1].error.with_traceback(last[1].traceback)
+
+    def _shrunk(self, found: Failure) -> Failure:
+        """Return the smallest failure of the same kind, with its trace attached to its error."""
+        run = found.run
+        kept = [finding.invariant for finding in run.findings[:1]] if found.is_built_in else []
+        session = _Shrinking(Checker.of(run.layer, kept))
+
+        def attempt(entries: Iterable[Action | Call]) -> tuple[Action | Call, ...] | None:
+            session.known.executed += 1
+            again = self._rerun(Script(tuple(entries), found.script.ends), session)
+            return again.script.entries if again is not None and again.is_like(found) else None
+
+        best = found
+        if (entries := attempt(found.script.entries)) is not None:
+            entries = shrink_entries(
+                entries, attempt, lambda: session.known.executed < SHRINK_STEPS
+            )
+            best = self._rerun(Script(entries, found.script.ends)) or found
+        else:
+            found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
+        attach_trace(best, self._defect_id())
+        return best
+
+    def _defect_id(self) -> str | None:
+        """Return the ID of the bug that this machine injects."""
+        return None
+
+    def _rerun(self, script: Script, session: _Shrinking | None = None) -> Failure | None:
+        with _replaying():
+            machine = self._construct()
+        if session is not None:
+            session.attach(machine)
+        try:
+            return machine._follow(script)[0]
+        except InvalidScript:
+            return None
+
+    @classmethod
+    def replay_trace(cls, trace: Trace) -> ReplayResult:
+        """Replay a trace that this class saved, with its present options and manifests."""
+        return replay_on_machine(cls, trace)
+
+    @classmethod
+    def replay_script(cls, script: Script) -> tuple[Failure | None, Run[Any], list[Action | Call]]:
+        """Run a script on a new machine. Return its failure, its run and the skipped entries.
+
+        Raises :class:`InvalidScript` if a call cannot be repeated.
+        """
+        with _replaying():
+            machine = cls()
+        failure, skipped = machine._follow(script)
+        return failure, machine.tank, skipped
+
+    @classmethod
+    def own_names(cls) -> set[str]:
+        """Return the names of the user's rules and invariants, and ``teardown``."""
+        cls.setup_state()
+        invariants = (each.function.__name__ for each in cls._definitions.invariants)
+        return {*cls._definitions.rules, *invariants, "teardown"}
+
+    def _follow(self, script: Script) -> tuple[Failure | None, list[Action | Call]]:
+        skipped: list[Action | Call] = []
+        bundles: dict[str, list[Any]] = {}
+        try:
+            self._begin_script()
+            self._check_own_invariants()
+            for entry in (*self._missing_initializers(script), *script.entries):
+                if isinstance(entry, Call):
+                    done = self._repeat_call(entry, bundles)
+                elif done := why_not_enabled(self.tank.layer, self.tank.world, entry) is None:
+                    self._advance(entry)
+                if not done:
+                    skipped.append(entry)
+        except BaseException as error:
+            failure = self._failure(error)
+            self._clean_up()
+            if isinstance(error, UnsatisfiedAssumption):
+                raise InvalidScript("an assume() does not hold") from None
+            if not _is_failure(error):
+                raise
+            return failure, skipped
+        if not script.ends:
+            self._clean_up()
+            return None, skipped
+        try:
+            self._end()
+        except BaseException as error:
+            if not _is_failure(error):
+                raise
+            return self._failure(error), skipped
+        return None, skipped
+
+    def _missing_initializers(self, script: Script) -> Iterator[Call]:
+        """Yield calls of the initializers that the script lacks; every run needs them all."""
+        called = {entry.rule for entry in script.entries if isinstance(entry, Call)}
+        for name in sorted(self._definitions.initializers - called):
+            if self._definitions.rules[name].arguments:
+                raise InvalidScript(f"the arguments of @initialize {name} are unknown")
+            yield Call(name, {})
+
+    def _repeat_call(self, call: Call, bundles: dict[str, list[Any]]) -> bool:
+        """Repeat a call if Hypothesis could make it now. Return whether it was made."""
+        rule = self._definitions.rules[call.rule]
+        if set(call.arguments) != set(rule.arguments):
+            raise InvalidScript(f"rule {call.rule} now takes other arguments")
+        sources = {name: s for name, s in rule.arguments.items() if isinstance(s, Bundle)}
+        if not all(call.arguments[n] in bundles.get(s.name, ()) for n, s in sources.items()):
+            return False
+        if not all(condition(self) for condition in rule.preconditions):
+            return False
+        for name, source in sources.items():
+            if source.consume:
+                bundles[source.name].remove(call.arguments[name])
+        result = self._call(call, rule.function, call.replayed_arguments())
+        is_multiple = type(result).__name__ == "MultipleResults"
+        for target in rule.targets:
+            bundles.setdefault(target, []).extend(result if is_multiple else (result,))
+        self._check_own_invariants()
+        return True
+
+
+def _recorded(rule: Any) -> Any:
+    """Return a copy of a Hypothesis rule that records its calls and handles its failures."""
+    function = rule.function
+
+    @wraps(function)
+    def run(machine: ScriptedMachine[Any], /, **arguments: Any) -> Any:
+        if _is_built_in(function):
+            return machine._guarded(lambda: function(machine, **arguments))
+        call, passed = Call.record(function.__name__, arguments)
+        return machine._guarded(lambda: machine._call(call, function, passed))
+
+    return dataclasses.replace(rule, function=run)
+
+
+@contextmanager
+def _replaying() -> Iterator[None]:
+    token = _REPLAYING.set(True)
+    try:
+        yield
+    finally:
+        _REPLAYING.reset(token)
+
+
+_suspended_phases: dict[int, Any] = {}
+
+
+def _stop_hypothesis_shrinking() -> bool:
+    """Keep Hypothesis from shrinking a failure again. Return whether this is its final run.
+
+    Users' own settings include the shrink phase, which would take minutes and gain nothing. It is
+    removed from the running test's settings at the first failure, and restored in the final run.
+    Hypothesis has no public way to do that; without its private attribute, failing is just slower.
+    """
+    if not currently_in_test_context():
+        return True
+    active: Any = settings.default
+    is_final = bool(getattr(current_build_context(), "is_final", False))
+    if is_final and id(active) in _suspended_phases:
+        vars(active)["_phases"] = _suspended_phases.pop(id(active))
+    elif not is_final and Phase.shrink in active.phases and "_phases" in vars(active):
+        _suspended_phases[id(active)] = active.phases
+        vars(active)["_phases"] = without_shrinking(active).phases
+    return is_final

@@ -1,0 +1,63 @@
+"""A trace's configuration in a few lines, printed above its steps."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+import attrs
+
+from wavetank.invariants.plurals import format_count
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.raft.group.config import RaftConfig
+from wavetank.traces.trace import Trace
+from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
+
+MAX_NAMED_OBJECTS = 4
+"""With more objects than this, only their number is given for each kind."""
+
+
+def format_configuration(trace: Trace) -> list[str]:
+    """Return lines for the model and its size, the injected bug, and the limits of the run."""
+    config, cluster = trace.config, cluster_config(trace.config)
+    raft = getattr(config, "raft", config)
+    parts = [f"model {trace.layer}"]
+    if isinstance(raft, RaftConfig):
+        parts.append(format_count(raft.members, "member"))
+    if cluster is not None:
+        parts += _describe_cluster(cluster)
+    else:
+        parts += _changed_settings(config)
+    if trace.defect is not None:
+        parts.append(f"injected bug {trace.defect}")
+    faults = ", ".join(f"{name}={count}" for name, count in fault_limits(config).items())
+    limits = [f"faults {faults or 'none'}"]
+    if cluster is not None and cluster.user_operations is not None:
+        names = [
+            name for name, action in USER_OPERATIONS.items() if action in cluster.user_operations
+        ]
+        limits.append(f"user operations {', '.join(names) or 'none'}")
+    return [f"  Configuration: {', '.join(parts)}", f"  Allowed: {'; '.join(limits)}"]
+
+
+def _describe_cluster(config: KubeConfig) -> Iterator[str]:
+    yield format_count(len(config.nodes), "node")
+    objects: tuple[Any, ...] = config.objects if config.running is None else config.running
+    if len(objects) > MAX_NAMED_OBJECTS:
+        yield from (f"{count} {kind}" for kind, count in Counter(o.kind for o in objects).items())
+    else:
+        for obj in objects:
+            replicas = getattr(getattr(obj, "spec", None), "replicas", None)
+            size = "" if replicas is None else f" ({format_count(replicas, 'replica')})"
+            yield f"{obj.kind} {obj.metadata.name}{size}"
+    if config.warm_up:
+        yield "already running"
+
+
+def _changed_settings(config: Any) -> Iterator[str]:
+    """Yield the switches that differ from their defaults."""
+    for field in attrs.fields(type(config)):
+        value = getattr(config, field.name)
+        if isinstance(value, bool | str) and value != field.default:
+            yield f"{field.name}={value}"

@@ -1,0 +1,34 @@
+"""Hypothesis state machines for each model. Subclass one to test your own properties::
+
+class Shop(KubeMachine):
+    manifests = "k8s/"
+    start_converged = True
+
+    @invariant()
+    def at_most_four_pods(self):
+        assert len(self.state.objects(Pod)) <= 4
+
+TestShop = Shop.TestCase
+"""
+
+from wavetank.stateful.base import ModelMachine
+from wavetank.stateful.kubectl import Kubectl
+from wavetank.stateful.machines import (
+    ClusterMachine,
+    EtcdMachine,
+    FullMachine,
+    KubeMachine,
+    NetworkMachine,
+    RaftMachine,
+)
+
+__all__ = [
+    "ClusterMachine",
+    "EtcdMachine",
+    "FullMachine",
+    "KubeMachine",
+    "Kubectl",
+    "ModelMachine",
+    "NetworkMachine",
+    "RaftMachine",
+]

@@ -1,0 +1,255 @@
+"""The machine that all models share: its options, its built-in rules and its helpers."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import ExitStack
+from difflib import get_close_matches
+from typing import Any, ClassVar, TypeVar
+
+import attrs
+from hypothesis import settings
+from hypothesis import strategies as st
+from hypothesis.control import cleanup, current_build_context, currently_in_test_context
+from hypothesis.stateful import precondition, rule
+
+from wavetank.defects.bank import defect_named, put_back
+from wavetank.drivers.scripted_machine import ScriptedMachine, without_shrinking
+from wavetank.drivers.scripts import Span
+from wavetank.model.world import Action, Row
+from wavetank.runs.calm import run_calm_phase
+from wavetank.runs.run import Run, why_not_enabled
+from wavetank.stateful.budgets import grant_fault
+from wavetank.stateful.setup import Setup, set_up
+from wavetank.stateful.statistics import count_run
+from wavetank.support.errors import BadInput, did_you_mean
+from wavetank.variants.convergence import MAX_ROUNDS, pending_work
+from wavetank.variants.restrictions import fault_named
+
+W = TypeVar("W")
+
+MAX_STEPS_PER_RULE = 12
+"""Most actions that one call of ``take_steps`` takes."""
+
+_OPTIONS = (
+    "manifests",
+    "start_converged",
+    "faults",
+    "user_operations",
+    "max_user_operations",
+    "only_invariants",
+    "skip_invariants",
+)
+
+
+class ModelMachine(ScriptedMachine[W]):
+    """A Hypothesis state machine over one model. Its options are class attributes.
+
+    The built-in rules run the components in any order, inject faults and perform user operations.
+    The built-in invariants and the subclass's own are checked after every action. When a run ends,
+    the faults stop and the system must converge; then ``teardown`` runs.
+    """
+
+    model: ClassVar[str]
+    """The name of the model, as ``wavetank models`` lists it."""
+
+    config: ClassVar[Any] = None
+    """The model's configuration, such as ``RaftConfig(members=5)``. None for its default."""
+
+    start_converged: ClassVar[bool] = False
+    """Begin each run with all pods ready, or for Raft and etcd with an elected leader."""
+
+    faults: ClassVar[Mapping[str, int] | None] = None
+    """The maximum count of each fault per run. Other faults never happen. None for the default."""
+
+    only_invariants: ClassVar[Sequence[str] | None] = None
+    """The built-in invariants to check, by name or component. None for all."""
+
+    skip_invariants: ClassVar[Sequence[str]] = ()
+    """Built-in invariants not to check, by name or component."""
+
+    defect: ClassVar[str | None] = None
+    """The ID of a bug to inject, as ``wavetank defects`` lists it."""
+
+    default_examples: ClassVar[int] = 30
+    """The number of runs, unless the Hypothesis settings or profile give one."""
+
+    default_rules: ClassVar[int] = 50
+    """The number of rules per run (``stateful_step_count``), unless the settings give one."""
+
+    _cached_setup: ClassVar[tuple[object, Setup | str] | None] = None
+
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        super().__init_subclass__(**kwargs)
+        for name, value in vars(cls).items():
+            close = get_close_matches(name, _OPTIONS, n=1, cutoff=0.88)
+            if close and not callable(value) and name not in _OPTIONS:
+                message = f"{cls.__name__}.{name} is not an option; did you mean {close[0]}?"
+                warnings.warn(message, stacklevel=2)
+
+    def __init__(self) -> None:
+        super().__init__()
+        context = current_build_context() if currently_in_test_context() else None
+        if self.defect is not None and context is not None and not self._is_replay:
+            injection = ExitStack()
+            cleanup(injection.close)
+            injection.enter_context(put_back(defect_named(self.defect)))
+        self._setup = self._setup_for(getattr(context, "wrapped_test", None))
+        self.tank = Run.resume(self._setup.start)
+        self.known = self._setup.known
+        self.known.make_room()
+        if context is not None and not self._is_replay and not getattr(context, "is_final", False):
+            cleanup(lambda: count_run(type(self), self._setup, self.tank, self._steps_before_calm))
+        self._steps_before_calm: int | None = None
+
+    @classmethod
+    def _setup_for(cls, test: object) -> Setup:
+        """Return the set-up, which is made once per test: manifests may change between tests."""
+        cached = vars(cls).get("_cached_setup")
+        if cached is None or test is None or cached[0] is not test:
+            try:
+                cached = test, set_up(cls)
+            except BadInput as error:
+                cached = test, str(error)
+            cls._cached_setup = cached
+        if isinstance(cached[1], str):
+            raise BadInput(cached[1])
+        return cached[1]
+
+    @classmethod
+    def _default_settings(cls, base: settings) -> settings:
+        """Return the defaults for this model, except where the active profile differs."""
+        stock, ours = settings.get_profile("default"), without_shrinking(base)
+        if base.max_examples == stock.max_examples:
+            ours = settings(ours, max_examples=cls.default_examples)
+        if base.stateful_step_count == stock.stateful_step_count:
+            ours = settings(ours, stateful_step_count=cls.default_rules)
+        return ours
+
+    def _defect_id(self) -> str | None:
+        return None if self.defect is None else defect_named(self.defect).id
+
+    @property
+    def state(self) -> W:
+        """The present state of the model. It is immutable."""
+        return self.tank.world
+
+    # Helpers for users' rules.
+
+    def take(self, action: Action) -> bool:
+        """Take one action of the model if it is enabled. Return whether it was."""
+        enabled = why_not_enabled(self.tank.layer, self.state, action) is None
+        if enabled:
+            self._advance(action)
+        return enabled
+
+    def inject(self, fault: str, *target: Any) -> bool:
+        """Inject a fault, as in ``inject("crash_node", "n1")``. Return whether it was possible.
+
+        ``target`` is the node, process, member or pod; without it, the first possible one is hit.
+        The fault does not count against ``faults``.
+        """
+        layer, budget = self.tank.layer, fault_named(self.tank.layer, fault)
+        rows = [row for row in layer.rules if row.fault == budget]
+        row = next((row for row in rows if row.name.rpartition(".")[2] == fault), rows[0])
+        self._check_target(row, target)
+        granted = grant_fault(self.tank, budget)
+        for action in row.enabled(granted.world):
+            if attrs.astuple(action, recurse=False)[: len(target)] == target:  # type: ignore[arg-type]
+                self.tank = granted
+                return self.take(action)
+        return False
+
+    def _check_target(self, row: Row[W], target: tuple[Any, ...]) -> None:
+        fields = [field.name for field in attrs.fields(row.action)]  # type: ignore[arg-type]
+        if len(target) > len(fields):
+            raise BadInput(f"inject: {row.name} takes {', '.join(fields) or 'no target'}")
+        known = list(row.domains(self.state)[0]) if target else []
+        if target and target[0] not in known:
+            raise BadInput(
+                f"inject: {row.name}: unknown {fields[0]} {target[0]!r}"
+                f"{did_you_mean(str(target[0]), list(map(str, known)))}; "
+                f"choose from: {', '.join(map(repr, known))}"
+            )
+
+    def converge(self, max_rounds: int = 30) -> bool:
+        """Heal all faults and run every component until the system has converged.
+
+        A cluster has converged when its workloads are available, and Raft when it has a leader.
+        Return False if ``max_rounds`` of ten simulated seconds each are not enough.
+        """
+        was_converged = False
+        for _ in range(min(max_rounds, MAX_ROUNDS)):
+            self._take_all(self.tank.layer.calm(self.state))
+            is_converged = not pending_work(self.state)
+            if was_converged and is_converged:
+                break
+            was_converged = is_converged
+        return was_converged
+
+    # Built-in rules.
+
+    @rule(data=st.data())
+    def take_steps(self, data: st.DataObject) -> None:
+        """Take a few actions of any kind in any order, so that caches lag and writes race."""
+        for _ in range(data.draw(st.integers(1, MAX_STEPS_PER_RULE))):
+            self._take_one_of(self._setup.any_action, data)
+
+    @rule(data=st.data())
+    def run_fair_round(self, data: st.DataObject) -> None:
+        """Give each component a turn, so that the system makes progress. It may stop halfway."""
+        turns = self.tank.layer.calm(self.state)
+        self._take_all(turns[: data.draw(st.integers(0, 2 * len(turns)))])
+
+    @precondition(lambda self: self._any_enabled(self._setup.faults))
+    @rule(data=st.data())
+    def inject_fault(self, data: st.DataObject) -> None:
+        """Inject one of the faults whose limit is not reached."""
+        self._take_one_of(self._setup.faults, data)
+
+    def _take_all(self, actions: Iterable[Action]) -> None:
+        for action in actions:
+            self.take(action)
+
+    def _any_enabled(self, rows: Sequence[Row[W]]) -> bool:
+        return any(next(row.enabled(self.state), None) for row in dict.fromkeys(rows))
+
+    def _take_one_of(self, rows: Sequence[Row[W]], data: st.DataObject) -> None:
+        """Take an action of the first kind that is enabled, from a drawn position in ``rows``."""
+        if not rows:
+            return
+        start = data.draw(st.integers(0, len(rows) - 1))
+        for offset in range(len(rows)):
+            if actions := self.known.enabled(rows[(start + offset) % len(rows)], self.state):
+                self._advance(actions[data.draw(st.integers(0, len(actions) - 1))])
+                return
+
+    def _settle(self) -> None:
+        """Stop the faults and check the ``eventually`` invariants, and the user's on the way."""
+        run, spans = self.tank, len(self._spans)
+        count = self._steps_before_calm = len(run.actions)
+
+        def record(action: Action, world: W) -> None:
+            self._spans.append(Span(action, len(run.actions), len(run.actions) + 1))
+            run.actions.append(action)
+            run.world = world
+
+        def check(action: Action, world: W) -> None:
+            record(action, world)
+            self._is_checked = False
+            self._check_own_invariants()
+
+        calm = run_calm_phase(run.checker, run.readings, run.world, check)
+        if calm.verdict == "violated":
+            record(calm.actions[-1], calm.world)
+        elif calm.findings:
+            del run.actions[count:], self._spans[spans:]
+            run.calm, self._is_ending = calm, True
+        run.findings = calm.findings
+        self._raise_findings()
+        self._in_call = True
+        if type(self).teardown is not ModelMachine.teardown:
+            run.checker = self._setup.unchecked  # the calm phase has left the readings behind
+            self.converge()
+        del self._spans[spans:]

@@ -1,0 +1,72 @@
+"""Raises a run's limits for what a user's own rule does, so that it does not count against them.
+
+The configuration in the state is raised together with the remaining budget. The run is therefore
+the same as one that had the higher limit from the start, and its trace replays without the rule.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import attrs
+
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.faults import Faults
+from wavetank.model.raft.group.config import RaftConfig
+from wavetank.runs.run import Run
+from wavetank.variants.restrictions import fault_owner
+
+_NESTED = ("config", "kube", "raft", "plane", "etcd", "group")
+"""The fields in which one model's state or configuration contains another's."""
+
+
+def _rewrite(value: Any, change: Callable[[Any], dict[str, Any]]) -> Any:
+    """Apply ``change`` to a state or configuration and to those nested in it."""
+    fields = attrs.fields_dict(type(value))
+    nested = {name: getattr(value, name) for name in _NESTED if name in fields}
+    parts = {name: _rewrite(part, change) for name, part in nested.items() if part is not None}
+    changes = {name: part for name, part in parts.items() if part is not nested[name]}
+    changes |= change(value)
+    return attrs.evolve(value, **changes) if changes else value
+
+
+def _granted(run: Run[Any], change: Callable[[Any], dict[str, Any]]) -> Run[Any]:
+    granted = Run.resume(run)
+    granted.world, granted.config = _rewrite(run.world, change), _rewrite(run.config, change)
+    return granted
+
+
+def grant_fault(run: Run[Any], fault: str) -> Run[Any]:
+    """Return the run with one more of a fault allowed."""
+    owners = {"": type(run.config), "kube": KubeConfig, "raft": RaftConfig}
+    owner: Any = owners[fault_owner(run.layer, run.config, fault)]
+
+    def change(value: Any) -> dict[str, Any]:
+        if isinstance(value, owner):
+            return {"faults": value.faults.set(fault, value.faults.get(fault, 0) + 1)}
+        if isinstance(getattr(value, "config", None), owner):
+            left = value.faults.left
+            return {"faults": Faults(left.set(fault, left.get(fault, 0) + 1))}
+        return {}
+
+    return _granted(run, change)
+
+
+def grant_operation(run: Run[Any], action: str, edits: tuple[Any, ...] = ()) -> Run[Any]:
+    """Return the run with one more user operation allowed, and further objects to apply."""
+
+    def change(value: Any) -> dict[str, Any]:
+        if isinstance(value, ControlPlane):
+            return {"wishes": value.wishes + 1}
+        if not isinstance(value, KubeConfig):
+            return {}
+        permitted = value.user_operations
+        return {
+            "wishes": value.wishes + 1,
+            "edits": (*value.edits, *edits),
+            "user_operations": None if permitted is None else tuple(sorted({*permitted, action})),
+        }
+
+    return _granted(run, change)

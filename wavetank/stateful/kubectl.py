@@ -1,0 +1,175 @@
+"""User operations for a machine's own rules: ``self.kubectl.scale("web", 3)``."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any
+
+from wavetank.inventory.installation import as_created
+from wavetank.manifests.read import read_manifests, read_manifests_text
+from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.cluster.users import (
+    Apply,
+    Cordon,
+    DeleteObject,
+    DeletePod,
+    Drain,
+    RollOut,
+    Scale,
+    Uncordon,
+    configured,
+)
+from wavetank.model.world import Action
+from wavetank.runs.run import Run, why_not_enabled
+from wavetank.stateful.budgets import grant_operation
+from wavetank.support.errors import BadInput, did_you_mean
+
+if TYPE_CHECKING:
+    from wavetank.model.cluster.cluster import ControlPlane
+    from wavetank.stateful.base import ModelMachine
+
+_WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet")
+
+
+class Kubectl:
+    """Performs user operations in a machine's cluster.
+
+    Each method sends its request and returns; controllers react in later steps, or in
+    ``converge()``. It returns False if there was nothing to change. These operations do not count
+    against ``user_operations`` or ``max_user_operations``. A workload is an object, or a name as in
+    kubectl: ``web`` or ``statefulset/db``.
+    """
+
+    def __init__(self, machine: ModelMachine[Any]) -> None:
+        self._machine = machine
+
+    @property
+    def _plane(self) -> ControlPlane:
+        plane: ControlPlane = getattr(self._machine.state, "plane", self._machine.state)
+        return plane
+
+    def apply(self, manifest: str | os.PathLike[str] | Mapping[str, Any] | KubeObject) -> bool:
+        """Create or update objects, given as YAML text, a path, a dict or a model object."""
+        changed = [self._apply(obj) for obj in _objects_in(manifest)]
+        return any(changed)
+
+    def scale(
+        self, workload: str | KubeObject, replicas: int, namespace: str | None = None
+    ) -> bool:
+        """Set the replica count of a Deployment or StatefulSet."""
+        if type(replicas) is not int or replicas < 0:
+            raise BadInput(f"scale: replicas={replicas!r}: expected a number of 0 or more")
+        return self._perform(Scale(self._workload(workload, namespace, _WORKLOADS[:2]), replicas))
+
+    def set_image(
+        self, workload: str | KubeObject, image: str, namespace: str | None = None
+    ) -> bool:
+        """Change the image of a workload's first container, which starts a rollout."""
+        return self._perform(RollOut(self._workload(workload, namespace, _WORKLOADS), image))
+
+    def delete(self, obj: KubeObject, *, force: bool = False) -> bool:
+        """Delete an object and its dependents. ``force`` deletes a pod without a grace period."""
+        if not hasattr(obj, "metadata"):
+            raise BadInput(f"delete: expected an object from self.state, found {obj!r:.60}")
+        if obj.kind == "Pod":
+            return self._perform(DeletePod(key_of(obj), force))
+        return self._perform(DeleteObject(f"{obj.kind} {key_of(obj)}"))
+
+    def drain(self, node: str | KubeObject) -> bool:
+        """Cordon a node and start evicting its pods, as PodDisruptionBudgets allow."""
+        return self._perform(Drain(self._node(node)))
+
+    def cordon(self, node: str | KubeObject) -> bool:
+        """Mark a node unschedulable."""
+        return self._perform(Cordon(self._node(node)))
+
+    def uncordon(self, node: str | KubeObject) -> bool:
+        """Mark a node schedulable, which also ends its drain."""
+        return self._perform(Uncordon(self._node(node)))
+
+    def _perform(self, action: Action) -> bool:
+        return self._take(grant_operation(self._machine.tank, type(action).kind()), action)
+
+    def _take(self, granted: Run[Any], action: Action) -> bool:
+        if why_not_enabled(granted.layer, granted.world, action) is not None:
+            return False
+        self._machine.tank = granted
+        return self._machine.take(action)
+
+    def _apply(self, obj: KubeObject) -> bool:
+        known = list(configured(self._plane.config).values())
+        granted = grant_operation(self._machine.tank, Apply.kind(), () if obj in known else (obj,))
+        if not any((each.kind, key_of(each)) == (obj.kind, key_of(obj)) for each in known):
+            # A new object may need controllers and informers that the run did not start with.
+            actions, granted = granted.actions, Run(granted.layer, granted.config, granted.checker)
+            granted.follow(actions)
+        config = getattr(granted.config, "kube", granted.config)
+        name = next(name for name, each in configured(config).items() if each == obj)
+        return self._take(granted, Apply(name))
+
+    def _node(self, node: str | KubeObject) -> Any:
+        name = node if isinstance(node, str) else node.metadata.name
+        if name not in (known := self._plane.nodes):
+            raise BadInput(
+                f"unknown node {name!r}{did_you_mean(name, known)}; choose from: {', '.join(known)}"
+            )
+        return name
+
+    def _workload(
+        self, workload: str | KubeObject, namespace: str | None, kinds: tuple[str, ...]
+    ) -> str:
+        """Return the model's name of a workload, which need not exist at the moment."""
+        if not isinstance(workload, str):
+            namespace = workload.metadata.namespace
+            workload = f"{workload.kind}/{workload.metadata.name}"
+        kind, _, name = workload.rpartition("/")
+        stored = (obj for each in kinds for obj in self._plane.objects(each))
+        known = {
+            (obj.kind, obj.metadata.namespace, obj.metadata.name)
+            for obj in (*configured(self._plane.config).values(), *stored)
+            if obj.kind in kinds
+        }
+        matches = sorted(
+            each
+            for each in known
+            if each[2] == name
+            and namespace in (None, each[1])
+            and kind.lower() in ("", each[0].lower(), each[1])
+        )
+        if len(matches) != 1:
+            names = [f"{k.lower()}/{n} in {ns}" for k, ns, n in matches or sorted(known)]
+            raise BadInput(
+                f"{'ambiguous' if matches else 'unknown'} workload {workload!r}"
+                f"{'' if matches else did_you_mean(name, [each[2] for each in known])}; "
+                f"choose from: {', '.join(names) or 'none'}"
+            )
+        kind, namespace, name = matches[0]
+        return f"{namespace}/{name}" if kind == "Deployment" else f"{kind} {namespace}/{name}"
+
+
+def _objects_in(manifest: Any) -> tuple[Any, ...]:
+    if isinstance(manifest, Mapping):
+        return _parse(json.dumps(manifest))
+    if isinstance(manifest, str) and ("\n" in manifest or manifest.lstrip().startswith("{")):
+        return _parse(manifest)
+    if isinstance(manifest, str | os.PathLike):
+        return _creatable(read_manifests([os.fspath(manifest)]))
+    if not hasattr(manifest, "metadata"):
+        raise BadInput(f"apply: expected YAML, a path, a dict or an object, found {manifest!r:.60}")
+    return (as_created(manifest),)
+
+
+@lru_cache(maxsize=256)
+def _parse(text: str) -> tuple[Any, ...]:
+    return _creatable(read_manifests_text([("apply", text)]))
+
+
+def _creatable(manifests: Any) -> tuple[Any, ...]:
+    if manifests.skipped:
+        raise BadInput(
+            f"apply: the model does not know these kinds: {', '.join(manifests.skipped)}"
+        )
+    return tuple(map(as_created, manifests.objects))

@@ -1,0 +1,178 @@
+"""Turns the options of a machine class into the initial state and the rules that it draws from."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.defects.bank import defect_named, is_applicable_to
+from wavetank.drivers.step_cache import StepCache
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.inventory.configuration import world_of
+from wavetank.model.world import Layer, Row
+from wavetank.runs.run import Run
+from wavetank.support.bundled_files import resolve_bundled
+from wavetank.support.discovery import subcomponent_of
+from wavetank.support.errors import BadInput, did_you_mean
+from wavetank.variants.convergence import MAX_ROUNDS, pending_work
+from wavetank.variants.restrictions import (
+    USER_OPERATIONS,
+    Restrictions,
+    cluster_config,
+    with_cluster_config,
+)
+from wavetank.worlds import layer_named
+
+_FROM_MANIFESTS = ("nodes", "objects", "edits", "images", "bad_images", "granted", "schedulers")
+
+
+@frozen
+class Setup:
+    """What all runs of one test share.
+
+    - ``start``: the run that each one continues.
+    - ``any_action``, ``faults``, ``user_operations``: the kinds of action to draw from. Each
+      appears as often as its weight.
+    - ``known``: steps already taken and checked.
+    - ``unchecked``: a checker without invariants.
+    - ``notes``: what was generated for the manifests, or left out of them.
+    """
+
+    start: Run[Any]
+    any_action: tuple[Row[Any], ...]
+    faults: tuple[Row[Any], ...]
+    user_operations: tuple[Row[Any], ...]
+    known: StepCache
+    unchecked: Checker[Any]
+    notes: tuple[str, ...]
+
+
+def set_up(machine: Any) -> Setup:
+    """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
+    try:
+        return _set_up(machine)
+    except BadInput as error:
+        raise BadInput(f"{_location(machine)}{machine.__name__}: {error}") from None
+
+
+def _location(machine: type[Any]) -> str:
+    try:
+        return f"{Path(inspect.getfile(machine)).name}:{inspect.getsourcelines(machine)[1]}: "
+    except (OSError, TypeError):
+        return ""
+
+
+def _set_up(machine: Any) -> Setup:
+    layer = layer_named(machine.model)
+    defect = None if machine.defect is None else defect_named(machine.defect)
+    if defect is not None and not is_applicable_to(defect, layer):
+        raise BadInput(f"defect {defect.id} is in the {defect.layer} model, not in {layer.name}")
+    config = machine.config
+    if config is None:
+        is_prepared = defect is not None and defect.layer == layer.name and defect.config
+        config = defect.config if defect and is_prepared else layer.config()
+    if not isinstance(config, layer.config):
+        raise BadInput(f"config: expected a {layer.config.__name__}, found {config!r:.60}")
+    has_cluster = cluster_config(config) is not None
+    notes: tuple[str, ...] = ()
+    if (manifests := getattr(machine, "manifests", None)) is not None:
+        if not has_cluster:
+            raise BadInput(f"the {layer.name} model takes no manifests; use KubeMachine")
+        config, notes = _with_manifests(config, _manifest_paths(machine, manifests))
+    config = Restrictions(
+        machine.start_converged and has_cluster,
+        machine.faults,
+        getattr(machine, "user_operations", None),
+        getattr(machine, "max_user_operations", None),
+    ).apply(layer, config)
+    invariants = _select_invariants(machine, invariants_for(layer, defect.id if defect else ""))
+    start = Run(layer, config, Checker.of(layer, invariants))
+    if machine.start_converged and not has_cluster:
+        _elect_leader(layer, start)
+    rows = [row for row in layer.rules if row.allowed(start.world)]
+    by_users = set(USER_OPERATIONS.values()) if has_cluster else set()
+    return Setup(
+        start,
+        _weighted(rows),
+        _weighted(row for row in rows if row.fault),
+        _weighted(row for row in rows if row.name in by_users),
+        StepCache(),
+        Checker.of(layer, ()),
+        notes,
+    )
+
+
+def _with_manifests(config: Any, paths: list[str]) -> tuple[Any, tuple[str, ...]]:
+    """Return ``config`` with the cluster of the manifests, and notes on how that was completed."""
+    loaded = world_of(paths)
+    fields = {name: getattr(loaded.config, name) for name in _FROM_MANIFESTS}
+    return with_cluster_config(config, **fields), (*loaded.made_up, *loaded.left_out)
+
+
+def _manifest_paths(machine: type[Any], manifests: Any) -> list[str]:
+    """Resolve relative paths from the test file's folder upward, and last from the working one."""
+    names = [manifests] if isinstance(manifests, str | Path) else list(manifests)
+    owner = next(each for each in machine.__mro__ if "manifests" in vars(each))
+    try:
+        folders = list(Path(inspect.getfile(owner)).resolve().parents)
+    except (OSError, TypeError):
+        folders = []
+    project = next((f for f in folders if (f / "pyproject.toml").exists() or f == Path.cwd()), None)
+    folders = folders[: folders.index(project) + 1] if project else folders[:2]
+    paths = []
+    for name in names:
+        found = next(
+            (f / name for f in folders if (f / name).exists()), resolve_bundled(Path(name))
+        )
+        paths.append(
+            str(found.relative_to(Path.cwd()) if found.is_relative_to(Path.cwd()) else found)
+        )
+    return paths
+
+
+def _select_invariants(machine: Any, available: Sequence[Invariant]) -> list[Invariant]:
+    """Apply ``only_invariants`` and ``skip_invariants``. Coverage targets are always kept."""
+
+    def names(invariant: Invariant) -> set[str]:
+        return {invariant.name, invariant.component, subcomponent_of(invariant)} - {""}
+
+    known = set[str]().union(*map(names, available))
+
+    def listed(option: str) -> set[str]:
+        value = getattr(machine, option)
+        chosen = {value} if isinstance(value, str) else set(value)
+        for name in sorted(chosen - known):
+            raise BadInput(
+                f"{option}: unknown invariant or component {name!r}{did_you_mean(name, known)}; "
+                "`wavetank invariants` lists them"
+            )
+        return chosen
+
+    only = known if machine.only_invariants is None else listed("only_invariants")
+    skipped = listed("skip_invariants")
+    return [
+        each
+        for each in available
+        if each.kind is Kind.SOMETIMES or (names(each) & only and not names(each) & skipped)
+    ]
+
+
+def _elect_leader(layer: Layer[Any], run: Run[Any]) -> None:
+    """Take fair steps until there is a leader, and then finish that round."""
+    for _ in range(MAX_ROUNDS):
+        if run.follow(layer.calm(run.world)) or not pending_work(run.world):
+            return
+    raise BadInput("cannot start converged: no leader is elected")
+
+
+def _weighted(rows: Iterable[Row[Any]]) -> tuple[Row[Any], ...]:
+    weighted = [row for row in rows for _ in range(row.weight or 1)]
+    Random(0).shuffle(weighted)
+    return tuple(weighted)

@@ -1,0 +1,70 @@
+"""Totals of the machines' runs, for the summary that the pytest plugin prints."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from attrs import define, field
+
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.plurals import format_count
+from wavetank.runs.run import Run
+
+if TYPE_CHECKING:
+    from wavetank.stateful.setup import Setup
+
+
+@define
+class Totals:
+    """What the runs of one machine class have done.
+
+    - ``runs``, ``steps``: runs, and their actions without the final calm phase.
+    - ``invariants``: the number of built-in and own invariants checked.
+    - ``targets``, ``reached``: the coverage targets that are possible, and those reached.
+    - ``notes``: what was generated for the manifests, or left out of them.
+    """
+
+    machine: str
+    model: str
+    invariants: int
+    targets: frozenset[str]
+    notes: tuple[str, ...]
+    runs: int = 0
+    steps: int = 0
+    reached: set[str] = field(factory=set)
+
+    def describe(self) -> list[str]:
+        """Return the summary line, and then the notes."""
+        line = (
+            f"{self.machine} ({self.model}): {format_count(self.runs, 'run')}, "
+            f"{format_count(self.steps, 'step')}, "
+            f"{format_count(self.invariants, 'invariant')} checked, "
+            f"coverage {len(self.reached)} of {len(self.targets)} targets"
+        )
+        return [line, *(f"  {note}" for note in self.notes)]
+
+
+_totals: dict[type[Any], Totals] = {}
+
+
+def count_run(machine: Any, setup: Setup, run: Run[Any], steps: int | None) -> None:
+    """Add a finished run, of which the first ``steps`` actions count (None: all)."""
+    start = setup.start
+    if machine not in _totals:
+        built_in = sum(each.kind is not Kind.SOMETIMES for each in start.checker.invariants)
+        invariants = built_in + len(machine.setup_state().invariants)
+        targets = frozenset(each.name for each in start.readings.unreached)
+        _totals[machine] = Totals(
+            machine.__name__, start.layer.name, invariants, targets, setup.notes
+        )
+    totals = _totals[machine]
+    totals.runs += 1
+    totals.steps += (len(run.actions) if steps is None else steps) - len(start.actions)
+    totals.reached |= totals.targets - {each.name for each in run.readings.unreached}
+
+
+def take_totals() -> list[Totals]:
+    """Return the totals since the last call."""
+    totals = list(_totals.values())
+    _totals.clear()
+    return totals
