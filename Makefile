@@ -1,49 +1,68 @@
-# Two commands: `make hunt` finds counterexamples, `make test` runs the whole suite.
-# Each makes its own environment in .venv, with uv where it is installed, else venv and pip.
+# `make hunt` finds a counterexample, `make test` runs the tests, `make check` runs the linters.
+# Each creates .venv, with uv if it is installed and otherwise with venv and pip. `make hunt`
+# installs only wavetank's dependencies; the other targets add the development tools.
 
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 LAID_OUT := build/checked
+BASE := $(VENV)/.base
 READY := $(VENV)/.ready
 
-.PHONY: mutants hunt test check clean
+.PHONY: hunt test check docs mutants clean
 
-hunt: $(READY)  ## hunt the shipped worlds, clean and with real bugs put back (about a minute)
-	$(BIN)/wavetank hunt --tour
+hunt: $(BASE)  ## Find real bugs, print one counterexample, and test every model (about a minute)
+	@$(BIN)/wavetank hunt --tour
 
-test: export PYTHONDONTWRITEBYTECODE =  # else each process of the suite compiles the model anew
-test: $(READY)  ## the whole test suite, saved traces included, on all cores
+test: export PYTHONDONTWRITEBYTECODE =  # or every test process compiles the model again
+test: $(READY)  ## Run all tests and saved traces, on all cores
 	$(BIN)/python -m pytest -n auto --dist worksteal
 
-mutants: $(READY)  ## how many small mistakes in the Kubernetes half are noticed; a quarter of an hour
-	$(BIN)/wavetank bench mutants --sample 600 --seed 2612 --seconds 4 --until-noticed \
+docs: $(READY)  ## Generate docs/reference/
+	@for generator in tools/*_reference.py; do echo $$generator; $(BIN)/python $$generator || exit 1; done
+
+mutants: $(READY)  ## Run mutation testing on the Kubernetes model (about 15 minutes)
+	$(BIN)/wavetank bench mutants --sample 600 --seed 2612 --timeout 4s --until-detected \
 	  --files model/apiserver model/controllers model/kubelet model/scheduler \
 	  --recordings tests/conform/recorded tests/conform/requests/recorded_1.20_and_1.34.jsonl.gz $(RECORDINGS)
 
-check: $(READY)  ## format, lint, types, import directions
+check: $(READY)  ## Check formatting, lint, types and import directions
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
-	@rm -rf $(LAID_OUT) && mkdir -p $(LAID_OUT)  # as installed: what mypy and lint-imports follow
+	@rm -rf $(LAID_OUT) && mkdir -p $(LAID_OUT)  # the installed layout, for mypy and lint-imports
 	@cp -r wavetank $(LAID_OUT)/ && cp -r model invariants $(LAID_OUT)/wavetank/
 	cd $(LAID_OUT) && PYTHONPATH=. ../../$(BIN)/mypy --config-file ../../pyproject.toml --cache-dir ../../.mypy_cache
 	cd $(LAID_OUT) && PYTHONPATH=. ../../$(BIN)/lint-imports --config ../../pyproject.toml --cache-dir ../../.import_linter_cache
 
 .venv: $(READY)
 
-$(READY): pyproject.toml setup.py
+# $(call install,REQUIREMENT). pip does not precompile, which would take as long as the rest.
+define install
+@if command -v uv >/dev/null 2>&1; then \
+  uv pip install --quiet --python $(BIN)/python -e '$(1)'; \
+else \
+  $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile -e '$(1)'; \
+fi
+endef
+
+$(BIN)/python:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	  { echo "wavetank needs Python 3.11 or later; try: make PYTHON=python3.12 $(MAKECMDGOALS)"; exit 1; }
 	@if command -v uv >/dev/null 2>&1; then \
-	  echo "making $(VENV) with uv"; \
-	  uv venv --quiet --allow-existing --python "$(PYTHON)" $(VENV) && \
-	  uv pip install --quiet --python $(BIN)/python -e '.[dev]'; \
+	  uv venv --quiet --allow-existing --python "$(PYTHON)" $(VENV); \
 	else \
-	  echo "making $(VENV) with pip, which says nothing for a minute"; \
-	  $(PYTHON) -m venv $(VENV) && \
-	  $(BIN)/python -m pip install --quiet --disable-pip-version-check -e '.[dev]'; \
-	fi
+	  $(PYTHON) -m venv $(VENV); \
+	fi || { rm -f $@; exit 1; }
+
+$(BASE): pyproject.toml setup.py | $(BIN)/python
+	@echo "Installing wavetank into $(VENV)"
+	$(call install,.)
 	@touch $@
+
+$(READY): pyproject.toml setup.py | $(BIN)/python
+	@echo "Installing wavetank and the development tools into $(VENV) (about a minute)"
+	$(call install,.[dev])
+	@touch $(BASE) $@
 
 clean:
 	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis

@@ -38,6 +38,7 @@ class World:
       clients.
     - ``variants``: ``module:name`` of its additional named configurations, or "".
     - ``swarm``: ``module:name`` of a function that draws a configuration from a ``Random``, or "".
+    - ``summary``: one line that says what the model contains.
     """
 
     name: str
@@ -49,6 +50,7 @@ class World:
     is_hunted: bool = True
     variants: str = ""
     swarm: str = ""
+    summary: str = ""
 
 
 def _import_object(reference: str) -> Any:
@@ -108,6 +110,7 @@ BUILT_IN_WORLDS = (
         look=20_000,
         variants="wavetank.variants.raft:VARIANTS",
         swarm="wavetank.variants.raft:random_config",
+        summary="A Raft group, as in etcd-io/raft",
     ),
     World(
         "etcd",
@@ -117,6 +120,7 @@ BUILT_IN_WORLDS = (
         look=15_000,
         variants="wavetank.variants.etcd:VARIANTS",
         swarm="wavetank.variants.etcd:random_config",
+        summary="An etcd cluster on Raft, with clients, watches and leases",
     ),
     World(
         "kube",
@@ -126,6 +130,7 @@ BUILT_IN_WORLDS = (
         has_controllers=True,
         variants="wavetank.variants.kube:VARIANTS",
         swarm="wavetank.variants.kube_swarm:random_config",
+        summary="API servers, controllers, scheduler and kubelets, with etcd as a single store",
     ),
     World(
         "network",
@@ -135,6 +140,7 @@ BUILT_IN_WORLDS = (
         has_controllers=True,
         look=2_000,
         variants="wavetank.variants.network:VARIANTS",
+        summary="The kube model with kube-proxy, DNS, Ingress and client requests",
     ),
     World(
         "full",
@@ -145,6 +151,7 @@ BUILT_IN_WORLDS = (
         look=2_000,
         variants="wavetank.variants.full:VARIANTS",
         swarm="wavetank.variants.full:random_config",
+        summary="The kube model on a replicated etcd cluster",
     ),
     World(
         "operations",
@@ -153,6 +160,7 @@ BUILT_IN_WORLDS = (
         "wavetank.views.kube",
         has_controllers=True,
         is_hunted=False,
+        summary="Rollouts and drains without faults, for `check` and `whatif`",
     ),
     World(
         "traffic",
@@ -161,6 +169,7 @@ BUILT_IN_WORLDS = (
         "wavetank.views.network",
         has_controllers=True,
         is_hunted=False,
+        summary="Client requests during rollouts and drains, for `check`",
     ),
     World(
         "served",
@@ -170,6 +179,7 @@ BUILT_IN_WORLDS = (
         has_controllers=True,
         is_hunted=False,
         variants="wavetank.variants.served:VARIANTS",
+        summary="The kube model with external clients, for `serve` and `hunt --operator`",
     ),
     World(
         "served-full",
@@ -178,6 +188,7 @@ BUILT_IN_WORLDS = (
         "wavetank.views.served_full",
         has_controllers=True,
         is_hunted=False,
+        summary="The full model with external clients, for `serve --model full`",
     ),
 )
 """The built-in models, smallest first."""
@@ -213,6 +224,11 @@ def worlds() -> tuple[World, ...]:
     return tuple(world for world in _worlds.values() if world.is_hunted)
 
 
+def all_worlds() -> tuple[World, ...]:
+    """Return every model, including those that only other commands than ``hunt`` run."""
+    return tuple(_worlds.values())
+
+
 def world_names() -> tuple[str, ...]:
     """Return the names of the models that can be hunted, in the order of :func:`worlds`."""
     return tuple(world.name for world in worlds())
@@ -229,8 +245,8 @@ def world_named(name: str) -> World:
     """Return the entry for a model. Raises ``BadInput`` with suggestions for an unknown name."""
     if name not in _worlds:
         raise BadInput(
-            f"unknown world {truncate_name(name)!r}{did_you_mean(name, _worlds)}; "
-            f"there are: {', '.join(_worlds)}"
+            f"unknown model {truncate_name(name)!r}{did_you_mean(name, _worlds)}; "
+            f"choose from: {', '.join(_worlds)}"
         )
     return _worlds[name]
 
@@ -306,7 +322,8 @@ def register_controller(controller: Controller, place: str) -> None:
     known = _controllers.get(controller.name)
     if known is not None and known.place != place:
         raise ValueError(
-            f"there is a controller {controller.name!r} already, from {known.place}: choose a name"
+            f"controller {controller.name!r} is already defined "
+            f"at {known.place}; choose another name"
         )
     _controllers[controller.name] = _Registration(controller, place)
 
@@ -315,6 +332,6 @@ def register_world(world: World, place: str) -> None:
     """Register a model. Raises ``ValueError`` if its name was registered from another location."""
     if world.name in _worlds and _world_locations.get(world.name) != place:
         known = _world_locations.get(world.name, "wavetank")
-        raise ValueError(f"there is a world {world.name!r} already, from {known}: choose a name")
+        raise ValueError(f"model {world.name!r} is already defined by {known}; choose another name")
     _worlds[world.name] = world
     _world_locations[world.name] = place

@@ -1,10 +1,10 @@
 """Command-line interface: ``wavetank hunt``, ``replay``, ``show``, ``check`` and others.
 
-Exit codes: 0 all invariants held, 1 counterexample (and no other cause), 2 invalid input, 3
-undecided within the bounds, 70 internal error, 130 interrupted.
+Exit codes: 0 no violation, 1 counterexample, 2 invalid input, 3 undecided within the limits, 70
+internal error, 130 interrupted. ``serve -- COMMAND`` passes on the exit code of a failed COMMAND.
 
-The last line of output is a one-line summary with the figures. Each command has its own module.
-Only the requested one is imported, and none for ``--help``.
+The last line of output is the result. Each command has its own module. Only the requested one is
+imported, and none for ``--help``.
 """
 
 from __future__ import annotations
@@ -23,26 +23,33 @@ from pathlib import Path
 from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
-from wavetank.cli.parser import CommandParser, add_verbosity_options, leaf_parsers
+from wavetank.cli.parser import CommandParser, finish_command, leaf_parsers, subcommands_of
 from wavetank.cli.streams import discard_output, tolerate_closed_pipes
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.support.interrupts import sigterm_as_interrupt
 from wavetank.version import __version__
 
-EPILOG = """\
-examples:
-  wavetank hunt --tour                         every layer, clean and with real bugs put back
-  wavetank hunt --defect R3                    put one real bug back and find it
-  wavetank replay traces/FILE.json --step      walk through a counterexample
-  wavetank show traces/FILE.json               one HTML page of it
-  wavetank check examples/port                 your own manifests in the tank
-  wavetank feasible cluster.yaml               can all of it be scheduled, and if not, why not
-  wavetank whatif upgrade cluster.yaml         does it end, and in which order
-  wavetank conform raft ~/src/raft             the model against etcd's own scripts, line for line
-  wavetank serve -- kubectl get nodes          the modelled cluster over HTTP, for real clients
+DESCRIPTION = "Simulate and model-check Kubernetes, etcd and Raft."
 
-exit codes: 0 held, 1 counterexample, 2 bad input, 3 undecided within bounds,
-70 wavetank itself failed, 130 interrupted
+EXIT_CODES = {
+    0: "no violation",
+    1: "counterexample",
+    2: "bad input",
+    3: "undecided within the limits",
+    70: "internal error",
+    130: "interrupted",
+}
+"""The meaning of each exit code."""
+
+EPILOG = f"""\
+examples:
+  wavetank check k8s/                      Test your manifests
+  wavetank hunt --defect B7                Inject a real bug and find it
+  wavetank replay traces/FILE.json --step  Step through a counterexample
+  wavetank help hunt                       Show the options of a command
+
+exit codes: {", ".join(f"{code} {meaning}" for code, meaning in EXIT_CODES.items())}. If the
+command after `serve --` fails, wavetank exits with that command's code.
 """
 
 EXIT_INTERNAL_ERROR = 70
@@ -50,30 +57,42 @@ EXIT_INTERNAL_ERROR = 70
 
 
 class Command(NamedTuple):
-    """A subcommand: the ``module`` that registers it, and its ``help`` line."""
+    """A subcommand: the ``module`` that registers it, its ``help`` line and its ``group``."""
 
     module: str
     help: str
+    group: str = "other"
 
+
+_MANIFESTS = "test your manifests"
+_SEARCH = "search for bugs"
+_TRACES = "inspect a counterexample"
+_REAL = "work with real components"
+_LISTS = "list what is available"
 
 COMMANDS = {
-    "hunt": Command("hunt", "random runs of a world until an invariant breaks"),
-    "replay": Command("replay", "a saved trace again, step by step"),
-    "show": Command("show", "one self-contained HTML page of a trace"),
-    "shrink": Command("shrink", "a saved trace, as short as it can be made"),
-    "check": Command("check", "your own manifests in the tank"),
-    "explore": Command("explore", "every world that a small configuration can come to"),
-    "feasible": Command("feasible", "can everything be scheduled, and if not, why not"),
-    "whatif": Command("whatif", "a drain, an upgrade, a lost zone: what comes of it"),
-    "linearizable": Command("linearizable", "a recorded history of clients: can it be explained"),
-    "live": Command("live", "a real etcd under faults: does it keep what it promises"),
-    "conform": Command("conform", "hold the model against recordings of the real thing"),
-    "serve": Command("serve", "a modelled cluster over HTTP, for kubectl and operators"),
-    "worlds": Command("lists", "the worlds, their actions and configuration"),
-    "invariants": Command("lists", "the invariants with their sources"),
-    "defects": Command("lists", "the real bugs that can be put back"),
-    "bench": Command("bench", "how quickly defects are found, and who notices mistakes"),
+    "check": Command("check", "Simulate rollouts, drains and failures on manifests", _MANIFESTS),
+    "feasible": Command("feasible", "Decide whether all pods can be scheduled", _MANIFESTS),
+    "whatif": Command("whatif", "Predict a drain, an upgrade or a zone failure", _MANIFESTS),
+    "hunt": Command("hunt", "Run random simulations until an invariant is violated", _SEARCH),
+    "explore": Command("explore", "Model-check a small configuration exhaustively", _SEARCH),
+    "bench": Command("bench", "Measure how well injected bugs and mutants are detected", _SEARCH),
+    "replay": Command("replay", "Replay saved traces step by step", _TRACES),
+    "show": Command("show", "Write a trace as a self-contained HTML page", _TRACES),
+    "shrink": Command("shrink", "Minimize a saved trace", _TRACES),
+    "serve": Command("serve", "Serve a simulated cluster to kubectl and operators", _REAL),
+    "live": Command("live", "Test a real etcd cluster under faults", _REAL),
+    "linearizable": Command("linearizable", "Check client histories for linearizability", _REAL),
+    "conform": Command("conform", "Compare the model with real Kubernetes and etcd", _REAL),
+    "models": Command("lists", "List the models, faults and user operations", _LISTS),
+    "invariants": Command("lists", "List the invariants, or show one", _LISTS),
+    "defects": Command("lists", "List the bugs that can be injected, or show one", _LISTS),
+    "help": Command("assistance", "Show the help of a command"),
+    "completion": Command("assistance", "Print a shell completion script"),
 }
+
+COMMAND_ALIASES = {"worlds": "models"}
+"""Earlier names of commands."""
 
 WRAPPER_COMMANDS = ("serve",)
 """Subcommands that run an external command given after ``--``."""
@@ -82,11 +101,14 @@ WRAPPER_COMMANDS = ("serve",)
 def build_parser(*names: str) -> argparse.ArgumentParser:
     """Return an argument parser with the named subcommands."""
     top, commands = _build_base_parser()
-    for module in dict.fromkeys(COMMANDS[name].module for name in names):
+    modules = (COMMANDS[COMMAND_ALIASES.get(name, name)].module for name in names)
+    for module in dict.fromkeys(modules):
         command_module: Any = import_module(f"wavetank.cli.{module}")
         command_module.add_to(commands)
+    for name, parser in subcommands_of(top).items():
+        parser.description = parser.description or f"{COMMANDS[name].help}."
     for parser in leaf_parsers(top) if names else ():
-        add_verbosity_options(parser)
+        finish_command(parser)
     return top
 
 
@@ -94,20 +116,37 @@ def _build_base_parser() -> tuple[argparse.ArgumentParser, Any]:
     """Return the top-level parser without subcommands, and the object to add them to."""
     top = CommandParser(
         prog="wavetank",
-        description="A scale model of Kubernetes: hunt, replay and look at counterexamples.",
+        usage="wavetank COMMAND [options]",
+        description="\n\n".join((DESCRIPTION, *_format_command_groups())),
         epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    top.add_argument("--version", action="version", version=f"wavetank {__version__}")
-    return top, top.add_subparsers(dest="command", metavar="COMMAND", required=True)
+    top.add_argument(
+        "--version",
+        action="version",
+        version=f"wavetank {__version__}",
+        help="Show the version and exit",
+    )
+    return top, top.add_subparsers(
+        dest="command", metavar="COMMAND", prog="wavetank", required=True, help=argparse.SUPPRESS
+    )
 
 
-def _build_help_parser() -> argparse.ArgumentParser:
-    """Return a parser that lists all subcommands without importing them."""
-    top, commands = _build_base_parser()
+def _format_command_groups() -> list[str]:
+    """Return one paragraph of ``--help`` for each group of commands."""
+    groups: dict[str, str] = {}
     for name, command in COMMANDS.items():
-        commands.add_parser(name, help=command.help)
-    return top
+        heading = groups.get(command.group, f"{command.group}:")
+        groups[command.group] = f"{heading}\n  {name:<14}{command.help}"
+    return list(groups.values())
+
+
+def check_command_name(name: str) -> None:
+    """Raise ``BadInput`` unless ``name`` is a command."""
+    if name not in COMMANDS and name not in COMMAND_ALIASES:
+        raise BadInput(
+            f"unknown command {truncate_name(name)!r}{did_you_mean(name, COMMANDS)}; "
+            f"choose from: {', '.join(COMMANDS)}"
+        )
 
 
 def _parse_arguments(arguments: Sequence[str]) -> argparse.Namespace:
@@ -119,14 +158,14 @@ def _parse_arguments(arguments: Sequence[str]) -> argparse.Namespace:
         options = _parse_strictly(build_parser(first), arguments[:place])
         options.after_dashes = list(arguments[place + 1 :])
         return options
-    if first in COMMANDS:
-        return _parse_strictly(build_parser(first), arguments)
+    if first in ("-q", "--quiet", "-v", "--verbose") and len(arguments) > 1:
+        check_command_name(arguments[1])
+        end = list(arguments).index("--") if "--" in arguments else len(arguments)
+        return _parse_arguments([*arguments[1:end], first, *arguments[end:]])
     if first and not first.startswith("-"):
-        raise BadInput(
-            f"unknown command {truncate_name(first)!r}{did_you_mean(first, COMMANDS)}; "
-            f"there are: {', '.join(COMMANDS)}"
-        )
-    return _parse_strictly(_build_help_parser(), arguments or ["--help"])
+        check_command_name(first)
+        return _parse_strictly(build_parser(first), arguments)
+    return _parse_strictly(build_parser(), arguments or ["--help"])
 
 
 def _parse_strictly(top: argparse.ArgumentParser, arguments: Sequence[str]) -> argparse.Namespace:
@@ -144,12 +183,13 @@ def _parse_strictly(top: argparse.ArgumentParser, arguments: Sequence[str]) -> a
             options, list_arguments[-1].dest, [*getattr(options, list_arguments[-1].dest), *rest]
         )
         return options
-    known = [flag for action in command._actions for flag in action.option_strings]
+    visible = (action for action in command._actions if action.help is not argparse.SUPPRESS)
+    known = [flag for action in visible for flag in action.option_strings]
     unknown = next((word for word in rest if word.startswith("-")), rest[0])
     hint = did_you_mean(unknown.partition("=")[0], known)
     raise BadInput(
         f"{command.prog}: unknown argument {truncate_name(unknown)!r}{hint}; "
-        f"`{command.prog} --help` lists what there is"
+        f"see `{command.prog} --help`"
     )
 
 
@@ -179,7 +219,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     atexit.register(gc.freeze)  # skip the final collection: a quarter of a short command's time
     if sys.stdout is None:  # the process was started with stdout closed
         return _print_error(
-            "the output cannot be written: standard output is closed", EXIT_INTERNAL_ERROR
+            "cannot write the output: standard output is closed", EXIT_INTERNAL_ERROR
         )
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
@@ -216,7 +256,7 @@ def _dispatch(options: argparse.Namespace) -> int:
         place = _extension_location(error)
         if place is None:
             raise
-        raise BadInput(f"{place}: SystemExit: {error}; it would end the program") from None
+        raise BadInput(f"{place}: SystemExit: {error}; an extension must not exit") from None
     return code
 
 
@@ -237,7 +277,7 @@ def _reject_null_characters(options: argparse.Namespace) -> None:
     for name, value in vars(options).items():
         for each in value if isinstance(value, list) else [value]:
             if isinstance(each, str | Path) and "\0" in str(each):
-                raise BadInput(f"{name} {str(each)!r}: has a null character in it")
+                raise BadInput(f"{name} {str(each)!r}: contains a null character")
 
 
 def _print_error(message: str, code: int) -> int:
@@ -252,7 +292,7 @@ def _report_crash(error: Exception) -> int:
     if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EIO, errno.EBADF):
         with suppress(OSError, ValueError):
             discard_output(sys.stdout)
-        return _print_error(f"the output cannot be written: {error.strerror}", EXIT_INTERNAL_ERROR)
+        return _print_error(f"cannot write the output: {error.strerror}", EXIT_INTERNAL_ERROR)
     if isinstance(error, OSError) and error.errno == errno.ENAMETOOLONG:
         return _print_error(f"{truncate_name(str(error.filename))}: {error.strerror}", 2)
     if os.environ.get("WAVETANK_TRACEBACK"):
@@ -268,8 +308,8 @@ def _report_crash(error: Exception) -> int:
     frames = extract_tb(error.__traceback__)
     location = f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else "?"
     return _print_error(
-        f"failed at {location}: {description}; this is a fault of wavetank {__version__}, please "
-        "report it with the command and what it prints when WAVETANK_TRACEBACK=1 is set",
+        f"internal error at {location}: {description}; this is a bug in wavetank {__version__}. "
+        "Please report it, with the command and its output with WAVETANK_TRACEBACK=1",
         EXIT_INTERNAL_ERROR,
     )
 

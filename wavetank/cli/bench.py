@@ -11,8 +11,17 @@ from attrs import evolve
 from rich.table import Table
 
 from wavetank.cli import mutants
-from wavetank.cli.options import add_extension_option
-from wavetank.cli.terminal import print_line, print_table, progress
+from wavetank.cli.options import (
+    add_alias,
+    add_extension_option,
+    add_format_option,
+    add_limit_options,
+    add_seed_option,
+    budget_of,
+    driver_name,
+    positive_int,
+)
+from wavetank.cli.terminal import print_line, print_result, print_table, progress
 from wavetank.defects.bank import all_defects, defect_named
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DRIVER_NAMES, WALK
@@ -25,100 +34,91 @@ from wavetank.hunts.kill_table import (
 )
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.plurals import format_count
-from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import save_trace
 
 EPILOG = """\
 examples:
-  wavetank bench defects R3 E5                 how quickly real bugs are found
-  wavetank bench mutants --sample 20           who notices small mistakes in the model
+  wavetank bench defects R3 E5                 Measure how quickly real bugs are found
+  wavetank bench mutants --sample 20           Run mutation testing on the model
 """
 
 HELD = "held"
 
+DEFAULT_LIMIT = "60s"
+
 DEFECTS_EPILOG = """\
 examples:
-  wavetank bench defects                       the whole bank, 20 seeds each
-  wavetank bench defects R3 E5 --by all --clean       every driver; the clean model beside it
-  wavetank bench defects --keep kills.json     an interrupted table goes on where it stood
-  wavetank bench defects R16 --save traces     keep the shortest counterexample of each
+  wavetank bench defects                     Hunt every bug with 20 seeds
+  wavetank bench defects R3 E5 --driver all --clean
+  wavetank bench defects --keep results.json Resume an interrupted benchmark
+  wavetank bench defects R16 --save traces   Save the shortest counterexample
 
-exit codes: 0 all found from nine tenths of the seeds or more by some driver, 1 the clean model
-broke, 2 bad input, 3 one was not found so often
+--timeout counts CPU time, so that other load does not change the results.
+
+exit codes: 0 some driver found each bug with at least 90% of the seeds, 1 a violation without an
+injected bug, 2 bad input, 3 a bug was found less often
 """
 
 
 def add_to(commands: Any) -> None:
     """Register the subcommand and its options."""
-    bench = commands.add_parser(
-        "bench",
-        epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
-    tables = bench.add_subparsers(dest="what", metavar="WHAT", required=True)
+    bench = commands.add_parser("bench", epilog=EPILOG)
+    tables = bench.add_subparsers(dest="what", metavar="BENCHMARK", required=True)
     mutants.add_to(tables)
     parser = tables.add_parser(
         "defects",
-        help="how quickly the drivers find each defect of the bank",
+        help="Measure how quickly each injected bug is found",
+        description="Measure how quickly each injected bug is found, over several seeds.",
         epilog=DEFECTS_EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("ids", nargs="*", default=[], metavar="ID", help="defects (default: all)")
-    parser.add_argument("--seeds", type=int, default=20, help="so many seeds (default 20)")
-    parser.add_argument("--seed", type=int, default=0, help="the first of them (default 0)")
-    parser.add_argument(
-        "--by",
-        nargs="+",
-        choices=(*DRIVER_NAMES, "all"),
+    add = parser.add_argument
+    add("ids", nargs="*", default=[], metavar="DEFECT", help="Inject these bugs (default: all)")
+    add("--seeds", type=positive_int, default=20, metavar="N", help="Try N seeds (default: 20)")
+    add_seed_option(parser, "Start with this seed (default: 0)")
+    drivers: dict[str, Any] = {"nargs": "+", "type": driver_name, "choices": (*DRIVER_NAMES, "all")}
+    add(
+        "--driver",
         default=[WALK],
         metavar="DRIVER",
-        help=f"{', '.join(DRIVER_NAMES)}, or all (default {WALK})",
+        help=f"Use these drivers: {', '.join(DRIVER_NAMES)}, or all (default: {WALK})",
+        **drivers,
     )
-    parser.add_argument(
-        "--clean", action="store_true", help="also once without the defect, with the same budget"
-    )
-    parser.add_argument(
-        "--keep", metavar="FILE", type=Path, help="hunts are kept there, and not made again"
-    )
+    add_alias(parser, "--by", dest="driver", **drivers)
+    add_limit_options(parser, DEFAULT_LIMIT, "Stop each hunt")
+    add("--clean", action="store_true", help="Also hunt once without the bug, with the same limit")
+    add("--keep", metavar="FILE", type=Path, help="Cache results in this file, and reuse them")
+    add("--save", metavar="DIR", type=Path, help="Save the shortest trace of each bug in DIR")
+    add("--no-shrink", action="store_true", help="Skip shrinking, which is faster")
     add_extension_option(parser)
-    parser.add_argument(
-        "--budget", default="60s", help="of CPU time or steps, for each seed (default 60s)"
-    )
-    parser.add_argument(
-        "--save", metavar="DIR", type=Path, help="save the shortest trace of each defect there"
-    )
-    parser.add_argument("--no-shrink", action="store_true", help="quicker; lengths are as found")
-    parser.add_argument("--json", action="store_true", help="print the rows as JSON")
+    add_format_option(parser)
     parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
     """Run the benchmark and print the table. Return 3 if over 10 % of seeds missed a defect."""
-    if options.seeds < 1:
-        raise BadInput(f"--seeds {options.seeds}: expected at least 1")
     load_extensions(options.extensions)
     names = [defect_named(name).id for name in options.ids]
     names = names or [defect.id for defect in all_defects()]
-    drivers = DRIVER_NAMES if "all" in options.by else options.by
+    drivers = DRIVER_NAMES if "all" in options.driver else options.driver
     shots = DetectionCache(options.keep)
     rows = [_measure_defect(name, driver, options, shots) for name in names for driver in drivers]
     missed = set(names) - {row["id"] for row in rows if row["found"] >= 0.9 * row["seeds"]}
-    if options.json:
+    if options.format == "json":
         print(json.dumps(rows, indent=2))
     else:
         _print_table(rows, with_clean=options.clean)
         defects = format_count(len(names), "defect")
-        print_line(f"{defects}, {len(missed)} found from fewer than nine tenths of the seeds")
+        print_result(f"{defects}, {len(missed)} found with fewer than 90% of the seeds")
     if any(row["false_alarms"] or row.get("clean", HELD) != HELD for row in rows):
         return 1
     return 3 if missed else 0
 
 
 def _print_table(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
-    table = Table("id", "world", "driver", "found", "median steps", "median s", "max s", "length")
+    table = Table("id", "model", "driver", "found", "median steps", "median s", "max s", "length")
     if with_clean:
-        table.add_column("clean")
+        table.add_column("without the bug")
     formats = {"median_steps": ",.0f", "median_seconds": ".1f", "max_seconds": ".1f"}
     for row in rows:
         table.add_row(
@@ -131,11 +131,12 @@ def _print_table(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
     for row in rows:
         for name in row["false_alarms"]:
             print_line(
-                f"{row['id']} by {row['driver']}: no finding, for {name} breaks without it too"
+                f"{row['id']} with {row['driver']}: not counted, "
+                f"because {name} is also violated without it"
             )
         if unexpected := sorted(set(row["broke"]) - set(defect_named(row["id"]).breaks)):
             print_line(
-                f"{row['id']} by {row['driver']} broke what it does not name: "
+                f"{row['id']} with {row['driver']} violated invariants that it does not list: "
                 f"{', '.join(unexpected)}"
             )
 
@@ -148,7 +149,7 @@ def _measure_defect(
     An exhaustive search does not depend on the seed, so it runs only once.
     """
     order = evolve(
-        build_benchmark_request(name, driver, options.budget),
+        build_benchmark_request(name, driver, budget_of(options, DEFAULT_LIMIT)),
         polishes=options.save is not None,
         shrinks=not options.no_shrink,
     )

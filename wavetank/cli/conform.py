@@ -2,23 +2,16 @@
 
 from __future__ import annotations
 
-import argparse
 from importlib import import_module
 from typing import Any
 
 EPILOG = """\
 examples:
-  wavetank conform raft ~/src/raft             etcd's own scripts, from a checkout of etcd-io/raft
-  wavetank conform apiserver requests.jsonl.gz recorded requests to a kube-apiserver
-  wavetank conform controllers controllers/    recorded decisions of Kubernetes' controllers
-  wavetank conform scheduler decisions.jsonl   recorded decisions of Kubernetes' scheduler
-  wavetank conform cluster stories.jsonl.gz    what a real control plane made of random stories
-  wavetank conform scenes scenes.jsonl.gz      what one real program did, write for write
-  wavetank conform kubelet kubelet.jsonl.gz    what a real kubelet made of stories of one node
-  wavetank conform trace node.ndjson           a state trace that etcd's library has written
-  wavetank conform etcd                        random requests, to a real etcd and to the model
+  wavetank conform raft ~/src/raft           Run the test scripts of a checkout of etcd-io/raft
+  wavetank conform apiserver requests.jsonl.gz
+  wavetank conform etcd                      Compare the model with a running etcd
 
-exit codes: 0 equal, 1 differences, 2 bad input, 3 undecided
+exit codes: 0 no difference, 1 a difference, 2 bad input, 3 undecided
 """
 
 SUITES = {
@@ -37,11 +30,7 @@ SUITES = {
 
 def add_to(commands: Any) -> None:
     """Add the command to the command line."""
-    parser = commands.add_parser(
-        "conform",
-        epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
+    parser = commands.add_parser("conform", epilog=EPILOG)
     suites = parser.add_subparsers(dest="suite", metavar="SUITE", required=True)
     for name in dict.fromkeys(SUITES.values()):
         module: Any = import_module(f"wavetank.cli.{name}")

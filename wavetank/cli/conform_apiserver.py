@@ -13,45 +13,43 @@ from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:
-  wavetank conform apiserver requests.jsonl.gz                a table, and the first differences
-  wavetank conform apiserver requests.jsonl --differences 50  more of them
-  wavetank conform apiserver requests.jsonl --json            all of them, for programs
-  wavetank conform apiserver requests.jsonl --http            through the server, by HTTP
-  wavetank conform apiserver requests.jsonl --scorecard       what the requests have covered
-  wavetank conform apiserver one.jsonl two.jsonl --scorecard  and those of several files
-  wavetank conform apiserver --scorecard                      all that there is to cover
-  wavetank conform apiserver new.jsonl.gz --record kube-apiserver   record a real server first
+  wavetank conform apiserver requests.jsonl.gz
+  wavetank conform apiserver requests.jsonl --http        Send the requests over HTTP
+  wavetank conform apiserver one.jsonl two.jsonl --scorecard
+  wavetank conform apiserver new.jsonl.gz --record kube-apiserver
 
-exit codes: 0 equal, 1 differences, 2 bad input
+exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
 def add_to(suites: Any) -> None:
     """Add the suite to the command line."""
-    help = "replay requests recorded on a kube-apiserver"
+    help = "Replay requests recorded on a kube-apiserver"
     parser = add_suite_parser(suites, "apiserver", help, EPILOG, run)
     parser.add_argument(
         "paths",
         type=Path,
         nargs="*",
         metavar="FILE",
-        help="JSON lines, plain or gzipped; with --scorecard a saved session, too",
+        help=(
+            "Read these recordings (JSON Lines, plain or gzipped); with --scorecard, also sessions"
+        ),
     )
     parser.add_argument(
         "--scorecard",
         action="store_true",
-        help="ask the model nothing: show which states of storage operations FILE has covered",
+        help="Show which states of storage operations the recordings cover, without comparing",
     )
     parser.add_argument(
         "--http",
         action="store_true",
-        help="send the requests to a server on 127.0.0.1, as `wavetank serve` has it",
+        help="Send the requests over HTTP, to the server of `wavetank serve` on 127.0.0.1",
     )
     parser.add_argument(
         "--release",
-        metavar="R",
-        help=f"the release that was recorded: {' or '.join(RELEASES)} "
-        f"(default: what FILE says, else {V1_20.name})",
+        metavar="VERSION",
+        help=f"Emulate this Kubernetes release: {' or '.join(RELEASES)} "
+        f"(default: the one in the recording, otherwise {V1_20.name})",
     )
     add_record_options(parser)
 
@@ -61,9 +59,9 @@ def run(options: argparse.Namespace) -> int:
     if options.scorecard:
         from wavetank.cli.scorecard import show_scorecard
 
-        return show_scorecard(options.paths, as_json=options.json)
+        return show_scorecard(options.paths, as_json=options.format == "json")
     if not options.paths:
-        raise BadInput("which recording? `wavetank conform apiserver FILE`")
+        raise BadInput("expected a recording: wavetank conform apiserver FILE")
     from wavetank.conform.kubernetes.suite import ApiServerSuite
 
     suite = ApiServerSuite(options.release, options.http)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, check_themes, run_suite
+from wavetank.cli.options import add_alias
 from wavetank.cli.terminal import status
 from wavetank.conform.json_lines import new_recording
 from wavetank.conform.suite import load_suite
@@ -16,18 +17,17 @@ from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:
-  wavetank conform cluster stories.jsonl.gz                a table, and the first differences
-  wavetank conform cluster new.jsonl --record k8s/bin      record a real control plane first
-  wavetank conform cluster new.jsonl --record k8s/bin --theme jobs --stories 10
+  wavetank conform cluster scenarios.jsonl.gz
+  wavetank conform cluster new.jsonl --record k8s/bin --theme jobs --scenarios 10
   wavetank conform cluster new.jsonl --record k8s/bin --script jobs.yaml
 
-exit codes: 0 equal, 1 differences, 2 bad input
+exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
 def add_to(suites: Any) -> None:
     """Add the suite to the command line."""
-    help = "replay scenarios recorded on a real control plane"
+    help = "Replay scenarios recorded on a real control plane"
     parser = add_suite_parser(suites, "cluster", help, EPILOG, run)
     parser.add_argument("path", type=Path, metavar="FILE", help=JSON_LINES)
     group = parser.add_argument_group("recording")
@@ -35,16 +35,38 @@ def add_to(suites: Any) -> None:
         "--record",
         type=Path,
         metavar="DIR",
-        help="start the kube-apiserver, kube-controller-manager and kube-scheduler of this folder",
+        help="Record the kube-apiserver, kube-controller-manager and kube-scheduler in DIR first",
     )
     group.add_argument(
-        "--script", type=Path, nargs="+", metavar="YAML", help="written stories, not random ones"
+        "--script",
+        type=Path,
+        nargs="+",
+        metavar="YAML",
+        help="Record the scenarios in these files instead of random ones",
     )
-    group.add_argument("--only", nargs="+", metavar="TEXT", help="those with that in their names")
-    group.add_argument("--theme", action="append", metavar="T", help="jobs, say (default: all)")
-    group.add_argument("--stories", type=int, default=60, metavar="N", help="(default: 60)")
-    group.add_argument("--rounds", type=int, default=20, metavar="N", help="of 10 s (default: 20)")
-    group.add_argument("--seed", type=int, default=0, metavar="N", help="(default: 0)")
+    group.add_argument(
+        "--only", nargs="+", metavar="TEXT", help="Record only scenarios whose name contains TEXT"
+    )
+    group.add_argument(
+        "--theme",
+        action="append",
+        metavar="THEME",
+        help="Generate scenarios on this theme, such as jobs (repeatable; default: all)",
+    )
+    group.add_argument(
+        "--scenarios", type=int, default=60, metavar="N", help="Generate N scenarios (default: 60)"
+    )
+    add_alias(parser, "--stories", dest="scenarios", type=int)
+    group.add_argument(
+        "--rounds",
+        type=int,
+        default=20,
+        metavar="N",
+        help="Run each scenario for N rounds of 10 s (default: 20)",
+    )
+    group.add_argument(
+        "--seed", type=int, default=0, metavar="N", help="Seed the scenarios (default: 0)"
+    )
 
 
 def run(options: argparse.Namespace) -> int:
@@ -62,7 +84,7 @@ def _record(options: argparse.Namespace) -> None:
     rounds, seed = sum(each.rounds for each in plots), options.seed
     with (
         new_recording(options.path) as stories,
-        status("the control plane starts") as progress,
+        status("starting the control plane") as progress,
         run_control_plane(options.record, plots[0].besides) as proxy,
     ):
         for so_far in record_scenarios(proxy, plots):
@@ -72,7 +94,7 @@ def _record(options: argparse.Namespace) -> None:
     for plot, story in zip(plots, stories, strict=True):
         notes = [why for each in story["rounds"] for why in each["refused"] if options.script]
         if len(story["rounds"]) < plot.rounds:
-            notes.append("it ends early, for the machine was too busy")
+            notes.append("ended early because the machine was overloaded")
         for note in notes:
             print(f"{story['name']}: {note}", file=sys.stderr)
 
@@ -83,9 +105,9 @@ def _read_scripted_scenarios(options: argparse.Namespace) -> list[Any]:
     every = [plot for path in options.script for plot in read_script(path)]
     plots = [each for each in every if any(text in each.name for text in options.only or [""])]
     if not plots:
-        raise BadInput("--script: no story is left to record")
+        raise BadInput("--script: no scenario matches --only")
     if any(each.besides != plots[0].besides for each in plots):
-        raise BadInput("--script: expected the same `besides` of all that is recorded together")
+        raise BadInput("--script: all scenarios of one recording must have the same `besides`")
     return sorted(plots, key=lambda each: (each.alone, -each.rounds))
 
 
@@ -93,10 +115,12 @@ def _generate_scenarios(options: argparse.Namespace) -> list[Any]:
     from wavetank.conform.cluster.themes import generate_scenario, load_themes
 
     known = load_themes()
-    if min(options.stories, options.rounds) < 1 or not 0 <= options.seed < 2**32:
-        raise BadInput("expected --stories and --rounds from 1, and a --seed from 0 to 2^32 - 1")
+    if min(options.scenarios, options.rounds) < 1 or not 0 <= options.seed < 2**32:
+        raise BadInput(
+            "expected --scenarios and --rounds of at least 1, and a --seed from 0 to 2^32 - 1"
+        )
     check_themes(options.theme or (), known)
-    about = islice(cycle(options.theme or known), options.stories)
+    about = islice(cycle(options.theme or known), options.scenarios)
     return [
         generate_scenario(theme, options.seed, at, options.rounds) for at, theme in enumerate(about)
     ]

@@ -11,19 +11,20 @@ from wavetank.conform.suite import load_suite
 
 EPILOG = """\
 examples:
-  wavetank conform raft ~/src/raft                  a checkout of etcd-io/raft
-  wavetank conform raft ~/src/raft/quorum/testdata  some of its scripts
-  wavetank conform raft my_scenario.txt --json      one script of your own
+  wavetank conform raft ~/src/raft           Run all scripts of a checkout of etcd-io/raft
+  wavetank conform raft my_scenario.txt      Run one script of your own
 
-exit codes: 0 equal, 1 differences, 2 bad input
+exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
 def add_to(suites: Any) -> None:
     """Add the suite to the command line."""
-    help = "run the data-driven test scripts of etcd-io/raft"
+    help = "Run the data-driven test scripts of etcd-io/raft"
     parser = add_suite_parser(suites, "raft", help, EPILOG, run, differences=None)
-    parser.add_argument("path", type=Path, metavar="DIR", help="a checkout, a directory, a script")
+    parser.add_argument(
+        "path", type=Path, metavar="PATH", help="Run this checkout, directory or script"
+    )
 
 
 def run(options: argparse.Namespace) -> int:

@@ -8,7 +8,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from wavetank.cli.terminal import print_line, status
+from wavetank.cli.options import add_format_option
+from wavetank.cli.terminal import is_verbose, print_line, print_result, status
 from wavetank.cli.terminal import print_table as show_table
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
 DEFAULT_DIFFERENCES = 5
 """Default number of differences in the text output."""
 
-JSON_LINES = "JSON Lines, plain or gzipped"
+JSON_LINES = "Read this recording (JSON Lines, plain or gzipped)"
 
 
 def add_suite_parser(
@@ -31,16 +32,16 @@ def add_suite_parser(
 ) -> argparse.ArgumentParser:
     """Add a suite's subcommand. ``differences`` is the default number shown; None shows all."""
     parser: argparse.ArgumentParser = suites.add_parser(
-        name, help=help, epilog=epilog, formatter_class=argparse.RawDescriptionHelpFormatter
+        name, help=help, description=f"{help}.", epilog=epilog
     )
     parser.add_argument(
         "--differences",
         type=int,
         default=differences,
         metavar="N",
-        help=f"number of differences to show (default: {differences or 'all'})",
+        help=f"Show at most N differences (default: {differences or 'all'})",
     )
-    parser.add_argument("--json", action="store_true", help="print the result as JSON")
+    add_format_option(parser)
     parser.set_defaults(run=run)
     return parser
 
@@ -50,7 +51,8 @@ def check_themes(names: Iterable[str], known: Iterable[str]) -> None:
     for name in map(truncate_name, names):
         if name not in known:
             raise BadInput(
-                f"unknown theme {name!r}{did_you_mean(name, known)}; known: {', '.join(known)}"
+                f"unknown theme {name!r}{did_you_mean(name, known)}; "
+                f"choose from: {', '.join(known)}"
             )
 
 
@@ -58,19 +60,19 @@ def run_suite(suite: Suite[Any, Any], paths: Iterable[Path], options: argparse.N
     """Run the suite on these files or folders, print the report, and return the exit code."""
     with status("reading the recordings") as progress:
         report = suite.run_all(paths, progress)
-    if options.json:
+    if options.format == "json":
         print(json.dumps(suite.as_json(report), indent=2))
     elif report.runs:
         print_table(suite.table(report))
-        limit = getattr(options, "differences", None)
+        limit = None if is_verbose() else getattr(options, "differences", None)
         known = [each for each in report.differing if each.is_known]
         new = [each for each in report.differing if not each.is_known]
         shown = new if limit is None else new[: max(limit, 0)]
         for result in (*known, *shown):
             print_line(result.difference())
         if hidden := len(new) - len(shown):
-            print_line(f"{hidden:,} more not shown; use --differences N or --json")
-        print_line(suite.summary(report))
+            print_line(f"{hidden:,} more not shown; use --differences N or --verbose")
+        print_result(suite.summary(report))
     if report.errors:
         raise BadInput("; ".join(map(str, report.errors)))
     if any(not each.is_undecided for each in report.differing):

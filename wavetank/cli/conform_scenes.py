@@ -14,11 +14,10 @@ from wavetank.conform.json_lines import new_recording
 
 EPILOG = """\
 examples:
-  wavetank conform scenes scenes.jsonl.gz                  the first difference of each scene
-  wavetank conform scenes new.jsonl --record k8s/bin       record the real programs first
+  wavetank conform scenes scenes.jsonl.gz    Show the first difference of each test
   wavetank conform scenes new.jsonl --record k8s/bin --only binder
 
-exit codes: 0 equal, 1 differences, 2 bad input
+exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 MAX_CONCURRENT, START_INTERVAL = 60, 0.7
@@ -27,15 +26,17 @@ MAX_CONCURRENT, START_INTERVAL = 60, 0.7
 
 def add_to(suites: Any) -> None:
     """Add the suite to the command line."""
-    help = "replay scripted tests of the real scheduler, autoscaler and volume controllers"
+    help = "Replay scripted tests of the real scheduler, autoscaler and volume controllers"
     parser = add_suite_parser(suites, "scenes", help, EPILOG, run, differences=None)
     parser.add_argument("path", type=Path, metavar="FILE", help=JSON_LINES)
-    parser.add_argument("--only", default="", metavar="TEXT", help="scenes with it in their name")
+    parser.add_argument(
+        "--only", default="", metavar="TEXT", help="Use only tests whose name contains TEXT"
+    )
     parser.add_argument(
         "--record",
         type=Path,
         metavar="DIR",
-        help="first let the kube-scheduler and kube-controller-manager of this folder play",
+        help="Record the kube-scheduler and kube-controller-manager in DIR first",
     )
 
 
@@ -60,13 +61,13 @@ def _record(scenes: list[Any], programs: Path, path: Path) -> None:
     require_programs(programs, *sorted({ROLES[each["role"]].program for each in scenes}))
     futures: list[Future[Any]] = []
     with (
-        status("scenes") as progress,
+        status("recording") as progress,
         ThreadPoolExecutor(MAX_CONCURRENT) as pool,
         new_recording(path) as lines,
     ):
         try:
             for scene in scenes:
-                progress(f"{len(futures)} of {len(scenes)} scenes have begun")
+                progress(f"{len(futures)} of {len(scenes)} tests started")
                 futures.append(pool.submit(record_scene, programs.absolute(), scene))
                 time.sleep(START_INTERVAL)
             for scene, future in zip(scenes, futures, strict=True):

@@ -13,13 +13,24 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import (
+    MAX_JOBS,
+    add_alias,
     add_extension_option,
+    add_format_option,
+    add_jobs_option,
+    add_model_option,
+    add_restriction_options,
     add_save_options,
+    add_timeout_option,
+    budget_of,
+    positive_int,
+    restrictions_of,
     trace_folder_of,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import print_line, status
+from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
 from wavetank.defects.bank import defect_named, is_applicable_to
 from wavetank.defects.defect import Defect
 from wavetank.explore.bounds import UNBOUNDED_ACTIONS, build_search_problem
@@ -27,7 +38,6 @@ from wavetank.explore.explore import ExplorationResult, SearchMode, explore
 from wavetank.explore.search import ProgressCallback, SearchLimits, SearchOptions, SearchResult
 from wavetank.explore.space import SAFETY_KINDS, SearchProblem
 from wavetank.extensions import invariant_named, invariants_for, load_extensions
-from wavetank.hunts.budget import Budget
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.report.search_summary import (
@@ -35,8 +45,7 @@ from wavetank.report.search_summary import (
     format_search_stats,
     search_result_to_json,
 )
-from wavetank.report.terminal import format_counterexample, replay_command
-from wavetank.support.errors import BadInput
+from wavetank.support.errors import BadInput, truncate_name
 from wavetank.traces.saving import save_traces
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace
@@ -44,36 +53,35 @@ from wavetank.worlds import DEFAULT_WORLD, layer_named
 
 EPILOG = """\
 examples:
-  wavetank explore raft                            three members, one term, one proposal
-  wavetank explore raft terms=2 crashes=1 --symmetry --confluence --workers 2 --checkpoint run/
-  wavetank explore --defect R2                     the shortest way to what a real bug breaks
-  wavetank explore etcd requests=2 raft.members=2 --depth 12
-  wavetank explore kube nodes=2 replicas=2 seconds=30 --budget 60s
-  wavetank explore my_world --with my_world.py --liveness
+  wavetank explore --model raft              Three members, one term, one proposal
+  wavetank explore --defect R2               Find the shortest counterexample of a real bug
+  wavetank explore --model etcd requests=2 raft.members=2 --depth 12
+  wavetank explore --model kube nodes=2 replicas=2 seconds=30 --timeout 60s
+  wavetank explore terms=2 crash=1 --symmetry --confluence --jobs 2 --checkpoint run/
 
-A bound is a field of the world's configuration (`wavetank worlds` lists them) or a fault, and
-how often it may strike; of a cluster also nodes, replicas, pods, and by how many objects and
-seconds it may grow. What is not said is as small as it can be: no fault, one term.
+NAME=VALUE sets a field of the configuration or the limit of a fault (`wavetank models MODEL` lists
+them). In a cluster, objects=N and seconds=N also limit how far the object count and the clock may
+advance. Everything else is as small as possible: no faults, no user operations, one term.
 
-exit codes: 0 complete, nothing breaks; 1 counterexample; 2 bad input;
-3 undecided: it was cut off, and what it came to until then holds; 130 interrupted
+exit codes: 0 the search is complete and found no violation, 1 counterexample, 2 bad input, 3
+undecided (a limit stopped the search), 130 interrupted
 """
 
 FLAGS = {
-    "--liveness": "also ask what must come true eventually, from every world: lassos",
-    "--depth-first": "deep worlds early, and few that wait; a counterexample may be long",
-    "--symmetry": "of worlds that differ by the names of members, clients, nodes or pods, take one",
-    "--spot-checks": "with --symmetry: quicker, for only some worlds are held against their twins",
-    "--confluence": "raft: do not tell worlds apart by how far a member has applied",
-    "--exact": "compare whole worlds, not a fingerprint of each",
-    "--plain": "world by world, also where there are tables",
+    "--liveness": "Also check liveness invariants from every state",
+    "--depth-first": "Search depth first, which needs less memory but gives longer counterexamples",
+    "--symmetry": "Treat states as equal if they differ only in member, client, node or pod names",
+    "--spot-checks": "With --symmetry, verify symmetry on a sample of states only (faster)",
+    "--confluence": "In raft, treat states as equal if they differ only in applied indexes",
+    "--exact": "Compare whole states instead of 64-bit fingerprints",
+    "--plain": "Disable the transition tables and search state by state",
 }
 REPEATABLE_OPTIONS = {
-    "--without": "leave this action out, or some of its kind: 'crash kept=part,everything'",
-    "--only": "of its kind take only these: 'time_out member=1,2'",
-    "--also": "with this action, though no bound ends it: " + ", ".join(UNBOUNDED_ACTIONS),
+    "--without": "Exclude an action, or some instances: 'crash kept=part,everything' (repeatable)",
+    "--only": "Allow only these instances of an action: 'time_out member=1,2' (repeatable)",
+    "--also": f"Include an unbounded action: {', '.join(UNBOUNDED_ACTIONS)} (repeatable)",
 }
-MAX_WORKERS = 256
+MAX_WORKERS = MAX_JOBS
 PROGRESS_INTERVAL = 30.0
 """Seconds between progress lines when standard error is not a terminal."""
 
@@ -82,34 +90,60 @@ def add_to(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "explore",
-        description="Looks at every world that a small configuration can come to, nearest first.",
+        description="Model-check a small configuration: visit every reachable state, breadth "
+        "first, so that the first counterexample is also the shortest.",
         epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
-    add("world", nargs="?", metavar="WORLD", help=f"default: {DEFAULT_WORLD}")
-    add("bounds", nargs="*", metavar="NAME=N", help="how much of what there may be")
-    add("--defect", metavar="D", help="put this real bug back (`wavetank defects`)")
-    add("--invariant", metavar="I", help="ask only this one")
-    add("--depth", type=int, metavar="N", help="at most so many steps from the start")
-    add("--budget", metavar="B", help="60s, 2m, or a number of worlds (default: until complete)")
+    add("world", nargs="?", help=argparse.SUPPRESS)
+    add(
+        "bounds",
+        nargs="*",
+        metavar="NAME=VALUE",
+        help="Set the bounds of the search, for example members=3 crash=1",
+    )
+    add_model_option(
+        parser,
+        "Explore this model (default: the model of the defect or trace, "
+        f"otherwise {DEFAULT_WORLD})",
+        old=["--world"],
+    )
+    add("--defect", metavar="DEFECT", help="Inject this bug (`wavetank defects` lists them)")
+    add("--invariant", metavar="INVARIANT", help="Check only this invariant (default: all)")
+    add_extension_option(parser)
+    add_timeout_option(parser, "Stop after this time: 30, 30s or 2m (default: no limit)")
+    add(
+        "--states",
+        type=positive_int,
+        dest="steps",
+        metavar="N",
+        help="Stop after N distinct states (default: no limit)",
+    )
+    add_alias(parser, "--steps", dest="steps", type=positive_int)
+    add_alias(parser, "--budget")
+    add(
+        "--depth",
+        type=positive_int,
+        metavar="N",
+        help="Stop N steps from the start (default: no limit)",
+    )
     add(
         "--after",
         metavar="FILE[:N]",
-        help="begin after the (first N) steps of a trace, in its world",
+        help="Start from the end of a trace, or after its first N steps",
     )
+    add_save_options(parser)
+    add_format_option(parser)
+    add_restriction_options(parser)
+    search: Any = parser.add_argument_group("search")
+    add = search.add_argument
     for name, help_text in REPEATABLE_OPTIONS.items():
-        add(name, action="append", default=[], metavar="A", help=help_text)
+        add(name, action="append", default=[], metavar="ACTION", help=help_text)
     for name, help_text in FLAGS.items():
         add(name, action="store_true", help=help_text)
-    add("--workers", type=int, default=1, metavar="N", help="processes (default: 1)")
-    add("--spill", type=Path, metavar="DIR", help="keep what was seen on the disk, in this folder")
-    add(
-        "--checkpoint", type=Path, metavar="DIR", help="save the search there, and go on from there"
-    )
-    add_extension_option(parser)
-    add_save_options(parser)
-    add("--json", action="store_true", help="print the result as JSON")
+    add_jobs_option(search, default=1, old=["--workers"])
+    add("--spill", type=Path, metavar="DIR", help="Keep the visited states on disk, in DIR")
+    add("--checkpoint", type=Path, metavar="DIR", help="Save the search in DIR, and resume from it")
     parser.set_defaults(run=run)
 
 
@@ -118,18 +152,14 @@ def run(options: argparse.Namespace) -> int:
     load_extensions(options.extensions)
     defect = None if options.defect is None else defect_named(options.defect)
     question = _build_query(options, defect)
-    if options.depth is not None and options.depth < 1:
-        raise BadInput(f"--depth {options.depth}: expected at least 1")
-    if not 1 <= options.workers <= MAX_WORKERS:
-        raise BadInput(f"--workers {options.workers}: expected 1 to {MAX_WORKERS}")
     if options.plain and options.symmetry:
-        raise BadInput("--plain takes no shortcut; leave out --symmetry")
+        raise BadInput("--plain cannot be combined with --symmetry; leave out one of them")
     if options.spot_checks and not options.symmetry:
-        raise BadInput("--spot-checks are of a symmetry; add --symmetry")
+        raise BadInput("--spot-checks needs --symmetry")
     symmetry: SearchMode = "spot checks" if options.spot_checks else "symmetry"
-    budget = Budget() if options.budget is None else Budget.parse(options.budget)
+    budget = budget_of(options, None)
     folder = trace_folder_of(options)
-    means = SearchOptions(options.depth_first, options.workers, options.spill, options.checkpoint)
+    means = SearchOptions(options.depth_first, options.jobs, options.spill, options.checkpoint)
     try:
         with _progress(question) as on_progress:
             explored = explore(
@@ -145,25 +175,30 @@ def run(options: argparse.Namespace) -> int:
             )
     except OSError as error:
         where = error.filename or means.spill or means.checkpoint or "memory (see --spill)"
-        raise BadInput(f"{where}: the search cannot be kept there: {error.strerror}") from None
-    if defect is not None and explored.trace is None and not options.json:
+        raise BadInput(f"{where}: cannot store the search state: {error.strerror}") from None
+    if defect is not None and explored.trace is None and options.format == "text":
         print_line(
-            f"{defect.id} does not show in these worlds; the faults that it takes: {defect.faults}"
+            f"Injected bug {defect.id} was not found within these bounds. It needs: {defect.faults}"
         )
-    return _report(explored, means, folder, as_json=options.json)
+    return _report(explored, means, folder, as_json=options.format == "json")
 
 
 def _build_query(options: argparse.Namespace, defect: Defect | None) -> SearchProblem:
     world, bounds = options.world, list(options.bounds)
     if world and "=" in world:
         world, bounds = None, [world, *bounds]
+    if world and options.model and world != options.model:
+        raise BadInput(f"{truncate_name(world)!r}: expected NAME=VALUE, such as members=3")
+    world = world or options.model
     prefix = None if options.after is None else _read_trace_prefix(options.after)
     origin = prefix or defect
     layer = layer_named(world or (origin.layer if origin else DEFAULT_WORLD))
     if prefix is not None and prefix.layer != layer.name:
-        raise BadInput(f"--after {options.after}: it is of {prefix.layer}, not of {layer.name}")
+        raise BadInput(
+            f"--after {options.after}: the trace is of the {prefix.layer} model, not {layer.name}"
+        )
     if defect is not None and not is_applicable_to(defect, layer):
-        raise BadInput(f"defect {defect.id} shows in the {defect.layer} world, not in {layer.name}")
+        raise BadInput(f"defect {defect.id} needs the {defect.layer} model, not {layer.name}")
     if options.invariant is None:
         kinds = (*SAFETY_KINDS, Kind.EVENTUALLY) if options.liveness else SAFETY_KINDS
         invariants = [
@@ -172,13 +207,20 @@ def _build_query(options: argparse.Namespace, defect: Defect | None) -> SearchPr
     else:
         invariants = [invariant_named(layer, options.invariant)]
         if invariants[0].kind is Kind.SOMETIMES:
-            raise BadInput(f"--invariant {options.invariant}: situations are for `wavetank hunt`")
+            raise BadInput(
+                f"--invariant {options.invariant} is a coverage target; use `wavetank hunt`"
+            )
     filters = {"without": options.without, "only": options.only, "also": options.also}
     question = build_search_problem(
-        layer, bounds, invariants, config=prefix and prefix.config, **filters
+        layer,
+        bounds,
+        invariants,
+        config=prefix and prefix.config,
+        restrictions=restrictions_of(options),
+        **filters,
     )
     if options.liveness and not question.of_kind(Kind.EVENTUALLY):
-        raise BadInput("--liveness: none of the invariants is one that must come true eventually")
+        raise BadInput("--liveness: none of the selected invariants is a liveness invariant")
     return question if prefix is None else evolve(question, after=prefix.actions)
 
 
@@ -188,20 +230,23 @@ def _read_trace_prefix(text: str) -> Trace:
         return read_trace(Path(text))
     trace = read_trace(Path(name))
     if int(count) > len(trace.actions):
-        raise BadInput(f"--after {text}: the trace has {format_count(len(trace.actions), 'step')}")
+        raise BadInput(
+            f"--after {text}: the trace has only {format_count(len(trace.actions), 'step')}"
+        )
     return evolve(trace, actions=trace.actions[: int(count)])
 
 
 @contextmanager
 def _progress(question: SearchProblem) -> Iterator[ProgressCallback]:
     name, kinds, last_printed = question.layer.name, len(question.rules), monotonic()
+    is_logged = not sys.stderr.isatty() and not is_quiet()
     with status(f"{name}: exploring") as show:
 
         def on_progress(now: SearchResult) -> None:
             nonlocal last_printed
             line = f"{name}: {format_search_stats(now, kinds)}"
             show(line)
-            if monotonic() - last_printed > PROGRESS_INTERVAL and not sys.stderr.isatty():
+            if monotonic() - last_printed > PROGRESS_INTERVAL and is_logged:
                 last_printed = monotonic()
                 print(line, file=sys.stderr, flush=True)
 
@@ -221,16 +266,11 @@ def _report(
         )
     else:
         if trace is not None:
-            print_line(
-                f"{trace.invariant} in {format_count(len(trace.actions), 'step')}:", style="bold"
-            )
-            for line in format_counterexample(trace, with_loop=True):
-                print_line(line)
-            for path in kept.saved:
-                print_line(f"  saved: {path}")
-                print_line(f"  replay it: {replay_command(trace, path)}")
-        for line in format_search_result(explored, means):
+            print_counterexample(trace, kept.paths[0], with_loop=True)
+        *lines, conclusion = format_search_result(explored, means, verbose=is_verbose())
+        for line in lines:
             print_line(line)
+        print_result(conclusion)
     warn_if_unsaved(kept)
     if trace is not None:
         return 3 if trace.verdict == "not_reached" else 1

@@ -4,23 +4,46 @@ from __future__ import annotations
 
 import argparse
 import json
+from collections import Counter
 from pathlib import Path
 from typing import Any
 
 from attrs import evolve
 
+from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.operator import hunt_operator
 from wavetank.cli.options import (
     DEFAULT_TRACE_DIR,
+    add_alias,
     add_extension_option,
+    add_format_option,
+    add_jobs_option,
+    add_limit_options,
+    add_model_option,
+    add_restriction_options,
     add_save_options,
+    add_seed_option,
+    budget_of,
+    driver_name,
+    positive_int,
+    reject_options,
+    restrictions_of,
     trace_folder_of,
     warn,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import print_line, progress
+from wavetank.cli.options import MAX_JOBS as MAX_JOBS
+from wavetank.cli.terminal import (
+    is_quiet,
+    is_verbose,
+    print_detail,
+    print_line,
+    print_result,
+    progress,
+)
 from wavetank.cli.tour import TOUR_TRACES, run_tour
 from wavetank.drivers.corpus import read_corpus, write_corpus
+from wavetank.explore.bounds import action_labels
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
 from wavetank.hunts.hunt import HuntProgress, HuntResult
@@ -33,169 +56,142 @@ from wavetank.report.hunt_summary import (
     format_unchanged_fields,
     format_unreached_targets,
     format_unused_actions,
+    hunt_exit_code,
 )
-from wavetank.report.terminal import format_counterexample, replay_command
-from wavetank.support.errors import BadInput
+from wavetank.support.bundled_files import is_existing_path
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.traces.saving import ProvisionalTraces, SaveResult, save_traces, why_not_writable
-from wavetank.worlds import DEFAULT_WORLD
+from wavetank.worlds import DEFAULT_WORLD, layer_named, world_named, world_names
 
 EPILOG = """\
 examples:
-  wavetank hunt --world raft --budget 60s --seed 7
-  wavetank hunt --defect R3                        the world is the one that the defect names
-  wavetank hunt --world kube --plain               else variants of it have their turns
-  wavetank hunt --world full --budget 10m --jobs 8
-  wavetank hunt --world full --budget 60m --dask tcp://scheduler:8786 --corpus corpus
-  wavetank hunt --defect R3 --samples 20           twenty findings, grouped by cause
-  wavetank hunt --world kube --invariant replicas_converge --budget 100000
-  wavetank hunt --world examples/port              the cluster that these manifests describe
-  wavetank hunt --world raft --with my_invariants.py
-  wavetank hunt --operator my_operator.py k8s/      a real operator, in a cluster of these manifests
-  wavetank hunt --tour                             what `make hunt` runs
+  wavetank hunt --model raft members=5 --timeout 60s --seed 7
+  wavetank hunt --defect R3                  Inject a real bug and find it
+  wavetank hunt k8s/ --start-converged --faults crash_node --user-operations rollout,drain
+  wavetank hunt --model kube --invariant replicas_converge --steps 100000
+  wavetank hunt --model raft --with my_invariants.py
+  wavetank hunt --model full --timeout 10m --jobs 8
+  wavetank hunt --operator my_operator.py k8s/
 
-exit codes: 0 nothing broke, 1 counterexample, 2 bad input, 3 undecided: something was not reached
-within its bound, but no state repeats; or a defect was put back and not found; or kinds among the
-manifests were not run; 130 interrupted before anything was found (what was found until an
-interrupt is kept and told, and 1).
-The same seed makes the same runs; a budget in seconds only decides where they stop. It bounds
-shrinking too, which gets a few seconds at least; a budget in steps does not.
---tour: 0 when the clean worlds held and every defect was found, 1 when a clean world broke, 3 when
-a defect was missed, 130 interrupted.
+The same seed produces the same runs. --timeout only decides where they stop; it also limits
+shrinking, which gets at least a few seconds.
+
+exit codes: 0 no violation, 1 counterexample, 2 bad input, 3 undecided (a liveness bound was
+exceeded without a cycle, the injected bug was not found, or some manifests were not simulated), 130
+interrupted before any violation. With --tour: 0 if every bug was found and nothing else, 1
+for a violation without an injected bug, 3 if a bug was missed.
 """
 
-MODEL_HUNT_OPTIONS = ("dask", "samples", "corpus", "driver")
+MODEL_HUNT_OPTIONS = (
+    *("model", "defect", "invariant", "variant", "plain", "findings", "samples", "driver"),
+    *("corpus", "jobs", "dask", "start_converged", "user_operations", "max_user_operations"),
+)
 """Options that are supported neither with ``--tour`` nor with ``--operator``."""
-
-MAX_JOBS = 256
-"""Maximum number of worker processes for one hunt."""
 
 
 def add_to(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "hunt",
-        description="Random runs of a world until an invariant breaks; what broke is shrunk.",
+        description="Run random simulations of a model until an invariant is violated. The "
+        "counterexample is shrunk, printed and saved as a trace.",
+        usage="%(prog)s [PATH...] [NAME=VALUE...] [options]",
         epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument(
-        "--world",
-        "--layer",
-        metavar="W",
-        help=f"raft, etcd, kube, full, one of your own, or a path of manifests (default: the "
-        f"defect's or the invariant's, else {DEFAULT_WORLD})",
+    add = parser.add_argument
+    add(
+        "words",
+        nargs="*",
+        metavar="PATH, NAME=VALUE",
+        help="Simulate the cluster that these manifests describe, and change settings such as "
+        "members=5 (`wavetank models MODEL` lists them)",
     )
-    parser.add_argument(
-        "--budget",
-        metavar="B",
-        help=f"60s, 2m, or a number of steps (default {DEFAULT_BUDGET})",
+    add_model_option(
+        parser,
+        "Simulate this model: raft, etcd, kube, network, full or your own (default: kube for "
+        f"manifests, the model of the defect or invariant, otherwise {DEFAULT_WORLD})",
+        old=["--world", "--layer"],
     )
-    parser.add_argument(
-        "--seed", type=int, default=0, metavar="N", help="the same seed, the same hunt (default 0)"
-    )
-    parser.add_argument(
+    add("--defect", metavar="DEFECT", help="Inject this bug (`wavetank defects` lists them)")
+    add("--invariant", metavar="INVARIANT", help="Check only this invariant (default: all)")
+    add_extension_option(parser)
+    add_limit_options(parser, DEFAULT_BUDGET)
+    add_seed_option(parser)
+    add(
         "--operator",
-        metavar="O",
-        help="a Python file or module with a real operator (kopf, or any with `async def main()`)",
+        metavar="FILE",
+        help="Test a real operator: a Python file or module that uses kopf or defines "
+        "`async def main()`",
     )
-    parser.add_argument(
-        "manifests", nargs="*", metavar="PATH", help="with --operator: its custom resources"
+    add(
+        "--tour", action="store_true", help="Run the demo: find six real bugs, and test every model"
     )
-    parser.add_argument(
-        "--without",
-        action="append",
-        default=[],
-        metavar="F",
-        help="this never goes wrong: 'crash process', say, and with --operator killed, lost, late; "
-        "may be repeated",
-    )
-    parser.add_argument("--defect", metavar="D", help="put this real bug back (`wavetank defects`)")
-    parser.add_argument("--invariant", metavar="I", help="ask only this one")
-    parser.add_argument(
-        "--plain", action="store_true", help="in the plain world only, and in none of its variants"
-    )
-    parser.add_argument("--findings", type=int, metavar="N", help="stop after so many (default 1)")
-    parser.add_argument(
-        "--jobs",
-        type=int,
+    add_save_options(parser)
+    add_format_option(parser)
+    add_restriction_options(parser)
+    add_alias(parser, "--without", action="append", default=[])
+    _add_search_options(parser.add_argument_group("search"))
+    parser.set_defaults(run=run)
+
+
+def _add_search_options(group: Any) -> None:
+    add = group.add_argument
+    add_jobs_option(group, "Use N worker processes; results do not depend on N (default: none)")
+    add("--dask", metavar="ADDRESS", help="Use the workers of this Dask scheduler")
+    add(
+        "--findings",
+        type=positive_int,
         metavar="N",
-        help="by so many processes; the same findings from the same seed, however many",
+        help="Stop after N different invariants are violated (default: 1)",
     )
-    parser.add_argument(
-        "--dask", metavar="ADDRESS", help="the same, by the workers of this Dask scheduler"
-    )
-    parser.add_argument(
+    add(
         "--samples",
-        type=int,
+        type=positive_int,
         metavar="N",
-        help="let each invariant break so many times, and group the findings by cause (default 1)",
+        help="Collect N violations of each invariant and group them by cause (default: 1)",
     )
-    parser.add_argument(
+    add("--plain", action="store_true", help="Use only the default configuration, and no variants")
+    add("--variant", metavar="VARIANT", help="Use only this variant of the configuration")
+    add(
         "--corpus",
         type=Path,
         metavar="DIR",
-        help="go on from the rare situations of earlier hunts, which are kept there",
+        help="Keep rarely reached states in this directory, and resume from them",
     )
-    parser.add_argument(
+    add(
         "--driver",
+        type=driver_name,
         choices=DRIVER_NAMES,
-        help="random walks (default), exhaustive searches within growing bounds, or Hypothesis: "
-        "its rule machine, that with our backend, one draw of bytes",
+        metavar="DRIVER",
+        help="Choose steps with: walk (random walks, the default), explore (exhaustive search with "
+        "growing bounds), or Hypothesis as machine (rule-based), backend (rule-based with "
+        "wavetank's backend) or binary (one draw of bytes)",
     )
-    add_extension_option(parser)
-    add_save_options(parser)
-    parser.add_argument("--json", action="store_true", help="print the result as JSON")
-    parser.add_argument(
-        "--tour", action="store_true", help="every layer, clean and with defects (make hunt)"
-    )
-    parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
     """Run the hunt, print the result and save the counterexamples."""
     load_extensions(options.extensions)
-    if options.jobs is not None and not 1 <= options.jobs <= MAX_JOBS:
-        raise BadInput(f"--jobs {options.jobs}: expected a number from 1 to {MAX_JOBS}")
-    if options.jobs is not None and options.operator:
-        raise BadInput("--jobs: with --operator there is one process; leave out one of them")
-    if options.dask == "":
-        raise BadInput("--dask: expected the address of a scheduler, like tcp://127.0.0.1:8786")
-    if options.jobs is not None and options.dask:
-        raise BadInput("--jobs: with --dask the cluster says how many work; leave out one of them")
-    if options.driver == "explore" and (options.jobs or options.dask or options.samples):
-        raise BadInput("--driver explore is the same from every seed: no --jobs, --dask, --samples")
-    if options.corpus and options.driver not in (None, WALK):
-        raise BadInput(f"--corpus is for random walks; leave out --driver {options.driver}")
-    if options.samples is not None and options.samples < 1:
-        raise BadInput(f"--samples {options.samples}: expected at least 1")
     if options.operator:
-        for name in MODEL_HUNT_OPTIONS:
-            if getattr(options, name):
-                raise BadInput(f"--{name} is not for hunts with --operator; leave out one of them")
+        reject_options(options, "--operator", (*MODEL_HUNT_OPTIONS, "tour"))
+        options.manifests, settings = _split_words(options.words)
+        if settings:
+            raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
         return hunt_operator(options)
-    if options.manifests:
-        paths = " ".join(options.manifests)
-        raise BadInput(f"{paths}: manifests are hunted with --world {paths}, or with --operator")
-    findings = 1 if options.findings is None else options.findings
-    if findings < 1:
-        raise BadInput(f"--findings {findings}: expected at least 1")
-    folder = trace_folder_of(options, TOUR_TRACES if options.tour else DEFAULT_TRACE_DIR)
     if options.tour:
-        _reject_non_tour_options(options)
-        return run_tour(options.seed, folder)
-    arguments = {
-        "world": options.world,
-        "budget": options.budget or DEFAULT_BUDGET,
-        "seed": options.seed,
-        "defect": options.defect,
-        "invariant": options.invariant,
-        "plain": options.plain,
-        "without": tuple(options.without),
-        "samples": options.samples or 1,
-        "driver": options.driver or WALK,
-    }
+        others = ("timeout", "steps", "budget", "faults", "without")
+        reject_options(options, "--tour", (*MODEL_HUNT_OPTIONS, *others))
+        if options.words or options.format != "text":
+            given = options.words[0] if options.words else f"--format {options.format}"
+            raise BadInput(f"--tour cannot be combined with {given}; leave out one of them")
+        return run_tour(options.seed, trace_folder_of(options, TOUR_TRACES))
+    _check_combinations(options)
+    folder = trace_folder_of(options, DEFAULT_TRACE_DIR)
+    arguments, findings = _request_arguments(options), options.findings or 1
     order = HuntRequest.of(**arguments)
-    for remark in (*order.made_up, *order.left_out):
+    if not world_named(order.layer.name).is_hunted:
+        warn(f"the {order.layer.name} model is not meant for hunts, and may give false alarms")
+    for remark in (*(() if is_quiet() else order.made_up), *order.left_out):
         warn(remark)
     if options.corpus is not None:
         why = why_not_writable(options.corpus)
@@ -223,28 +219,58 @@ def run(options: argparse.Namespace) -> int:
             workers = DaskPool(options.dask) if options.dask else ProcessPool(options.jobs)
             result = run_parallel_hunt(workers, job, on_progress)
     early_saves.give_way_to(result.traces)
-    return report_hunt(result, folder, as_json=options.json)
+    return report_hunt(result, folder, as_json=options.format == "json")
 
 
-def _reject_non_tour_options(options: argparse.Namespace) -> None:
-    """Reject options that ``--tour`` would ignore."""
-    given = {
-        "--world": options.world,
-        "--defect": options.defect,
-        "--invariant": options.invariant,
-        "--budget": options.budget,
-        "--findings": options.findings,
-        "--json": options.json,
-        "--without": options.without,
-        "--jobs": options.jobs,
-        **{f"--{name}": getattr(options, name) for name in MODEL_HUNT_OPTIONS},
+def _check_combinations(options: argparse.Namespace) -> None:
+    if options.dask == "":
+        raise BadInput("--dask: expected the address of a scheduler, such as tcp://127.0.0.1:8786")
+    if options.dask:
+        reject_options(options, "--dask", ["jobs"])
+    if options.driver == "explore":
+        reject_options(options, "--driver explore", ["jobs", "dask", "samples"])
+    if options.driver not in (None, WALK):
+        reject_options(options, f"--driver {options.driver}", ["corpus"])
+    if options.plain:
+        reject_options(options, "--plain", ["variant"])
+
+
+def _split_words(words: list[str]) -> tuple[list[str], list[str]]:
+    """Split the positional arguments into paths and ``NAME=VALUE`` settings."""
+    settings = [w for w in words if "=" in w and "/" not in w and not is_existing_path(w)]
+    return [word for word in words if word not in settings], settings
+
+
+def _request_arguments(options: argparse.Namespace) -> dict[str, Any]:
+    """Return the keyword arguments for :meth:`HuntRequest.of`."""
+    model, (paths, settings) = options.model, _split_words(options.words)
+    for word in [path for path in paths if path != "-" and not is_existing_path(path)]:
+        if model is None and word in world_names():  # as in `wavetank explore raft`
+            model = word
+            paths.remove(word)
+        else:
+            hint = "" if model else did_you_mean(word, world_names())
+            raise BadInput(
+                f"{truncate_name(word)}: no such file or directory{hint}; "
+                "expected manifests, or a setting such as members=5"
+            )
+    if "-" in paths:
+        reject_options(options, "manifests on standard input", ["jobs", "dask"])
+    return {
+        "world": model,
+        "budget": budget_of(options, DEFAULT_BUDGET),
+        "seed": options.seed,
+        "defect": options.defect,
+        "invariant": options.invariant,
+        "plain": options.plain,
+        "without": tuple(options.without),
+        "samples": options.samples or 1,
+        "driver": options.driver or WALK,
+        "settings": tuple(settings),
+        "restrictions": restrictions_of(options),
+        "manifests": tuple(paths),
+        "variant": options.variant,
     }
-    unsupported = [name for name, value in given.items() if value]
-    if unsupported:
-        raise BadInput(
-            f"--tour hunts every world and some defects in its own time, without "
-            f"{', '.join(unsupported)}; leave out one or the other"
-        )
 
 
 def report_hunt(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
@@ -254,30 +280,21 @@ def report_hunt(result: HuntResult, folder: Path | None, *, as_json: bool) -> in
         print(json.dumps(_to_json(result, kept), indent=2))
     else:
         for cause, path in zip(result.causes, kept.paths, strict=True):
-            trace, variant = cause.trace, cause.variant
-            print_line(
-                f"{trace.invariant} in {format_count(len(trace.actions), 'step')}:", style="bold"
-            )
+            notes = [f"variant: {cause.variant}"] if cause.variant else []
             if cause.times > 1:
-                print_line(
-                    f"  found {cause.times} times, with: {', '.join(cause.pattern) or 'nothing'}"
-                )
-            if variant:
-                print_line(f"  in the variant {variant} of the {trace.layer} world")
-            for line in format_counterexample(trace):
-                print_line(line)
-            if path is not None:
-                print_line(f"  saved: {path}")
-                print_line(f"  replay it: {replay_command(trace, path)}")
+                pattern = ", ".join(cause.pattern) or "none"
+                notes.append(f"found {cause.times} times; actions in common: {pattern}")
+            print_counterexample(cause.trace, path, notes)
         for line in (*_format_no_findings(result), *format_incomplete_shrinks(result)):
             print_line(line)
-        print_line(format_hunt_summary(result, kept.saved))
+        if result.kinds and is_verbose():
+            labels = action_labels(layer_named(result.layer))
+            counts = (f"{labels.get(n, n)} {c:,}" for n, c in Counter(result.kinds).most_common())
+            print_detail(f"steps by action: {', '.join(counts)}")
+        print_detail(f"speed: {result.steps_a_second:,.0f} steps/s, including shrinking")
+        print_result(format_hunt_summary(result, kept.saved))
     warn_if_unsaved(kept)
-    if any(trace.verdict != "not_reached" for trace in result.traces):
-        return 1
-    if result.interrupted:
-        return 130
-    return 3 if result.traces or result.is_missed or result.left_out or not result.episodes else 0
+    return hunt_exit_code(result)
 
 
 def _format_no_findings(result: HuntResult) -> list[str]:
@@ -287,17 +304,24 @@ def _format_no_findings(result: HuntResult) -> list[str]:
     invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
     number = format_count(len(invariants), "invariant")
     if result.interrupted:
-        first = f"interrupted: {number} had not broken until then."
+        first = f"Interrupted: none of {number} was violated until then."
     elif not result.episodes:
-        first = "undecided: the time was up before any worker had made a run."
+        first = "No run was completed within the time limit; try a larger --timeout."
     elif result.is_missed:
-        first = f"{result.defect} is put back and was not found: {number} did not notice it."
+        first = (
+            f"{result.defect} violated none of {number} within the limit; "
+            "try a larger --timeout or another --seed."
+        )
+    elif result.left_out:
+        first = f"Some manifests were not simulated. For the rest, {number} held in every run."
     else:
         first = f"{number} held in every run."
-        if result.left_out:
-            first = f"undecided, not all of it was run: {number} held in every run of the rest."
-    undone = format_unused_actions(result) if result.kinds else []
-    return [first, *format_unreached_targets(result), *format_unchanged_fields(result), *undone]
+    return [
+        first,
+        *format_unreached_targets(result, names=is_verbose()),
+        *format_unchanged_fields(result),
+        *(format_unused_actions(result) if result.kinds else []),
+    ]
 
 
 def _to_json(result: HuntResult, kept: SaveResult) -> dict[str, Any]:
@@ -322,6 +346,7 @@ def _to_json(result: HuntResult, kept: SaveResult) -> dict[str, Any]:
                 "story": [action.sentence() for action in trace.actions],
                 "pattern": list(cause.pattern),
                 "times": cause.times,
+                "variant": cause.variant,
             }
             for cause, trace in zip(result.causes, result.traces, strict=True)
         ],

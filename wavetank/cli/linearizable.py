@@ -12,7 +12,8 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.cli.terminal import print_line
+from wavetank.cli.options import add_format_option, add_output_option, positive_int
+from wavetank.cli.terminal import is_quiet, print_line, print_result
 from wavetank.histories.jepsen import (
     History,
     describe_operation,
@@ -33,19 +34,17 @@ from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:
-  wavetank linearizable etcd_000.log        what Jepsen has logged of a register
-  wavetank linearizable histories/          all of a folder
-  wavetank linearizable run.edn --witness   also an order that explains every answer
-  wavetank linearizable run.jsonl --json    for programs
-  wavetank linearizable run.edn -o run.html a page with what cannot be explained
-  wavetank linearizable TRACE.json          the gets and lists in a trace of kube or full
-  wavetank linearizable TRACE.json --watch-cache    and what its watch caches would tell
+  wavetank linearizable run.log              Check a Jepsen log of a register
+  wavetank linearizable histories/ --quiet   Print only the verdicts, which is much faster
+  wavetank linearizable run.edn -o run.html  Draw the conflicting operations
+  wavetank linearizable TRACE.json           Check the gets and lists of a kube or full trace
 
-A line is a call or its end: Jepsen's log (INFO jepsen.util - 0 :invoke :write 3), an EDN map
-({:process 0, :type :invoke, :f :put, :key "a", :value "x"}), or the same as JSON
-({"process": 0, "type": "invoke", "f": "write", "value": 3}).
+each line of a history is a call or its completion, in one of these forms:
+  INFO jepsen.util - 0 :invoke :write 3
+  {:process 0, :type :invoke, :f :put, :key "a", :value "x"}
+  {"process": 0, "type": "invoke", "f": "write", "value": 3}
 
-exit codes: 0 linearizable, 1 not, 2 bad input, 3 undecided within the bound
+exit codes: 0 linearizable, 1 not linearizable, 2 bad input, 3 undecided within --steps
 """
 
 SUFFIXES = (".log", ".txt", ".edn", ".jsonl")
@@ -54,33 +53,33 @@ TRACE_PATTERN = re.compile(r'"format"\s*:\s*"wavetank trace"')
 
 def add_to(commands: Any) -> None:
     """Register the subcommand and its options."""
-    parser = commands.add_parser(
-        "linearizable", epilog=EPILOG, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("files", nargs="+", type=Path, metavar="FILE", help="a history each")
-    parser.add_argument(
+    parser = commands.add_parser("linearizable", epilog=EPILOG)
+    add = parser.add_argument
+    add("files", nargs="+", type=Path, metavar="FILE", help="Check these histories or directories")
+    add(
         "--steps",
-        type=int,
+        type=positive_int,
         metavar="N",
-        help="give up on a history after so many operations tried (default: never)",
+        help="Give up on a history after trying N operations (default: no limit)",
     )
-    parser.add_argument("--witness", action="store_true", help="print an order that explains it")
-    parser.add_argument(
-        "-o", "--report", type=Path, metavar="PAGE", help="draw them in an HTML page"
-    )
-    parser.add_argument(
+    add("--witness", action="store_true", help="Print a valid order of the operations")
+    add(
         "--watch-cache",
         action="store_true",
-        help="in a trace: also read what was written from the watch cache of each API server",
+        help="For a trace, also read each write back from every API server's watch cache",
     )
-    parser.add_argument("--json", action="store_true", help="print the verdicts as JSON")
+    add_output_option(parser, "Draw the histories in this HTML page", old=["--report"])
+    add_format_option(parser)
     parser.set_defaults(run=run)
 
 
 @frozen
 class CheckedHistory:
-    """A history and its verdict. ``against`` lists operations whose results contradict each
-    other.
+    """A history and its verdict.
+
+    - ``against``: operations whose results contradict each other.
+    - ``seconds``: the time to reach the verdict.
+    - ``conflict_seconds``: the additional time to find ``against``.
     """
 
     file: Path
@@ -88,29 +87,33 @@ class CheckedHistory:
     verdict: LinearizabilityResult
     against: tuple[Operation, ...]
     seconds: float
+    conflict_seconds: float = 0.0
 
 
 def run(options: argparse.Namespace) -> int:
     """Check each history and print the verdicts."""
-    if options.steps is not None and options.steps < 1:
-        raise BadInput(f"--steps {options.steps}: expected a number of at least 1")
+    began, as_json = time.perf_counter(), options.format == "json"
     files = [file for given in options.files for file in _find_history_files(given)]
     histories = [(file, _read_history(file, watch_caches=options.watch_cache)) for file in files]
-    place = options.report and resolve_output(options.report, histories[0][0])
+    place = options.output and resolve_output(options.output, histories[0][0])
+    explain = as_json or bool(place) or not is_quiet()
     judged = []
     for file, history in histories:
-        judged.append(_check_history(file, history, options.steps))
-        if not options.json:
-            for line in _format_result(judged[-1], witness=options.witness):
+        judged.append(_check_history(file, history, options.steps, explain=explain))
+        if not as_json:
+            verdict, *details = _format_result(judged[-1], witness=options.witness)
+            print_result(verdict)
+            for line in details:
                 print_line(line)
-    if options.json:
-        print(json.dumps([_to_json(each) for each in judged], indent=2))
-    elif len(judged) > 1:
-        print_line(_format_summary(judged))
     if place:
         write_atomically(place, history_page.render_history_page(map(_render_section, judged)))
-        if not options.json:
-            print_line(f"drawn: {place}")
+    if as_json:
+        print(json.dumps([_to_json(each) for each in judged], indent=2))
+    else:
+        if place:
+            print_line(f"saved: {place}")
+        if len(judged) > 1:
+            print_result(_format_summary(judged, time.perf_counter() - began))
     verdicts = [each.verdict.linearizable for each in judged]
     return 1 if False in verdicts else 3 if None in verdicts else 0
 
@@ -121,7 +124,7 @@ def _find_history_files(path: Path) -> Iterator[Path]:
         return
     found = sorted(each for each in path.iterdir() if each.suffix in SUFFIXES)
     if not found:
-        raise BadInput(f"{path}: no histories in it; expected files *{' or *'.join(SUFFIXES)}")
+        raise BadInput(f"{path}: no histories found; expected files *{' or *'.join(SUFFIXES)}")
     yield from found
 
 
@@ -133,18 +136,21 @@ def _read_history(file: Path, *, watch_caches: bool) -> History:
 
         return history_of_trace(read_trace(file), str(file), watch_caches=watch_caches)
     if watch_caches:
-        raise BadInput(f"{file}: --watch-cache: expected a trace of the kube or the full world")
+        raise BadInput(f"{file}: --watch-cache: expected a trace of the kube or full model")
     return parse_history(text, str(file))
 
 
-def _check_history(file: Path, history: History, steps: int | None) -> CheckedHistory:
+def _check_history(
+    file: Path, history: History, steps: int | None, *, explain: bool
+) -> CheckedHistory:
     began = time.perf_counter()
     verdict = check_linearizability(history.operations, history.specification, steps=steps)
     seconds = time.perf_counter() - began
     against: tuple[Operation, ...] = ()
-    if verdict.linearizable is False:
+    if explain and verdict.linearizable is False:
         against = find_minimal_conflict(history.operations, history.specification, steps=steps)
-    return CheckedHistory(file, history, verdict, against, seconds)
+    conflict_seconds = time.perf_counter() - began - seconds
+    return CheckedHistory(file, history, verdict, against, seconds, conflict_seconds)
 
 
 VERDICT_LABELS = {True: "linearizable", False: "not linearizable", None: "undecided"}
@@ -153,12 +159,13 @@ VERDICT_LABELS = {True: "linearizable", False: "not linearizable", None: "undeci
 def _format_result(judged: CheckedHistory, *, witness: bool) -> Iterator[str]:
     verdict = judged.verdict
     count = format_count(len(judged.history.operations), "operation")
-    yield f"{judged.file}: {VERDICT_LABELS[verdict.linearizable]} ({count}, {judged.seconds:.3f} s)"
+    seconds = judged.seconds + judged.conflict_seconds
+    yield f"{judged.file}: {VERDICT_LABELS[verdict.linearizable]} ({count}, {seconds:.3f} s)"
     if judged.against:
-        yield "  these answers cannot all be right, whatever else happened:"
+        yield "  these results contradict each other in every order:"
         yield from (f"    {line}" for line in draw_timeline(judged.against))
     if witness and verdict.linearizable:
-        yield "  they can have taken effect in this order:"
+        yield "  a valid order of the operations:"
         yield from (f"    {describe_operation(operation)}" for operation in verdict.witness)
 
 
@@ -170,12 +177,16 @@ def _render_section(judged: CheckedHistory) -> tuple[str, str]:
     return heading, history_page.render_linearization(verdict.witness) if verdict.witness else ""
 
 
-def _format_summary(judged: Sequence[CheckedHistory]) -> str:
+def _format_summary(judged: Sequence[CheckedHistory], seconds: float) -> str:
     counts = ", ".join(
         f"{sum(each.verdict.linearizable is outcome for each in judged)} {word}"
         for outcome, word in VERDICT_LABELS.items()
     )
-    return f"{len(judged)} histories: {counts}; {sum(each.seconds for each in judged):.2f} s"
+    deciding = sum(each.seconds for each in judged)
+    return (
+        f"{len(judged)} histories: {counts}; {seconds:.2f} s, "
+        f"of which {deciding:.2f} s for the verdicts"
+    )
 
 
 def _to_json(judged: CheckedHistory) -> dict[str, Any]:
@@ -184,6 +195,7 @@ def _to_json(judged: CheckedHistory) -> dict[str, Any]:
         "linearizable": judged.verdict.linearizable,
         "operations": len(judged.history.operations),
         "seconds": round(judged.seconds, 4),
+        "conflict_seconds": round(judged.conflict_seconds, 4),
         "witness": [_operation_to_json(each) for each in judged.verdict.witness],
         "contradiction": [_operation_to_json(each) for each in judged.against],
     }

@@ -1,139 +1,327 @@
-"""``wavetank worlds``, ``invariants`` and ``defects``: the listing commands."""
+"""``wavetank models``, ``invariants`` and ``defects``: the listing commands.
+
+A list has one line per entry. A name as argument, or ``--verbose``, shows entries in full, and
+``--quiet`` prints only their names. Every printed name is valid input for the other commands.
+"""
 
 from __future__ import annotations
 
 import argparse
 import json
+import sys
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
 from shutil import get_terminal_size
-from textwrap import fill
+from textwrap import shorten
 from typing import Any
 
 import attrs
 
-from wavetank.cli.options import add_extension_option
-from wavetank.cli.terminal import print_line
-from wavetank.defects.bank import all_defects
-from wavetank.defects.defect import Anomaly
-from wavetank.extensions import invariants_for, load_extensions
-from wavetank.invariants.invariant import Invariant
+from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_path, summary_of
+from wavetank.cli.options import add_extension_option, add_format_option, add_model_option
+from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wrap_line
+from wavetank.compat.first_release.invariant_names import RENAMED_INVARIANTS
+from wavetank.defects.bank import all_defects, defect_named, is_applicable_to
+from wavetank.defects.defect import Anomaly, Defect
+from wavetank.explore.bounds import action_labels, default_settings
+from wavetank.extensions import load_extensions
+from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.invariants.plurals import format_count
 from wavetank.support.discovery import subcomponent_of
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.worlds import layer_named, world_names
+from wavetank.variants.restrictions import USER_OPERATIONS, fault_labels, fault_limits
+from wavetank.worlds import World, all_worlds, layer_named, variants_of, world_named, world_names
+
+MODELS_EPILOG = """\
+examples:
+  wavetank models                 List the models, faults and user operations
+  wavetank models raft            Show the settings, fault limits, variants and actions of raft
+"""
+
+INVARIANTS_EPILOG = """\
+examples:
+  wavetank invariants --model kube --component scheduler
+  wavetank invariants replicas_converge      Show one invariant with its source
+"""
+
+DEFECTS_EPILOG = """\
+examples:
+  wavetank defects --model raft
+  wavetank defects R3             Show one bug with its source and the invariants that detect it
+"""
+
+KIND_MEANINGS = {
+    Kind.ALWAYS: "must hold in every state",
+    Kind.TRANSITION: "must hold for every step",
+    Kind.HISTORY: "must hold for the whole history of a run",
+    Kind.EVENTUALLY: "must become true after the faults stop",
+    Kind.SOMETIMES: "a coverage target, which some run should reach",
+}
+
+MAX_WIDTH = 110
+"""Maximum width of an entry that is shown in full."""
 
 
 def add_to(commands: Any) -> None:
     """Register the subcommands and their options."""
-    for name, text, run in (
-        ("worlds", "the worlds, their actions and configuration", list_worlds),
-        ("invariants", "the invariants with their sources", list_invariants),
-        ("defects", "the real bugs that can be put back", list_defects),
-    ):
-        parser = commands.add_parser(name, description=text)
-        parser.add_argument("--json", action="store_true", help="print as JSON")
-        if name == "invariants":
-            parser.add_argument("--world", metavar="W", help="only those of this world")
-            parser.add_argument(
-                "--component",
-                metavar="NAME",
-                help="List only the invariants of this component, such as raft or scheduler",
-            )
+    models = commands.add_parser("models", aliases=["worlds"], epilog=MODELS_EPILOG)
+    models.add_argument("names", nargs="*", metavar="MODEL", help="Show these models in full")
+    models.set_defaults(run=list_worlds)
+
+    invariants = commands.add_parser("invariants", epilog=INVARIANTS_EPILOG)
+    invariants.add_argument(
+        "names", nargs="*", metavar="INVARIANT", help="Show these invariants in full"
+    )
+    add_model_option(invariants, "List only the invariants of this model", old=["--world"])
+    invariants.add_argument(
+        "--component",
+        metavar="NAME",
+        help="List only the invariants of this component, such as raft or scheduler",
+    )
+    invariants.set_defaults(run=list_invariants)
+
+    defects = commands.add_parser("defects", epilog=DEFECTS_EPILOG)
+    defects.add_argument(
+        "names", nargs="*", metavar="DEFECT", help="Show these bugs in full, by id or name"
+    )
+    add_model_option(defects, "List only the bugs that can be injected into this model")
+    defects.set_defaults(run=list_defects)
+
+    for parser in (models, invariants, defects):
         add_extension_option(parser)
-        parser.set_defaults(run=run)
+        add_format_option(parser)
 
 
 def list_worlds(options: argparse.Namespace) -> int:
-    """List the models, including the user's extensions."""
+    """List the models, including the user's own."""
     load_extensions(options.extensions)
-    rows = []
-    for name in world_names():
-        layer = layer_named(name)
-        rows.append(
-            {
-                "world": name,
-                "actions": [r.name for r in layer.rules if r.fault is None],
-                "faults": [r.name for r in layer.rules if r.fault is not None],
-                "configuration": [f.name for f in attrs.fields(layer.config)],
-            }
-        )
-    return _print_rows(rows, "worlds", as_json=options.json)
+    selected = [world_named(name) for name in options.names or world_names()]
+    if options.format == "json":
+        return _print_json(map(_model_to_json, selected))
+    if is_quiet():
+        return _print_names(world.name for world in selected)
+    if options.names or is_verbose():
+        for world in selected:
+            _print_entry(world.name, _describe_model(world))
+    else:
+        _print_model_overview(selected)
+    return _print_count(len(selected), "model", options)
+
+
+def _model_to_json(world: World) -> dict[str, Any]:
+    layer = layer_named(world.name)
+    return {
+        "world": world.name,
+        "summary": world.summary,
+        "actions": [row.name for row in layer.rules if row.fault is None],
+        "faults": [row.name for row in layer.rules if row.fault is not None],
+        "fault_limits": _default_fault_limits(world),
+        "user_operations": _user_operations(world),
+        "configuration": [field.name for field in attrs.fields(layer.config)],
+        "settings": default_settings(layer),
+        "variants": list(variants_of(world.name)),
+    }
+
+
+def _default_fault_limits(world: World) -> dict[str, int]:
+    layer = layer_named(world.name)
+    limits = fault_limits(layer.config())
+    return {label: limits.get(label, 0) for label in fault_labels(layer)}
+
+
+def _user_operations(world: World) -> list[str]:
+    actions = {row.name for row in layer_named(world.name).rules}
+    has_users = "roll_out" in actions  # Raft also has an action named apply
+    return [name for name, action in USER_OPERATIONS.items() if has_users and action in actions]
+
+
+def _describe_model(world: World) -> dict[str, str]:
+    layer = layer_named(world.name)
+    limits, settings = _default_fault_limits(world), default_settings(layer)
+    return {
+        "": world.summary,
+        "settings": " ".join(f"{name}={value}" for name, value in settings.items()),
+        "faults": ", ".join(f"{name}={count}" for name, count in limits.items()),
+        "user operations": ", ".join(_user_operations(world)),
+        "variants": ", ".join(variants_of(world.name)),
+        "actions": ", ".join(action_labels(layer).values()),
+    }
+
+
+def _print_model_overview(worlds: Sequence[World]) -> None:
+    others = [world for world in all_worlds() if not world.is_hunted]
+    for heading, group in (("models (--model)", worlds), ("used by other commands", others)):
+        print_line(f"{heading}:", style="bold")
+        _print_columns([(f"  {world.name}", world.summary) for world in group])
+    faults = {world.name: fault_labels(layer_named(world.name)) for world in worlds}
+    operations = {world.name: _user_operations(world) for world in worlds}
+    for heading, names in (
+        ("faults (--faults)", faults),
+        ("user operations (--user-operations)", operations),
+    ):
+        sharing: dict[str, list[str]] = {}
+        for model, each in names.items():
+            sharing.setdefault(", ".join(each), []).append(model)
+        _print_entry(f"{heading}:", {", ".join(models): text for text, models in sharing.items()})
 
 
 def list_invariants(options: argparse.Namespace) -> int:
     """List the invariants."""
     load_extensions(options.extensions)
-    names = world_names() if options.world is None else (options.world,)
-    found = {inv.name: inv for name in names for inv in invariants_for(layer_named(name), None)}
-    selected = _filter_by_component(list(found.values()), options.component)
-    rows = [
-        {
-            "name": inv.name,
-            "component": inv.component,
-            "subcomponent": subcomponent_of(inv),
-            "kind": inv.kind.value,
-            "says": inv.doc,
-            "source": inv.source,
-        }
-        for inv in sorted(
-            selected,
-            key=lambda inv: (inv.component, subcomponent_of(inv), inv.kind.value, inv.name),
+    if options.model is not None:
+        entries = all_invariants([options.model])
+    else:
+        entries = all_invariants(None if options.names else world_names())
+    selected = _filter_by_component(list(entries.values()), options.component)
+    if options.names:
+        known = {entry.invariant.name: entry for entry in selected}
+        selected = [_entry_named(name, known) for name in options.names]
+    if options.format == "json":
+        return _print_json(map(_invariant_to_json, selected))
+    if is_quiet():
+        return _print_names(entry.invariant.name for entry in selected)
+    if options.names or is_verbose():
+        for entry in selected:
+            _print_entry(entry.invariant.name, _describe_invariant(entry))
+    else:
+        for path, group in groupby((each.invariant for each in selected), component_path):
+            print_line(f"{path}:", style="bold")
+            _print_columns([(f"  {each.name}", summary_of(each.doc)) for each in group])
+    return _print_count(len(selected), "invariant", options)
+
+
+def _entry_named(name: str, known: Mapping[str, InvariantEntry]) -> InvariantEntry:
+    found = known.get(name) or known.get(RENAMED_INVARIANTS.get(name, ""))
+    if found is None:
+        raise BadInput(
+            f"unknown invariant {truncate_name(name)!r}{did_you_mean(name, known)}; "
+            "`wavetank invariants` lists them, and --with FILE loads your own"
         )
-    ]
-    return _print_rows(rows, "invariants", as_json=options.json)
+    return found
 
 
-def _filter_by_component(candidates: list[Invariant], name: str | None) -> list[Invariant]:
+def _invariant_to_json(entry: InvariantEntry) -> dict[str, Any]:
+    invariant = entry.invariant
+    return {
+        "name": invariant.name,
+        "component": invariant.component,
+        "subcomponent": subcomponent_of(invariant),
+        "kind": invariant.kind.value,
+        "says": invariant.doc,
+        "source": invariant.source,
+        "models": list(entry.models),
+    }
+
+
+def _describe_invariant(entry: InvariantEntry) -> dict[str, str]:
+    invariant = entry.invariant
+    detected = [each.id for each in all_defects() if invariant.name in each.breaks]
+    return {
+        "": " ".join(invariant.doc.split()).replace("``", "`"),
+        "kind": f"{invariant.kind.value} ({KIND_MEANINGS[invariant.kind]})",
+        "component": component_path(invariant),
+        "models": ", ".join(entry.models),
+        "source": invariant.source,
+        "detects": ", ".join(detected),
+        "checked only with": invariant.anomaly and f"--defect {invariant.anomaly}",
+    }
+
+
+def _filter_by_component(entries: list[InvariantEntry], name: str | None) -> list[InvariantEntry]:
     """Return the invariants of a component or subcomponent; all of them for None."""
     if name is None:
-        return candidates
-    known = sorted({each for inv in candidates for each in _component_names(inv)})
+        return entries
+    known = sorted({each for entry in entries for each in _component_names(entry.invariant)})
     if name not in known:
         raise BadInput(
             f"--component: unknown component {truncate_name(name)!r}{did_you_mean(name, known)}; "
             f"choose from: {', '.join(each for each in known if '/' not in each)}"
         )
-    return [inv for inv in candidates if name in _component_names(inv)]
+    return [entry for entry in entries if name in _component_names(entry.invariant)]
 
 
 def _component_names(invariant: Invariant) -> tuple[str, ...]:
     """Return the names that select an invariant: ``kube``, ``scheduler``, ``kube/scheduler``."""
-    component, folder = invariant.component, subcomponent_of(invariant)
-    return (component, folder, f"{component}/{folder}") if folder else (component,)
+    path = component_path(invariant)
+    return (*path.split("/"), path)
 
 
 def list_defects(options: argparse.Namespace) -> int:
     """List the bug catalogue."""
     load_extensions(options.extensions)
-    rows = [
-        {
-            "id": defect.id,
-            "name": defect.name,
-            "kind": "live anomaly" if isinstance(defect, Anomaly) else "defect",
-            "world": defect.layer,
-            "breaks": list(defect.breaks),
-            "what": defect.title,
-            "source": defect.source,
-        }
-        for defect in all_defects()
-    ]
-    return _print_rows(rows, "defects", as_json=options.json)
+    selected = [defect_named(name) for name in options.names] or list(all_defects())
+    if options.model is not None:
+        layer = layer_named(options.model)
+        selected = [defect for defect in selected if is_applicable_to(defect, layer)]
+    if options.format == "json":
+        return _print_json(map(_defect_to_json, selected))
+    if is_quiet():
+        return _print_names(defect.id for defect in selected)
+    if options.names or is_verbose():
+        for defect in selected:
+            _print_entry(f"{defect.id} {defect.name}", _describe_defect(defect))
+    else:
+        _print_columns([(defect.id, defect.layer, defect.title) for defect in selected])
+    return _print_count(len(selected), "defect", options)
 
 
-def _print_rows(rows: list[dict[str, Any]], what: str, *, as_json: bool) -> int:
-    """Print each row as a heading with its other fields below, wrapped to the terminal width."""
-    if as_json:
-        print(json.dumps(rows, indent=2))
-        return 0
-    width = min(get_terminal_size((100, 24)).columns, 110)
-    for row in rows:
-        (_, head), *others = row.items()
-        print_line(head, style="bold")
-        for name, value in others:
-            text = value if isinstance(value, str) else ", ".join(value)
-            if text:
-                print_line(_wrap_indented(f"{name}: {text}", width))
-    print_line(f"{len(rows)} {what}")
+def _defect_to_json(defect: Defect) -> dict[str, Any]:
+    return {
+        "id": defect.id,
+        "name": defect.name,
+        "kind": "live anomaly" if isinstance(defect, Anomaly) else "defect",
+        "world": defect.layer,
+        "breaks": list(defect.breaks),
+        "what": defect.title,
+        "source": defect.source,
+    }
+
+
+def _describe_defect(defect: Defect) -> dict[str, str]:
+    is_anomaly = isinstance(defect, Anomaly)
+    return {
+        "": defect.title,
+        "kind": "anomaly (the real system behaves this way today)" if is_anomaly else "bug",
+        "model": defect.layer,
+        "violates": ", ".join(defect.breaks),
+        "triggered by": "" if defect.faults == "none" else defect.faults,
+        "source": defect.source,
+        "find it": f"wavetank hunt --defect {defect.id}",
+    }
+
+
+def _print_json(rows: Iterable[Mapping[str, Any]]) -> int:
+    print(json.dumps(list(rows), indent=2))
     return 0
 
 
-def _wrap_indented(text: str, width: int) -> str:
-    return fill(text, width, initial_indent="    ", subsequent_indent="      ")
+def _print_names(names: Iterable[str]) -> int:
+    for name in names:
+        print_result(name)
+    return 0
+
+
+def _print_count(count: int, noun: str, options: argparse.Namespace) -> int:
+    if not options.names:
+        hint = "" if is_verbose() else f"; show one in full with `wavetank {noun}s NAME`"
+        print_line(f"{format_count(count, noun)}{hint}")
+    return 0
+
+
+def _print_columns(rows: Sequence[Sequence[str]]) -> None:
+    """Print one aligned line per row. In a terminal, the last column is cut to fit."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    for *names, text in rows:
+        head = "".join(f"{name:<{width}}  " for name, width in zip(names, widths, strict=False))
+        if sys.stdout.isatty():
+            text = shorten(text, max(get_terminal_size().columns - len(head), 3), placeholder="...")
+        print_line(f"{head}{text}".rstrip())
+
+
+def _print_entry(heading: str, fields: Mapping[str, str]) -> None:
+    """Print a heading, and below it each field that has a value. The key "" has no label."""
+    width = min(get_terminal_size((100, 24)).columns, MAX_WIDTH)
+    print_line(heading, style="bold")
+    for label, text in fields.items():
+        if text:
+            print_line(wrap_line(f"  {label}: {text}" if label else f"  {text}", width))

@@ -11,22 +11,29 @@ from typing import Any
 from attrs import asdict
 from rich.table import Table
 
-from wavetank.cli.terminal import print_line, print_table, status
+from wavetank.cli.options import (
+    add_alias,
+    add_format_option,
+    add_seed_option,
+    add_timeout_option,
+    positive_int,
+)
+from wavetank.cli.terminal import print_line, print_result, print_table, status
 from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:
   wavetank bench mutants --files model/scheduler --sample 20
-  wavetank bench mutants --files 'model/controllers/*' --sample 100 --seconds 60
+  wavetank bench mutants --files 'model/controllers/*' --sample 100 --timeout 60
   wavetank bench mutants --recordings recorded/ --by invariants recordings
   wavetank bench mutants --files model/controllers/budget.py --by tests
 
-Each mistake is one edit: a comparison, a condition, a constant, a statement. A survey tells in
-which runs and recorded cases it would matter; only these are made with it. Verdicts are kept in a
-file, and an interrupted table goes on where it stood.
+A mutant is one edit of a comparison, a condition, a constant or a statement. A first pass finds the
+runs and recorded cases that the edit affects, and only those are repeated with the mutant. Results
+are cached, so an interrupted benchmark resumes.
 
-exit codes: 0 nine tenths or more were noticed, 2 bad input, 3 fewer, 130 interrupted
+exit codes: 0 at least 90% of the mutants were detected, 2 bad input, 3 fewer were, 130 interrupted
 """
 
 DEFAULT_RESULTS_FILE = Path("mutants.jsonl")
@@ -43,36 +50,35 @@ def add_to(tables: Any) -> None:
     """Register the subcommand under ``wavetank bench``."""
     parser = tables.add_parser(
         "mutants",
-        help="small mistakes in the model, and whether invariants, recordings and tests notice",
+        help="Mutate the model, and count the mutants that invariants, recordings and tests detect",
+        description="Mutate the model, and count the mutants that are detected.",
         epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument(
         "--files",
         nargs="+",
         default=[],
         metavar="FILE",
-        help="files, folders or patterns of the model, as model/... (default: all)",
+        help="Mutate these files, directories or patterns, written as model/... (default: all)",
     )
     parser.add_argument(
-        "--sample", type=int, metavar="N", help="so many mistakes of all that can be made there"
+        "--sample", type=positive_int, metavar="N", help="Test N random mutants (default: all)"
     )
-    parser.add_argument(
-        "--seconds",
-        type=float,
+    add_timeout_option(
+        parser,
+        "Spend this CPU time on each mutant, and on each configuration of the first pass "
+        "(default: 5s)",
         default=5,
-        metavar="S",
-        help="of computing time for each mistake, and for the survey of each configuration "
-        "(default: %(default)s)",
+        old=["--seconds"],
     )
-    parser.add_argument("--seed", type=int, default=0, help="of the sample and of the hunts")
+    add_seed_option(parser, "Seed the sample and the hunts (default: 0)")
     parser.add_argument(
         "--by",
         nargs="+",
         choices=("invariants", "recordings", "tests"),
-        metavar="WHO",
-        help="who looks: invariants, recordings, tests (default: invariants, and recordings where "
-        "there are some)",
+        metavar="DETECTOR",
+        help="Detect mutants with invariants, recordings or tests (default: invariants, and "
+        "recordings if there are any)",
     )
     parser.add_argument(
         "--recordings",
@@ -80,7 +86,7 @@ def add_to(tables: Any) -> None:
         type=Path,
         default=[],
         metavar="PATH",
-        help="what was recorded of the real thing, as `wavetank conform` takes it",
+        help="Use these recordings, in the formats of `wavetank conform`",
     )
     parser.add_argument(
         "--tests",
@@ -88,21 +94,22 @@ def add_to(tables: Any) -> None:
         type=Path,
         default=[],
         metavar="PATH",
-        help="what pytest runs (default: the files under tests/ that import the mistaken one)",
+        help="Run these tests (default: the files under tests/ that import the mutated module)",
     )
     parser.add_argument(
         "--keep",
         type=Path,
         default=DEFAULT_RESULTS_FILE,
         metavar="FILE",
-        help="where verdicts are kept (default: %(default)s)",
+        help="Cache results in this file (default: %(default)s)",
     )
     parser.add_argument(
-        "--until-noticed",
+        "--until-detected",
         action="store_true",
-        help="ask nobody else once somebody has noticed a mistake, in the order of --by",
+        help="Stop at the first detector that detects a mutant, in the order of --by",
     )
-    parser.add_argument("--json", action="store_true", help="print the verdicts as JSON")
+    add_alias(parser, "--until-noticed", dest="until_detected", action="store_true")
+    add_format_option(parser)
     parser.set_defaults(run=run)
 
 
@@ -120,23 +127,19 @@ def run(options: argparse.Namespace) -> int:
     from wavetank.mutants.requests import MutationTestRequest
 
     judges = options.by or [*(["recordings"] if options.recordings else []), "invariants"]
-    if options.sample is not None and options.sample < 1:
-        raise BadInput(f"--sample {options.sample}: expected at least 1")
-    if not 0 < options.seconds < float("inf"):
-        raise BadInput(f"--seconds {options.seconds:g}: expected more than 0")
     if "recordings" in judges and not options.recordings:
-        raise BadInput("--by recordings: which? --recordings PATH")
+        raise BadInput("--by recordings needs --recordings PATH")
     if "tests" in judges:
         for path in options.tests or [Path("tests")]:
             if not Path(str(path).partition("::")[0]).exists():
-                raise BadInput(f"--by tests: there is no {path} here; expected --tests PATH")
+                raise BadInput(f"--by tests: {path} does not exist; use --tests PATH")
     recordings = tuple(file for path in options.recordings for file in recordings_in(path))
     mutations = sample_mutations(find_model_files(options.files), options.sample, options.seed)
     case = MutationTestRequest(
         judge="",
         root=MODEL_DIR.parent,
         mutations=mutations,
-        seconds=options.seconds,
+        seconds=options.timeout,
         seed=options.seed,
         recordings=recordings,
         tests=tuple(options.tests),
@@ -145,9 +148,9 @@ def run(options: argparse.Namespace) -> int:
     failing: list[str] = []
     interrupted = False
     try:
-        with status("the model as it is") as set_status:
+        with status("running the unmutated model") as set_status:
             results = VerdictCache(options.keep)
-            for each in run_campaign(case, judges, results, options.until_noticed):
+            for each in run_campaign(case, judges, results, options.until_detected):
                 if isinstance(each, str):
                     set_status(each)
                     failing += [each] if each.startswith(SKIPPED_TRIAL_PREFIX) else []
@@ -155,25 +158,24 @@ def run(options: argparse.Namespace) -> int:
                 judged[each.mutation.id] = each
                 detected = sum(result.is_noticed for result in judged.values())
                 set_status(
-                    f"{detected} of {len(mutations)} mistakes noticed; at {each.mutation.file}"
+                    f"{detected} of {len(mutations)} mutants detected; at {each.mutation.file}"
                 )
     except KeyboardInterrupt:
         interrupted = True
     tested = [judged[each.id] for each in mutations if each.id in judged]
     loadable = [each for each in tested if each.loads]
     detected = sum(each.is_noticed for each in loadable)
-    if options.json:
+    if options.format == "json":
         print(json.dumps([_to_json(each) for each in tested], indent=2))
     else:
         for line in failing[:MAX_LISTED_FAILURES]:
             print_line(line)
         if len(failing) > MAX_LISTED_FAILURES:
-            print_line(f"and {len(failing) - MAX_LISTED_FAILURES} more of these")
+            print_line(f"and {len(failing) - MAX_LISTED_FAILURES} more")
         _print_results(loadable, judges)
-        left_out = format_count(len(tested) - len(loadable), "other")
-        print_line(
-            f"{detected} of {format_count(len(loadable), 'mistake')} noticed, seed {options.seed}; "
-            f"with {left_out} the model cannot be loaded"
+        print_result(
+            f"{detected} of {format_count(len(loadable), 'mutant')} detected, seed {options.seed}; "
+            f"{len(tested) - len(loadable)} more could not be imported"
         )
     if interrupted:
         return 130
@@ -186,10 +188,10 @@ def _print_results(tested: Sequence[Any], judges: Sequence[str]) -> None:
 
     for each in tested:
         if not each.is_noticed:
-            never = "" if each.ran else " (it never mattered)"
-            print_line(f"nobody notices {each.mutation.id}, line {each.mutation.line}{never}")
+            never = "" if each.ran else " (it changed no behaviour)"
+            print_line(f"not detected: {each.mutation.id}, line {each.mutation.line}{never}")
             print_line(format_diff(each.mutation))
-    table = Table("file", "mistakes", *judges, "never mattered", "unnoticed")
+    table = Table("file", "mutants", *judges, "no effect", "undetected")
     table.columns[0].no_wrap = True
     for column in table.columns[1:]:
         column.justify = "right"

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from wavetank.hunts import DRIVER_ALIASES
 from wavetank.hunts.budget import Budget, parse_seconds
-from wavetank.support.errors import BadInput, truncate_name
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.traces.saving import SaveResult, why_not_writable
 
 if TYPE_CHECKING:
@@ -171,7 +172,7 @@ def add_restriction_options(parser: argparse.ArgumentParser) -> None:
         "--max-user-operations",
         type=int,
         metavar="N",
-        help="Allow at most N user operations per run (default: 4)",
+        help="Allow at most N user operations per run (default: the model's own limit)",
     )
     add_alias(parser, "--wishes", dest="max_user_operations", type=int)
 
@@ -186,6 +187,43 @@ def restrictions_of(options: argparse.Namespace) -> Restrictions:
         None if options.user_operations is None else parse_names(options.user_operations),
         options.max_user_operations,
     )
+
+
+def parse_fault_kinds(text: str, known: Collection[str]) -> tuple[str, ...]:
+    """Parse ``--faults`` where faults have no limit per run: ``all``, ``none`` or a list.
+
+    Returns members of ``known``. Raises ``BadInput``.
+    """
+    from wavetank.variants.restrictions import fault_label, parse_names
+
+    labelled = {fault_label(name): name for name in known}
+    names = known if text.strip() == "all" else parse_names(text)
+    for name in names:
+        if "=" in name:
+            raise BadInput(f"--faults {truncate_name(name)}: these faults take no count")
+        if fault_label(name) not in labelled:
+            raise BadInput(
+                f"--faults: unknown fault {truncate_name(name)!r}{did_you_mean(name, labelled)}; "
+                f"choose from: {', '.join(labelled)}, all, none"
+            )
+    return tuple(labelled[fault_label(name)] for name in names)
+
+
+def driver_name(text: str) -> str:
+    """Parse a driver, also by the name under which a trace records it (``random walk``)."""
+    return DRIVER_ALIASES.get(text.replace("_", " ").replace("-", " "), text)
+
+
+def reject_options(options: argparse.Namespace, mode: str, names: Iterable[str]) -> None:
+    """Raise ``BadInput`` if the user gave one of the options ``names``, which ``mode`` ignores."""
+    values = {name: getattr(options, name) for name in names}
+    given = [
+        f"--{name.replace('_', '-')}"
+        for name, value in values.items()
+        if value is not None and value is not False and value != []
+    ]
+    if given:
+        raise BadInput(f"{mode} cannot be combined with {', '.join(given)}; leave out one of them")
 
 
 def add_extension_option(parser: argparse.ArgumentParser) -> None:

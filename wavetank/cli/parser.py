@@ -3,16 +3,46 @@
 from __future__ import annotations
 
 import argparse
+import textwrap
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import Any, NoReturn
+
+from wavetank.support.errors import BadInput
+
+
+class HelpFormatter(argparse.HelpFormatter):
+    """Wraps help between words only, and leaves indented paragraphs, such as examples, alone."""
+
+    def _split_lines(self, text: str, width: int) -> list[str]:
+        words = " ".join(text.split())
+        return textwrap.wrap(words, width, break_long_words=False, break_on_hyphens=False)
+
+    def _fill_text(self, text: str, width: int, indent: str) -> str:
+        return "\n\n".join(
+            each if "\n  " in each else "\n".join(self._split_lines(each, width))
+            for each in text.strip().split("\n\n")
+        )
 
 
 class CommandParser(argparse.ArgumentParser):
-    """A parser that keeps the layout of examples, and the meaning of released abbreviations."""
+    """A parser with one-line errors, in which released abbreviations keep their meaning."""
 
     def __init__(self, **details: Any) -> None:
-        details.setdefault("formatter_class", argparse.RawDescriptionHelpFormatter)
-        super().__init__(**details)
+        super().__init__(**details | {"formatter_class": HelpFormatter, "add_help": False})
+        self.add_argument("-h", "--help", action="help", help="Show this help and exit")
+
+    def error(self, message: str) -> NoReturn:
+        """Exit with one line that says what is wrong, instead of the whole usage."""
+        self.exit(2, f"{self.prog}: {message}; see `{self.prog} --help`\n")
+
+    def _get_value(self, action: argparse.Action, arg_string: str) -> Any:
+        """Report a value that one of wavetank's own types rejects as ``BadInput``."""
+        try:
+            return super()._get_value(action, arg_string)
+        except argparse.ArgumentError as error:
+            if isinstance(error.__context__, argparse.ArgumentTypeError):
+                raise BadInput(f"{error.argument_name}: {error.message}") from None
+            raise
 
     def _get_option_tuples(self, option_string: str) -> list[Any]:
         """Resolve an ambiguous prefix to the flag that it used to mean, or to a visible one."""
@@ -41,8 +71,16 @@ def leaf_parsers(parser: argparse.ArgumentParser) -> Iterator[argparse.ArgumentP
         yield from leaf_parsers(each)
 
 
-def add_verbosity_options(parser: argparse.ArgumentParser) -> None:
-    """Add ``--quiet`` and ``--verbose``."""
+def finish_command(parser: argparse.ArgumentParser) -> None:
+    """Add ``--quiet`` and ``--verbose`` to a command, and give it a one-line usage."""
     add = parser.add_mutually_exclusive_group().add_argument
     add("-q", "--quiet", action="store_true", help="Print only the result")
     add("-v", "--verbose", action="store_true", help="Print all details")
+    if parser.usage is None:
+        forms = {None: "{}", "?": "[{}]", "*": "[{}...]", "+": "{}..."}
+        words = [
+            forms[action.nargs].format(action.metavar or action.dest.upper())  # type: ignore[index]
+            for action in parser._actions
+            if not action.option_strings and action.help is not argparse.SUPPRESS
+        ]
+        parser.usage = " ".join(("%(prog)s", *words, "[options]"))

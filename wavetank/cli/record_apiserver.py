@@ -19,28 +19,39 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that control recording."""
     group = parser.add_argument_group("recording")
     group.add_argument(
-        "--record", metavar="PROGRAM", help="start this kube-apiserver, and record it into FILE"
+        "--record", metavar="PROGRAM", help="Start this kube-apiserver and record it into FILE"
     )
     group.add_argument(
         "--theme",
         action="append",
-        metavar="T",
-        help="lives, kinds, fields, webhooks, or another of docs/conform.md (default: all)",
+        metavar="THEME",
+        help=(
+            "Record this theme, such as lives, kinds, fields or webhooks (repeatable; default: all)"
+        ),
     )
     group.add_argument(
-        "--etcd", metavar="PROGRAM", help="over this etcd; the theme watches needs 3.5.13 or later"
+        "--etcd",
+        metavar="PROGRAM",
+        help="Use this etcd binary; the theme watches needs 3.5.13 or later",
     )
     group.add_argument(
-        "--cases", type=Path, metavar="YAML", help="ask what is written there, instead of themes"
+        "--cases",
+        type=Path,
+        metavar="YAML",
+        help="Send the requests in this file instead of themes",
     )
     group.add_argument(
         "--baseline",
         type=Path,
-        metavar="NEW",
-        help="write a copy of FILE that marks equal messages and known differences",
+        metavar="FILE",
+        help="Write a copy of the recording that marks equal messages and known differences",
     )
-    group.add_argument("--sequences", type=int, default=60, metavar="N", help="(default: 60)")
-    group.add_argument("--seed", type=int, default=0, metavar="N", help="(default: 0)")
+    group.add_argument(
+        "--sequences", type=int, default=60, metavar="N", help="Record N sequences (default: 60)"
+    )
+    group.add_argument(
+        "--seed", type=int, default=0, metavar="N", help="Seed the sequences (default: 0)"
+    )
 
 
 def record(options: argparse.Namespace) -> None:
@@ -56,16 +67,16 @@ def record(options: argparse.Namespace) -> None:
 
     path: Path = options.paths[0]
     if len(options.paths) > 1 or path.exists() or not path.parent.is_dir():
-        raise BadInput(f"{path}: --record writes one new file, in a folder that is there")
+        raise BadInput(f"{path}: --record needs exactly one new file, in an existing directory")
     if options.sequences < 1 or not 0 <= options.seed < 2**32:
         raise BadInput("expected --sequences of at least 1, and a --seed from 0 to 2^32 - 1")
     check_themes(options.theme or (), THEMES)
     themes = options.theme or [name for name in THEMES if options.etcd or name != "watches"]
     if "watches" in themes and not options.etcd:
-        raise BadInput("--theme watches: expected --etcd PROGRAM, of 3.5.13 or later")
+        raise BadInput("--theme watches needs --etcd PROGRAM, version 3.5.13 or later")
     if release_of(options.record) == "1.20":
         if set(options.theme or ()) - {"lives"}:
-            raise BadInput("--theme: 1.20 lacks kinds of all themes but lives")
+            raise BadInput("--theme: Kubernetes 1.20 supports only the theme lives")
         themes = ["lives"]
     cases = read_cases(options.cases) if options.cases else {}
 
@@ -79,7 +90,7 @@ def record(options: argparse.Namespace) -> None:
             ) as server:
                 yield from record_cases(server, group)
 
-    with status("kube-apiserver starts") as progress, closing(lines()) as recorded_lines:
+    with status("starting kube-apiserver") as progress, closing(lines()) as recorded_lines:
         for done, line in enumerate(recorded_lines, 1):
             with path.open("ab") as file:
                 file.write(gzip.compress(line.encode()) if path.suffix == ".gz" else line.encode())

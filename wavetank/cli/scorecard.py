@@ -9,7 +9,7 @@ from pathlib import Path
 from rich.table import Table
 from rich.text import Text
 
-from wavetank.cli.terminal import print_line, print_table
+from wavetank.cli.terminal import print_result, print_table
 from wavetank.conform.kubernetes.exchanges import read_exchanges
 from wavetank.conform.kubernetes.storage_states import StorageState, count_states
 from wavetank.invariants.plurals import format_count
@@ -33,10 +33,8 @@ def show_scorecard(paths: Sequence[Path], *, as_json: bool) -> int:
         print(json.dumps(data, indent=2))
         return 0
     _print_table(card)
-    of_what = (
-        f"{format_count(len(exchanges), 'request')} to the storage" if paths else "no requests"
-    )
-    print_line(f"{covered} of {format_count(len(card), 'state')} covered by {of_what}")
+    of_what = f"{format_count(len(exchanges), 'storage request')}" if paths else "no requests"
+    print_result(f"{covered} of {format_count(len(card), 'state')} covered by {of_what}")
     return 0
 
 

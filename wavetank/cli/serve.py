@@ -7,26 +7,37 @@ import os
 import signal
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.options import add_extension_option, add_save_options, trace_folder_of, warn
-from wavetank.cli.terminal import print_line
+from wavetank.cli.options import (
+    add_alias,
+    add_extension_option,
+    add_model_option,
+    add_save_options,
+    parse_fault_kinds,
+    trace_folder_of,
+    warn,
+)
+from wavetank.cli.terminal import print_line, print_result
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
 
+MODEL_NAMES = {"kube": "kube", "full": "full", "served": "kube", "served-full": "full"}
+"""The models that can be served, also by the names that their traces have."""
+
 EPILOG = """\
 examples:
-  wavetank serve                                   three nodes with nothing on them, until Ctrl-C
-  wavetank serve k8s/ -- kubectl get pods          your manifests, one command, and the verdict
-  wavetank serve --time 1 -- python my_operator.py in real time
+  wavetank serve                             Serve three empty nodes until Ctrl-C
+  wavetank serve k8s/ -- kubectl get pods    Load manifests, run one command, and report
+  wavetank serve --time 1 -- python my_operator.py
+  wavetank serve --faults all --seed 7 -- python my_operator.py
 
-time: quiet (as fast as clients are quiet), manual (nothing moves), or how many modelled seconds
-pass in a real one
-
-exit codes: that of the command if it is not 0; else 0 held, 1 an invariant was broken, 2 bad input,
-3 with --again: a client has behaved otherwise
+exit codes: the exit code of COMMAND if it is not 0, whatever the invariants say. Otherwise 0 no
+violation, 1 an invariant was violated, 2 bad input, 3 with --again, a client's requests differ from
+the recording.
 """
 
 
@@ -34,48 +45,53 @@ def add_to(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "serve",
-        usage="wavetank serve [options] [PATH ...] [-- COMMAND ...]",
+        description="Serve a simulated cluster over HTTP on 127.0.0.1, for kubectl and operators. "
+        "Invariants are checked at every step.",
+        usage="%(prog)s [PATH...] [options] [-- COMMAND...]",
         epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("paths", nargs="*", metavar="PATH", help="manifests that it begins with")
-    parser.add_argument(
-        "--time", default="quiet", metavar="T", help="quiet, manual or a rate (default quiet)"
-    )
-    parser.add_argument(
-        "--world",
-        choices=("kube", "full"),
+    add = parser.add_argument
+    add("paths", nargs="*", metavar="PATH", help="Start with the objects in these manifests")
+    add_model_option(
+        parser,
+        "Serve kube, where etcd is a single store, or full, where it is replicated by Raft and "
+        "several times slower (default: kube)",
+        old=["--world"],
+        choices=tuple(MODEL_NAMES),
         default="kube",
-        help="kube: etcd as one store (default); full: replicated by Raft, several times slower",
     )
-    parser.add_argument(
-        "--port", type=int, default=0, metavar="N", help="on 127.0.0.1 (default: a free one)"
+    add(
+        "--time",
+        default="quiet",
+        metavar="MODE",
+        help="Advance simulated time whenever clients are idle (quiet), never (manual), or by this "
+        "many seconds per real second (default: quiet)",
     )
-    parser.add_argument(
+    add(
+        "--port", type=int, default=0, metavar="N", help="Listen on this port (default: a free one)"
+    )
+    add(
         "--faults",
-        type=int,
-        metavar="SEED",
-        help="have things go wrong, drawn from a seed",
+        metavar="FAULT,...",
+        help="Inject these faults at random: all, none, or a list such as lost,conflict "
+        "(default: none)",
     )
-    parser.add_argument(
+    add("--seed", type=int, metavar="N", help="Seed the random faults (default: 0)")
+    add_alias(parser, "--without", action="append", default=[])
+    add(
         "--fault",
         action="append",
         default=[],
-        metavar="F",
-        help="have this go wrong: NAME, NAME@2 for the second time, NAME:'PUT */web' for such "
-        "requests; can be repeated",
+        metavar="FAULT[@N][:REQUEST]",
+        help="Inject one fault at a fixed point: lost, lost@2 at the second opportunity, or "
+        "lost:'PUT */web' for a matching request (repeatable)",
     )
-    parser.add_argument(
-        "--without", action="append", default=[], metavar="NAME", help="a fault that is never drawn"
-    )
-    parser.add_argument(
+    add("--record", type=Path, metavar="FILE", help="Save the whole session as a trace")
+    add(
         "--again",
         type=Path,
         metavar="FILE",
-        help="have the same go wrong as in a recorded session, and compare the requests",
-    )
-    parser.add_argument(
-        "--record", type=Path, metavar="FILE", help="keep the whole session as a trace"
+        help="Inject the faults of a recorded session, and compare the clients' requests with it",
     )
     add_extension_option(parser)
     add_save_options(parser)
@@ -91,11 +107,9 @@ def run(options: argparse.Namespace) -> int:
     except ModuleNotFoundError as error:
         if error.name != "h11":
             raise
-        raise BadInput(
-            "wavetank serve needs h11, which is not installed: pip install 'wavetank[serve]'"
-        ) from None
+        raise BadInput("serve needs h11, which is not installed: pip install h11") from None
     if not 0 <= options.port < 65536:
-        raise BadInput(f"--port {options.port}: expected a port, 0 to 65535")
+        raise BadInput(f"--port {options.port}: expected a port from 0 to 65535")
     load_extensions(options.extensions)
     folder = trace_folder_of(options)
 
@@ -105,17 +119,21 @@ def run(options: argparse.Namespace) -> int:
             warn(f"saved: {broken.path}")
 
     faults = tuple(map(parse_fault, options.fault))
+    seed, without = _random_faults(options)
     session = None if options.again is None else read_session(options.again)
     if session is not None:
-        if options.paths or options.faults is not None or faults:
-            raise BadInput("--again has the cluster and the faults of the session, and no others")
+        if options.paths or seed is not None or faults:
+            raise BadInput(
+                "--again takes its cluster and faults from the recording; "
+                "leave out manifests, --faults and --fault"
+            )
         faults = session.oddities
     with serving(
         *options.paths,
         config=None if session is None else session.config,
-        world=session.world if session is not None else options.world,
+        world=session.world if session is not None else MODEL_NAMES[options.model],
         time=options.time,
-        faults=FaultOptions(options.faults, faults, validate_fault_names(options.without)),
+        faults=FaultOptions(seed, faults, (*validate_fault_names(options.without), *without)),
         port=options.port,
         save=folder,
         on_broken=tell,
@@ -125,7 +143,7 @@ def run(options: argparse.Namespace) -> int:
             code = _run_client_command(options.after_dashes, {**os.environ, **cluster.environment})
         else:
             print_line(f"serving {cluster.url}; in another shell:")
-            print_line(f"  export KUBECONFIG={cluster.kubeconfig}")
+            print_result(f"  export KUBECONFIG={cluster.kubeconfig}")
             print_line("  kubectl get nodes")
             sys.stdout.flush()
             _wait_for_signal()
@@ -141,9 +159,32 @@ def run(options: argparse.Namespace) -> int:
         )
     for each in differences:
         warn(each)
-    held = f"{format_count(len(broken), 'invariant')} broken" if broken else "all invariants held"
-    warn(f"{held} in {format_count(steps, 'step')}")
+    found = f"{format_count(len(broken), 'invariant')} violated" if broken else "no violation found"
+    failure = f"{options.after_dashes[0]} failed with exit code {code}; " if code else ""
+    warn(f"{failure}{found} in {format_count(steps, 'step')}")
     return code or (1 if broken else 3 if differences else 0)
+
+
+def _random_faults(options: argparse.Namespace) -> tuple[int | None, tuple[str, ...]]:
+    """Return the seed of the random faults (None for no faults), and the faults to leave out."""
+    from wavetank.serve.fault_schedule import FAULT_TYPES, LEADER_LOSS, USER
+    from wavetank.serve.faults import OPERATOR_ONLY_FAULTS
+
+    if options.faults is None:
+        if options.seed is not None:
+            raise BadInput("--seed selects random faults; add --faults all")
+        return None, ()
+    if options.seed is None:
+        with suppress(ValueError):
+            return int(options.faults), ()  # the old spelling, --faults SEED
+    types = (each for sort, group in FAULT_TYPES.items() if sort != USER for each in group)
+    known = sorted({each.what for each in types if each.is_drawn} - set(OPERATOR_ONLY_FAULTS))
+    wanted = parse_fault_kinds(options.faults, known)
+    is_named = options.faults.strip() != "all" and LEADER_LOSS.what in wanted
+    if is_named and MODEL_NAMES[options.model] != "full":
+        raise BadInput(f"--faults {LEADER_LOSS.what} needs a replicated etcd; add --model full")
+    seed = (options.seed or 0) if wanted else None
+    return seed, tuple(name for name in known if name not in wanted)
 
 
 def _run_client_command(command: list[str], environment: dict[str, str]) -> int:
@@ -151,7 +192,7 @@ def _run_client_command(command: list[str], environment: dict[str, str]) -> int:
     try:
         code = subprocess.run(command, env=environment, check=False).returncode
     except OSError as error:
-        raise BadInput(f"{command[0]}: cannot be run: {error.strerror}") from None
+        raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
     return code if code >= 0 else 128 - code
 
 

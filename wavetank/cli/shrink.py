@@ -9,8 +9,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.cli.options import add_extension_option, warn_if_unsaved
-from wavetank.cli.terminal import print_line
+from wavetank.cli.options import add_extension_option, add_format_option, warn_if_unsaved
+from wavetank.cli.terminal import print_line, print_result
 from wavetank.defects.bank import put_back
 from wavetank.extensions import invariant_named, load_extensions
 from wavetank.invariants.checker import Checker
@@ -28,21 +28,17 @@ from wavetank.worlds import layer_named
 
 EPILOG = """\
 examples:
-  wavetank shrink traces/FILE.json      a shorter or plainer trace is saved beside it
+  wavetank shrink traces/FILE.json      Save a shorter trace next to the original
 
-exit codes: 1 the trace, shrunk, still breaks its invariant, 2 it does not, or the file is bad
+exit codes: 1 the shrunk trace still violates its invariant, 2 bad input or no violation
 """
 
 
 def add_to(commands: Any) -> None:
     """Register the subcommand and its options."""
-    parser = commands.add_parser(
-        "shrink",
-        epilog=EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-    )
-    parser.add_argument("file", type=Path, metavar="FILE")
-    parser.add_argument("--json", action="store_true", help="print the result as JSON")
+    parser = commands.add_parser("shrink", epilog=EPILOG)
+    parser.add_argument("file", type=Path, metavar="FILE", help="Shrink this trace")
+    add_format_option(parser)
     add_extension_option(parser)
     parser.set_defaults(run=run)
 
@@ -53,24 +49,27 @@ def run(options: argparse.Namespace) -> int:
     trace = read_trace(options.file)
     outcome = replay(trace)
     if outcome.outcome != "same":
-        raise BadInput(f"{options.file}: nothing to shrink: at step {outcome.step}: {outcome.why}")
+        raise BadInput(
+            f"{options.file}: cannot shrink, because it no longer fails: "
+            f"at step {outcome.step}: {outcome.why}"
+        )
     short, interrupted = _shrink_trace(trace)
     shorter = len(short.actions) < len(trace.actions)
     is_changed = (short.actions, short.config) != (trace.actions, trace.config)
     kept = save_traces((short,), options.file.parent if is_changed else None)
     path = kept.paths[0] or options.file
-    if options.json:
+    if options.format == "json":
         steps = {"steps_before": len(trace.actions), "steps": len(short.actions)}
         print(json.dumps({"file": str(options.file), "saved": str(path), **steps}))
     else:
         for line in format_counterexample(short):
             print_line(line)
         length = format_count(len(short.actions), "step")
-        suffix = ", interrupted: not as short as it can be" if interrupted else ""
+        suffix = ", interrupted, may not be minimal" if interrupted else ""
         if shorter:
-            print_line(f"{path}: {len(trace.actions)} -> {length}{suffix}")
+            print_result(f"{path}: {len(trace.actions)} -> {length}{suffix}")
         else:
-            print_line(f"{path}: {length}{suffix or ', as short as it can be made'}")
+            print_result(f"{path}: {length}{suffix or ', already minimal'}")
     warn_if_unsaved(kept)
     return 1
 

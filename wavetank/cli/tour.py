@@ -1,4 +1,6 @@
-"""``wavetank hunt --tour`` (``make hunt``): hunts every model, then injected real bugs.
+"""``wavetank hunt --tour`` (``make hunt``): a demo that fits on one screen.
+
+It prints the counterexample of one real bug, then hunts more of them, and every model unmodified.
 
 The exit code is 0 only if every unmodified model passed and every defect was found. It is 1 for a
 violation in an unmodified model, and 3 for a missed defect.
@@ -13,14 +15,14 @@ from pathlib import Path
 
 from attrs import define, evolve, field, frozen
 
+from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import warn_if_unsaved
-from wavetank.cli.terminal import print_line, progress
+from wavetank.cli.terminal import is_verbose, print_detail, print_line, print_result, progress
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.plurals import format_count
-from wavetank.report.hunt_summary import format_hunt_summary
-from wavetank.report.terminal import format_counterexample
+from wavetank.report.hunt_summary import VERDICTS, describe_defect, format_hunt_summary
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.traces.saving import save_traces
 from wavetank.worlds import world_named, world_names
@@ -36,8 +38,8 @@ TOUR_SECONDS = 105.0
 DEFECT_SECONDS = 40.0
 """Minimum time for each defect, including shrinking, however long earlier hunts took."""
 
-TOUR_DEFECTS = ("R2", "R3", "R6", "E5", "B7", "G3")
-"""A few defects per model that are quick to find and have short traces."""
+TOUR_DEFECTS = ("B2", "R2", "R3", "R6", "E5", "G3")
+"""Defects that are quick to find and have short traces. The first one's is printed."""
 
 TOUR_TRACES = Path("traces/tour")
 """Directory for the tour's traces. It is separate from saved traces, so pytest ignores it."""
@@ -62,17 +64,17 @@ class TourHunt:
     def line(self) -> str:
         """Return this hunt's line in the final table."""
         traces, after = self.result.traces, self.result.found_after
-        mark = "ok " if self.as_it_should_be else "NOT"
+        mark = "ok  " if self.as_it_should_be else "FAIL"
         if not traces or after is None:
-            what = "not found in" if self.result.is_missed else "held for"
+            what = "not found in" if self.result.is_missed else "no violation in"
             steps = format_count(self.result.steps, "step")
             if self.result.interrupted:
-                return f"  --  {self.order.name:<18} interrupted after {steps}"
+                return f"  --   {self.order.name:<18} interrupted after {steps}"
             return f"  {mark} {self.order.name:<18} {what} {steps}"
         return (
             f"  {mark} {self.order.name:<18} {traces[0].invariant}: found after "
             f"{format_count(after[0], 'step')}, {after[1]:.1f} s; "
-            f"shrunk to {len(traces[0].actions)}"
+            f"shrunk to {format_count(len(traces[0].actions), 'step')}"
         )
 
 
@@ -91,17 +93,17 @@ class _Tour:
         with progress(order.name) as on_progress:
             result = evolve(order, budget=Budget(left, steps)).carry_out(1, on_progress)
         kept = save_traces(result.traces, self.folder)
-        saved = kept.saved
-        self.stops.append(TourHunt(order, result, saved))
-        if order.defect is not None:
+        stop = TourHunt(order, result, kept.saved)
+        if is_verbose() or not self.stops or not (stop.as_it_should_be or result.interrupted):
+            if order.defect is not None:
+                label = describe_defect(order.defect.id)
+                print_line(f"Searching for {label}: {order.defect.title}", style="bold")
+            for trace, path in zip(result.traces, kept.paths, strict=True):
+                print_counterexample(trace, path)
+            show = print_detail if stop.as_it_should_be else print_line
+            show(format_hunt_summary(result, kept.saved))
             print_line()
-            print_line(f"{order.defect.id} put back: {order.defect.title}", style="bold")
-        for trace in result.traces:
-            for line in format_counterexample(trace):
-                print_line(line)
-        for path in saved:
-            print_line(f"  saved: {path}")
-        print_line(format_hunt_summary(result, saved))
+        self.stops.append(stop)
         warn_if_unsaved(kept)
         return not result.interrupted
 
@@ -112,42 +114,34 @@ def _baseline_hunts(seed: int) -> list[HuntRequest]:
 
 
 def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFECTS) -> int:
-    """Run all hunts, printing each result, then print a table and a summary line."""
+    """Run all hunts. Print the first counterexample, anything unexpected, and a summary."""
     tour = _Tour(seed, folder)
-    clean = _baseline_hunts(seed)
     bugs = [HuntRequest.of(defect=name, seed=seed) for name in defects]
-    print_line(
-        f"Hunting the clean model in {len(clean)} worlds for some thousand steps each, then with "
-        f"{len(bugs)} real bugs put back, one at a time."
+    is_running = all(tour.visit(order, TOUR_SECONDS) for order in bugs) and all(
+        tour.visit(order, CLEAN_SECONDS, world_named(order.layer.name).look)
+        for order in _baseline_hunts(seed)
     )
-    is_running = True
-    for order in clean:
-        step_limit = world_named(order.layer.name).look
-        is_running = is_running and tour.visit(order, CLEAN_SECONDS, step_limit)
-    for order in bugs:
-        is_running = is_running and tour.visit(order, TOUR_SECONDS)
-    print_line()
     for stop in tour.stops:
-        print_line(stop.line())
-    saved = [path for stop in tour.stops for path in stop.saved]
-    if saved:
-        print_line(f"\nreplay one:  wavetank replay {shlex.quote(str(saved[-1]))}")
-        print_line(f"look at it:  wavetank show {shlex.quote(str(saved[-1]))}")
-    found = sum(bool(stop.result.traces) for stop in tour.stops if stop.order.defect is not None)
-    is_violated = any(stop.result.traces for stop in tour.stops if stop.order.defect is None)
-    missed = any(stop.result.is_missed for stop in tour.stops)
+        print_detail(stop.line())
+    injected = [stop.result for stop in tour.stops if stop.order.defect is not None]
+    unmodified = [stop.result for stop in tour.stops if stop.order.defect is None]
+    found = [str(result.defect) for result in injected if result.traces]
+    passed = [
+        ", ".join(result.manifests) or result.layer
+        for result in unmodified
+        if not result.traces and not result.interrupted
+    ]
+    print_line(f"Real bugs found: {', '.join(found) or 'none'}")
+    if passed:
+        print_line(f"No violation without an injected bug: {', '.join(passed)}")
+    for path in [path for stop in tour.stops for path in stop.saved][:1]:
+        print_line(f"View the counterexample: wavetank show {shlex.quote(str(path))}")
+    violated = sum(bool(result.traces) for result in unmodified)
+    code = 1 if violated else 130 if not is_running else 3 if len(found) < len(bugs) else 0
     steps = sum(stop.result.steps for stop in tour.stops)
-    verdict = "NOT as it should be" if is_violated or missed else "as it should be"
-    if not is_running:
-        verdict = f"interrupted after {format_count(len(tour.stops), 'stop')}"
-    seconds = time.monotonic() - tour.began
-    print_line(
-        f"tour: {verdict}: {format_count(len(clean), 'clean world')}, "
-        f"{found} of {len(bugs)} defects "
-        f"found, {format_count(steps, 'step')}, {seconds:.0f} s, seed {seed}"
+    print_result(
+        f"{VERDICTS[code]}: found {len(found)} of {format_count(len(bugs), 'real bug')}, "
+        f"{format_count(violated, 'other violation')} ({format_count(steps, 'step')}, "
+        f"{time.monotonic() - tour.began:.0f} s, seed {seed})"
     )
-    if is_violated:
-        return 1
-    if not is_running:
-        return 130
-    return 3 if missed else 0
+    return code

@@ -61,10 +61,7 @@ _SECOND = {  # c07ea808
 def released_flag(command: str, prefix: str) -> str | None:
     """Return the flag that ``prefix`` abbreviated in an earlier release of ``command``, if any."""
     for release in (_SECOND, _FIRST):
-        flags = (
-            f"--{name}"
-            for name in ("help", *release.get(command.replace("worlds", "models"), "").split())
-        )
+        flags = (f"--{name}" for name in ("help", *release.get(command, "").split()))
         matches = [flag for flag in flags if flag.startswith(prefix)]
         if len(matches) == 1:
             return matches[0]

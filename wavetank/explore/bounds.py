@@ -6,7 +6,10 @@ does not give defaults to the smallest value that still exercises the model.
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from enum import Enum
 from typing import Any
 
 import attrs
@@ -19,6 +22,13 @@ from wavetank.model.world import Layer, Rule
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.traces.bounds import check_config
 from wavetank.traces.codec import from_json_data, to_json_data
+from wavetank.variants.restrictions import (
+    UNRESTRICTED,
+    USER_OPERATIONS,
+    Restrictions,
+    cluster_config,
+    fault_label,
+)
 
 UNBOUNDED_ACTIONS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.pass_time")
 """Actions that no bound limits. A search excludes them unless the user requests them."""
@@ -27,6 +37,9 @@ UNBOUNDED_ACTIONS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.p
 CLUSTER_MODELS = ("kube", "network", "full")
 CLUSTER_SIZE_BOUNDS = ("nodes", "replicas", "pods")
 """Cluster size bounds: identical nodes, Deployment replicas, bare pods on the first node."""
+
+SETTING_LABELS = {"wishes": "max_user_operations", "rare_wishes": "rare_user_operations"}
+"""The names that users see for configuration fields, where they differ. Both are accepted."""
 
 GROWTH_MEASURES: dict[str, Callable[[Any], int]] = {
     "objects": lambda plane: len(plane.store.keys),
@@ -46,6 +59,7 @@ def build_search_problem(
     only: Sequence[str] = (),
     also: Sequence[str] = (),
     config: Any = None,
+    restrictions: Restrictions = UNRESTRICTED,
 ) -> SearchProblem:
     """Build a search problem by applying the bounds in ``words`` to ``config``.
 
@@ -56,13 +70,21 @@ def build_search_problem(
     plane = next((each.of for each in layer.components if each.name == "kube"), None)
     growth_limits, words = _parse_counts(words, GROWTH_MEASURES if plane else ())
     config = apply_bounds(layer, words, config)
+    cluster = cluster_config(config)
+    if restrictions.user_operations and cluster and restrictions.max_user_operations is None:
+        restrictions = evolve(restrictions, max_user_operations=cluster.wishes or 1)
+    config = restrictions.apply(layer, config)
     at_most = []
     for name, count in growth_limits.items():
         assert plane is not None
         at_most.append(
             StateBound(name, count, _make_growth_measure(name, plane, layer.start(config)))
         )
-    filters = [_parse_action_filter(layer, "--without", each) for each in without]
+    filters = [
+        _parse_action_filter(layer, "--without", each)
+        for text in without
+        for each in _actions_of_fault(layer, text) or [text]
+    ]
     wanted = {_parse_action_filter(layer, "--also", each).name for each in also}
     wanted |= {"pass_until_due"} if "seconds" in growth_limits else set()
     names = {row.name for row in layer.rules if isinstance(row, Rule)} - wanted
@@ -105,13 +127,38 @@ def _parse_counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str,
     return counts, others
 
 
+def action_labels(layer: Layer[Any]) -> dict[str, str]:
+    """Return the name that users see for each action type, by its name in traces.
+
+    It is the name of the user operation, or of the fault if that has no other action.
+    """
+    rules = [row for row in layer.rules if isinstance(row, Rule)]
+    names, sharing = {row.name for row in rules}, Counter(row.fault for row in rules)
+    labels = {action: name for name, action in USER_OPERATIONS.items()}
+    labels |= {r.name: fault_label(r.fault) for r in rules if r.fault and sharing[r.fault] == 1}
+    return {
+        row.name: row.name if (label := labels.get(row.name, row.name)) in names else label
+        for row in rules
+    }
+
+
+def _actions_of_fault(layer: Layer[Any], name: str) -> list[str]:
+    """Return the action types of the fault with this label; none if it names an action type."""
+    rules = [row for row in layer.rules if isinstance(row, Rule)]
+    if any(row.name == name for row in rules):
+        return []
+    return [row.name for row in rules if row.fault and fault_label(row.fault) == name]
+
+
 def _parse_action_filter(layer: Layer[Any], option: str, text: str) -> ActionFilter:
     name, *words = text.split() or [""]
     kinds: dict[str, Any] = {row.name: row.action for row in layer.rules if isinstance(row, Rule)}
+    labelled = {label: action for action, label in action_labels(layer).items()}
+    name = labelled.get(name, name)
     if name not in kinds:
         raise BadInput(
-            f"{option} {truncate_name(name)}: the {layer.name} world has no such action"
-            f"{did_you_mean(name, kinds)}; `wavetank worlds` lists them"
+            f"{option} {truncate_name(name)}: the {layer.name} model has no such action"
+            f"{did_you_mean(name, labelled)}; `wavetank models {layer.name}` lists them"
         )
     known = attrs.fields_dict(kinds[name])
     assignments = [word.partition("=") for word in words]
@@ -124,7 +171,7 @@ def _parse_action_filter(layer: Layer[Any], option: str, text: str) -> ActionFil
     ):
         raise BadInput(
             f"{option} {truncate_name(text)!r}: expected '{name} FIELD=VALUE,VALUE'; "
-            f"its fields: {', '.join(known) or 'none'}"
+            f"choose FIELD from: {', '.join(known) or 'none'}"
         )
     return ActionFilter(
         name,
@@ -141,7 +188,7 @@ def _check_filter_values(layer: Layer[Any], config: Any, action_filter: ActionFi
         if not set(dict(action_filter.fields).get(field, ())) <= set(known):
             raise BadInput(
                 f"{truncate_name(str(action_filter))}: "
-                f"expected as {field} some of {','.join(known)}"
+                f"unknown {field}; choose from: {', '.join(known)}"
             )
 
 
@@ -205,7 +252,7 @@ def apply_bounds(layer: Layer[Any], words: Iterable[str], config: Any = None) ->
     for word in words:
         name, equals, text = word.partition("=")
         if not equals or not text:
-            raise BadInput(f"{truncate_name(word)!r}: expected a bound like terms=2")
+            raise BadInput(f"{truncate_name(word)!r}: expected NAME=VALUE, such as members=3")
         for spelling in (
             name,
             name.replace("_", " "),
@@ -220,17 +267,51 @@ def apply_bounds(layer: Layer[Any], words: Iterable[str], config: Any = None) ->
             found = [name]
         if not found:
             raise BadInput(
-                f"{truncate_name(word)}: the {layer.name} world "
-                f"has no bound {truncate_name(name)!r}"
-                f"{did_you_mean(name, [path.rpartition('.')[2] for path in paths])}; "
-                f"`wavetank worlds` lists them"
+                f"{truncate_name(word)}: the {layer.name} model has no setting "
+                f"{truncate_name(name)!r}{did_you_mean(name, _setting_names(layer, config))}; "
+                f"`wavetank models {layer.name}` lists them"
             )
         if len(found) > 1:
-            raise BadInput(f"{truncate_name(word)}: there are several: {', '.join(found)}")
+            raise BadInput(f"{truncate_name(word)} is ambiguous; choose from: {', '.join(found)}")
         _set_at_path(data, paths[found[0]], _parse_value(text))
-    config = from_json_data(layer.config, data, "bounds", "$")
-    check_config(layer, config, "bounds")
+    try:
+        config = from_json_data(layer.config, data, "settings", "$")
+        check_config(layer, config, "settings")
+    except BadInput as error:  # the user wrote no JSON, so leave out the path's root
+        raise BadInput(
+            re.sub(r"^settings: \$(\.config)?\.?", "setting ", str(error)).replace(
+                "setting :", "settings:"
+            )
+        ) from None
     return config
+
+
+def default_settings(layer: Layer[Any]) -> dict[str, str]:
+    """Return what ``NAME=VALUE`` can set in a model apart from faults, with the default values."""
+    sizes = {}
+    config = layer.config()
+    if layer.name in CLUSTER_MODELS and (cluster := cluster_config(config)):
+        replicas = next(o.spec.replicas for o in cluster.objects if hasattr(o, "spec"))  # web
+        sizes = {"nodes": str(len(cluster.nodes)), "replicas": str(replicas), "pods": "0"}
+    return sizes | dict(_scalar_settings(config))
+
+
+def _scalar_settings(config: Any, prefix: str = "") -> Iterator[tuple[str, str]]:
+    for field in attrs.fields(type(config)):
+        name, value = SETTING_LABELS.get(field.name, field.name), getattr(config, field.name)
+        if attrs.has(type(value)):
+            yield from _scalar_settings(value, f"{prefix}{name}.") if name != "flags" else ()
+        elif isinstance(value, int) or (value is None and str(field.type) == "int | None"):
+            yield f"{prefix}{name}", str(value).lower()
+        elif value and isinstance(value, str | Enum):
+            yield f"{prefix}{name}", str(to_json_data(value))
+
+
+def _setting_names(layer: Layer[Any], config: Any) -> list[str]:
+    """Return the unqualified names of all settings and faults, for suggestions."""
+    faults = (fault_label(row.fault) for row in layer.rules if row.fault)
+    fields = (name.rpartition(".")[2] for name, _ in _scalar_settings(config))
+    return [*faults, *fields, *(CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ())]
 
 
 def apply_settings(layer: Layer[Any], words: Iterable[str], config: Any) -> Any:
@@ -277,7 +358,7 @@ def _has_effect(layer: Layer[Any], config: Any, path: tuple[str, ...]) -> bool:
     if len(path) < 3 or path[-2] != "faults":
         return True
     _set_at_path(data := to_json_data(config), path, 1)
-    start = layer.start(from_json_data(layer.config, data, "bounds", "$"))
+    start = layer.start(from_json_data(layer.config, data, "settings", "$"))
     return any(row.fault == path[-1] and row.allowed(start) for row in layer.rules)
 
 
@@ -301,9 +382,10 @@ def _bound_paths(
         if name == "faults" and isinstance(value, FrozenMap):
             for row in layer.rules:
                 if row.fault is not None:
-                    for alias in (row.fault, row.name.rpartition(".")[2]):
+                    for alias in (row.fault, fault_label(row.fault), row.name.rpartition(".")[2]):
                         yield f"{prefix}{alias}", (*path, name, row.fault)
         elif not attrs.has(type(value)):
-            yield f"{prefix}{name}", (*path, name)
+            for alias in {name, SETTING_LABELS.get(name, name)}:
+                yield f"{prefix}{alias}", (*path, name)
         elif name != "flags":
             yield from _bound_paths(layer, value, (*path, name))

@@ -6,3 +6,6 @@ DEFAULT_BUDGET = "30s"
 WALK = "walk"
 DRIVER_NAMES = (WALK, "explore", "machine", "backend", "binary")
 """The drivers that can choose a hunt's steps. The first is the default."""
+
+DRIVER_ALIASES = {"random walk": WALK, "rule machine": "machine"}
+"""The names under which traces record drivers, where they differ."""

@@ -35,7 +35,9 @@ def _run_task_on_worker(task: HuntTask, folder: str, version: str, topic: str) -
     deadline has already passed.
     """
     if version != __version__:
-        raise BadInput(f"--dask: a worker has wavetank {__version__}; expected {version}, as here")
+        raise BadInput(
+            f"--dask: a worker has wavetank {__version__}; install version {version} there"
+        )
     if task.until is not None and time.time() >= task.until:
         return None
     parent_pipe, child_pipe = Pipe()
@@ -51,7 +53,7 @@ def _run_task_on_worker(task: HuntTask, folder: str, version: str, topic: str) -
         while isinstance(message := process_pool.receive_message(parent_pipe), TaskFinding):
             import_module("distributed").get_worker().log_event(topic, astuple(message))
     if message is None or message.result.interrupted:
-        raise RuntimeError(f"the process of task {task.number} has died")
+        raise RuntimeError(f"the worker process of task {task.number} died")
     return message
 
 
@@ -62,14 +64,13 @@ class DaskPool:
         try:
             self._dask: Any = import_module("distributed")
         except ImportError:
-            raise BadInput("--dask needs Dask: pip install 'wavetank[dask]'") from None
+            raise BadInput("--dask needs Dask: pip install distributed") from None
         try:
             self._client = self._dask.Client(address, timeout=CONNECT_TIMEOUT_SECONDS)
         except (OSError, ValueError, TypeError) as error:
             raise BadInput(
                 f"--dask {truncate_name(address)}: {error}; "
-                "expected the address of a scheduler that "
-                "runs, like tcp://127.0.0.1:8786"
+                "expected the address of a running scheduler, such as tcp://127.0.0.1:8786"
             ) from None
         self._futures: list[Any] = []
         self._topic = f"wavetank {self._client.id}"

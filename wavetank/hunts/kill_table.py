@@ -16,6 +16,7 @@ from attrs.validators import instance_of
 
 from wavetank.defects.defect import Anomaly
 from wavetank.explore.user_code import find_user_files
+from wavetank.hunts.budget import Budget
 from wavetank.hunts.fault_filter import disable_faults, enabled_faults
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.request import HuntRequest
@@ -102,8 +103,8 @@ class DetectionCache:
             ) from None
         if stored_digest != self._code:
             raise BadInput(
-                f"--keep {path}: its hunts were made with other code, of wavetank or your own; "
-                "expected a new file"
+                f"--keep {path}: its results are from a different version of wavetank or of "
+                "your extensions; use a new file"
             )
 
     def add(self, name: str, shot: DetectionResult) -> None:
@@ -115,7 +116,7 @@ class DetectionCache:
             replace_file(self._path, json.dumps(data, indent=1) + "\n")
 
 
-def build_benchmark_request(defect: str, driver: str, budget: str) -> HuntRequest:
+def build_benchmark_request(defect: str, driver: str, budget: str | Budget) -> HuntRequest:
     """Return the hunt for a defect, with its budget in CPU time so that load has no effect."""
     order = HuntRequest.of(defect=defect, budget=budget, driver=driver)
     return evolve(order, budget=evolve(order.budget, of_cpu=True))

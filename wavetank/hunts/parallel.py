@@ -25,7 +25,7 @@ from wavetank.hunts.hunt import HuntProgress, HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.traces.trace_file import dump_trace, load_trace
 
-TRACE_SOURCE = "a process of the hunt"
+TRACE_SOURCE = "a worker process"
 
 POLL_SECONDS = 0.5
 """Seconds between deadline checks."""

@@ -100,7 +100,7 @@ class ProcessPool:
             self._deaths[task.number] += 1
             if self._deaths[task.number] >= MAX_TASK_ATTEMPTS:
                 raise RuntimeError(
-                    f"{MAX_TASK_ATTEMPTS} processes of the hunt have died of one task"
+                    f"{MAX_TASK_ATTEMPTS} worker processes died while running the same task"
                 )
             self._tasks.appendleft(task)
         return None

@@ -24,7 +24,7 @@ from wavetank.model.raft.group.observed import Handled
 from wavetank.model.world import Layer
 from wavetank.runs.run import Run
 from wavetank.support.bundled_files import is_existing_path
-from wavetank.support.errors import BadInput, truncate_name
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.support.round_robin import interleave
 from wavetank.traces.trace import Trace
 from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
@@ -93,6 +93,7 @@ class HuntRequest:
         settings: Sequence[str] = (),
         restrictions: Restrictions = UNRESTRICTED,
         manifests: Sequence[str] = (),
+        variant: str | None = None,
     ) -> HuntRequest:
         """Build a request from the user's options. Raises ``BadInput``.
 
@@ -102,6 +103,7 @@ class HuntRequest:
         - ``settings``: configuration such as ``members=5``.
         - ``restrictions``: limits on faults and user operations.
         - ``manifests``: paths of manifests that describe the cluster.
+        - ``variant``: the name of the only variant to use.
 
         Settings and restrictions apply to every variant. One that cannot obey them is left out.
         """
@@ -124,6 +126,8 @@ class HuntRequest:
             config = bug.config
         if bug is not None and bug.variant_of_full and layer.name == "full" and not manifests:
             config = variants_of(layer.name)[bug.variant_of_full]
+        if variant is not None:
+            config, plain = _variant_named(layer, variant, manifests), True
         constraints = ConfigConstraints.of(layer, config, settings, restrictions, without)
         if manifests:
             constraints.reject_sizes()
@@ -271,6 +275,22 @@ def _user_controller_configs(layer: Layer[Any], config: Any) -> tuple[Any, ...]:
         if why:
             raise BadInput(f"{place}: {why}")
     return build_user_controller_configs(config)
+
+
+def _variant_named(layer: Layer[Any], name: str, manifests: Sequence[str]) -> Any:
+    """Return the configuration of a variant. Raises ``BadInput``."""
+    known = variants_of(layer.name)
+    if manifests:
+        raise BadInput(
+            f"variant {truncate_name(name)} has its own cluster; leave out the manifests"
+        )
+    name = name if name in known else name.replace("_", " ")
+    if name not in known:
+        raise BadInput(
+            f"unknown variant {truncate_name(name)!r} of the {layer.name} model"
+            f"{did_you_mean(name, known)}; `wavetank models {layer.name}` lists them"
+        )
+    return known[name]
 
 
 def _choose_model(defect: Defect | None, invariant: str | None) -> str:

@@ -73,8 +73,8 @@ def explain_no_work(controller: Controller, config: KubeConfig) -> str:
     if not kind or kind in KINDS or kind in present_kinds:
         return ""
     return (
-        f"{controller.name} is for objects of the kind {kind}, and there are none in this world"
-        f"{did_you_mean(kind, present_kinds)}; give manifests that have some: --world PATH"
+        f"{controller.name} reconciles {kind} objects, but the cluster has none"
+        f"{did_you_mean(kind, present_kinds)}; pass manifests that contain some"
     )
 
 

@@ -5,17 +5,23 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from wavetank.defects.bank import all_defects
+from wavetank.defects.defect import Anomaly
 from wavetank.hunts.hunt import HuntResult
 from wavetank.invariants.plurals import format_count
 from wavetank.worlds import custom_rules
 
 
-def format_unreached_targets(result: HuntResult) -> list[str]:
-    """Report the coverage targets that no run reached. They are gaps in coverage, not failures."""
+def format_unreached_targets(result: HuntResult, *, names: bool = True) -> list[str]:
+    """Report the coverage targets that no run reached. They are gaps in coverage, not failures.
+
+    Without ``names``, only their number is given.
+    """
     if not result.unreached:
         return []
-    names = ", ".join(result.unreached)
-    return [f"never reached (situations that no run came to; no failure, but blind spots): {names}"]
+    count = format_count(len(result.unreached), "coverage target")
+    detail = f": {', '.join(result.unreached)}" if names else " (--verbose lists them)"
+    return [f"{count} not reached{detail}"]
 
 
 def format_unchanged_fields(result: HuntResult, most: int = 20) -> list[str]:
@@ -24,7 +30,7 @@ def format_unchanged_fields(result: HuntResult, most: int = 20) -> list[str]:
         return []
     more = len(result.unchanged) - most
     names = ", ".join(result.unchanged[:most]) + (f" and {more} more" if more > 0 else "")
-    return [f"never changed (fields that no user edited in any run; blind spots): {names}"]
+    return [f"fields that no user operation changed in any run: {names}"]
 
 
 def format_unused_actions(result: HuntResult) -> list[str]:
@@ -33,34 +39,54 @@ def format_unused_actions(result: HuntResult) -> list[str]:
     undone = [f"{name} ({place})" for name, place in added if not result.kinds.get(name)]
     if not undone:
         return []
-    return [f"never done (your own actions that were not possible when drawn): {', '.join(undone)}"]
+    return [f"custom actions that were never enabled when chosen: {', '.join(undone)}"]
 
 
 def format_incomplete_shrinks(result: HuntResult) -> list[str]:
     """Report the counterexamples that were not fully shrunk, and how to continue."""
-    why = "interrupted" if result.interrupted else "the time was up"
+    why = "interrupted" if result.interrupted else "time limit reached"
     return [
-        f"{name}: not as short as it can be, {why} while shrinking; "
-        "`wavetank shrink FILE` goes on with a saved trace"
+        f"{name}: the counterexample may not be minimal ({why} while shrinking); "
+        "continue with `wavetank shrink FILE`"
         for name in result.long
     ]
 
 
+def hunt_exit_code(result: HuntResult) -> int:
+    """Return 1 for a counterexample, 130 if interrupted, 3 if undecided, and otherwise 0."""
+    if any(trace.verdict != "not_reached" for trace in result.traces):
+        return 1
+    if result.interrupted:
+        return 130
+    return 3 if result.traces or result.is_missed or result.left_out or not result.episodes else 0
+
+
+VERDICTS = {0: "PASSED", 1: "FAILED", 3: "UNDECIDED", 130: "INTERRUPTED"}
+"""The first word of a summary line, by exit code."""
+
+
+def describe_defect(name: str) -> str:
+    """Return ``injected bug R3``, or ``known anomaly B2`` for behaviour that real systems have."""
+    is_anomaly = any(each.id == name and isinstance(each, Anomaly) for each in all_defects())
+    return f"{'known anomaly' if is_anomaly else 'injected bug'} {name}"
+
+
 def format_hunt_summary(result: HuntResult, saved: Sequence[Any]) -> str:
-    """Return a one-line summary of a hunt with its statistics."""
-    source = f" of {', '.join(result.manifests)}" if result.manifests else ""
-    label = f"{result.layer}{source}" + (f" with {result.defect}" if result.defect else ", clean")
-    found = (
-        format_count(len(result.traces), "counterexample")
-        if result.traces
-        else "no violation found"
-    )
-    if result.is_missed:
-        found = f"{result.defect} was not found"
-    suffix = ", interrupted" if result.interrupted else ""
-    return (
-        f"{label}: {found} in {format_count(result.episodes, 'run')}, "
-        f"{format_count(result.steps, 'step')}, "
-        f"{result.seconds:.1f} s ({result.steps_a_second:,.0f} steps/s), seed {result.seed}, "
-        f"{len(saved)} saved{suffix}"
-    )
+    """Return a one-line summary of a hunt: its verdict, its subject and its statistics."""
+    code = hunt_exit_code(result)
+    if result.traces:
+        found = format_count(len(result.traces), "counterexample")
+    else:
+        found = f"{result.defect} was not found" if result.is_missed else "no violation found"
+    subject = [f"model {result.layer}", *result.manifests]
+    if result.defect or result.traces:
+        subject.append(describe_defect(result.defect) if result.defect else "no injected bug")
+    figures = [
+        format_count(result.episodes, "run"),
+        format_count(result.steps, "step"),
+        f"{result.seconds:.1f} s",
+        f"seed {result.seed}",
+        *([f"{len(saved)} saved"] if len(saved) < len(result.traces) else []),
+        *(["interrupted"] if result.interrupted and code != 130 else []),
+    ]
+    return f"{VERDICTS[code]}: {found} ({', '.join(subject)}; {', '.join(figures)})"

@@ -8,86 +8,99 @@ from typing import Any
 
 from attrs import asdict
 
+from wavetank.explore.bounds import SETTING_LABELS, action_labels
 from wavetank.explore.explore import ExplorationResult
 from wavetank.explore.search import SearchOptions, SearchResult
 from wavetank.explore.space import SearchProblem
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.traces.codec import to_json_data
+from wavetank.variants.restrictions import fault_label
 
 STOP_REASONS = {
-    "depth": "the depth was bounded",
-    "places": "the budget is spent",
-    "seconds": "the budget is spent",
+    "depth": "depth limit reached",
+    "places": "state limit reached",
+    "seconds": "time limit reached",
     "interrupted": "interrupted",
-    "worker": "the process of a worker has ended",
+    "worker": "a worker process died",
 }
 
 
 def format_search_stats(now: SearchResult, kinds: int) -> str:
     """Format a search's statistics. ``kinds`` is the total number of action types."""
-    speed = f", {now.distinct / now.seconds:,.0f} a second" if now.seconds > 1 else ""
+    speed = f", {now.distinct / now.seconds:,.0f} states/s" if now.seconds > 1 else ""
     return (
-        f"{format_count(now.distinct, 'world')}, "
-        f"{format_count(now.generated, 'step')}, {now.depth} deep, "
-        f"{now.waiting:,} waiting, {len(now.taken)} of "
-        f"{format_count(kinds, 'kind')} of action{speed}"
+        f"{format_count(now.distinct, 'state')}, {format_count(now.generated, 'transition')}, "
+        f"depth {now.depth}, queue {now.waiting:,}, {len(now.taken)}/{kinds} action types{speed}"
     )
 
 
-def format_search_result(explored: ExplorationResult, means: SearchOptions) -> Iterator[str]:
-    """Yield the report lines: bounds, state-space reductions, conclusion and statistics."""
+def format_search_result(
+    explored: ExplorationResult, means: SearchOptions, *, verbose: bool = True
+) -> Iterator[str]:
+    """Yield the report lines: bounds, caveats, statistics and, last, the conclusion.
+
+    With ``verbose``, they also describe the state-space reductions and how they were verified.
+    """
     question, searched, method = explored.question, explored.searched, explored.method
     yield from _format_bounds(question)
     if explored.trace is None and (never := _unused_actions(explored)):
-        yield f"never taken: {', '.join(never)}"
+        labels = action_labels(question.layer)
+        yield f"actions never taken: {', '.join(labels.get(name, name) for name in never)}"
     yield from (*method.given_up, *searched.remarks)
-    checks = searched.checks
+    if verbose:
+        yield from _format_method(explored)
+    if searched.resumed:
+        yield f"resumed from {means.checkpoint} with {format_count(searched.resumed, 'state')}"
+    if searched.stopped and means.checkpoint is not None:
+        yield f"Run the same command again to resume from {means.checkpoint}."
+    yield f"{question.layer.name}: {format_search_stats(searched, len(question.rules))}"
+    yield _format_conclusion(explored, means)
+
+
+def _format_method(explored: ExplorationResult) -> Iterator[str]:
+    question, checks, method = explored.question, explored.searched.checks, explored.method
+    yield f"method: {explored.how}"
     if method.symmetry:
         layer = question.layer
         start = layer.start(question.config)
         yield (
-            f"symmetry of {' and '.join(method.symmetry)}, {explored.renamings} renamings: checked "
-            f"in this run, in {format_count(checks.get('symmetry', 0), 'world')} and their twins"
+            f"symmetry of {' and '.join(method.symmetry)} ({explored.renamings} permutations): "
+            f"verified in this run on {format_count(checks.get('symmetry', 0), 'state')}"
         )
         if any(each.name in method.symmetry and each.tidy(start) for each in layer.symmetries):
-            yield "that nothing depends on what the symmetry takes off a world is spot-checked"
+            yield (
+                "fields that the symmetry ignores were verified to have no effect on a sample only"
+            )
     if method.confluence:
         yield (
-            f"confluence of silent steps: checked in this run, of {checks.get('confluence', 0):,} "
-            "pairs of steps; the invariants were asked of the worlds passed over too"
+            f"confluence of silent steps: verified in this run on {checks.get('confluence', 0):,} "
+            "pairs of steps; invariants were also checked in the skipped states"
         )
     if explored.collision and explored.trace is None:
         yield f"64-bit fingerprints: the chance of a collision is below {explored.collision:.1e}"
-    if searched.resumed:
-        yield f"resumed from {means.checkpoint} with {format_count(searched.resumed, 'world')}"
-    yield _format_conclusion(explored, means)
-    if searched.stopped and means.checkpoint is not None:
-        yield f"The same command goes on from {means.checkpoint}."
-    yield (
-        f"{question.layer.name}: "
-        f"{format_search_stats(searched, len(question.rules))} ({explored.how})"
-    )
 
 
 def _format_bounds(question: SearchProblem) -> Iterator[str]:
     settings = " ".join(
         _format_settings(to_json_data(question.config), to_json_data(question.config, terse=True))
     )
-    yield f"within {settings or 'its configuration'}"
+    yield f"bounds: {settings or 'the default configuration'}"
     if question.at_most:
-        yield "growing by at most " + ", ".join(f"{b.name}={b.most}" for b in question.at_most)
+        yield "growth limits: " + " ".join(f"{b.name}={b.most}" for b in question.at_most)
     if question.after:
-        yield f"after the {format_count(len(question.after), 'step')} that were given"
+        yield f"starting after {format_count(len(question.after), 'step')} of the trace"
     if only := [str(some) for some in question.some if some.only]:
-        yield f"of their kinds only: {'; '.join(only)}"
-    left_out = [*question.without, *(str(some) for some in question.some if not some.only)]
+        yield f"restricted to: {'; '.join(only)}"
+    labels = action_labels(question.layer)
+    left_out = [labels.get(name, name) for name in question.without]
+    left_out += [str(some) for some in question.some if not some.only]
     if not question.of_kind(Kind.EVENTUALLY):
-        left_out.append("what must come true eventually (--liveness)")
+        left_out.append("liveness invariants (add --liveness)")
     if left_out:
-        yield f"left out: {'; '.join(left_out)}"
+        yield f"excluded: {'; '.join(left_out)}"
     if question.of_kind(Kind.EVENTUALLY) and (question.without or question.some):
-        yield "the fair rounds from each world take all their actions, also those left out"
+        yield "the recovery phase from each state also takes the excluded actions"
 
 
 def _format_settings(config: dict[str, Any], non_default: dict[str, Any]) -> Iterator[str]:
@@ -95,15 +108,18 @@ def _format_settings(config: dict[str, Any], non_default: dict[str, Any]) -> Ite
     value.
     """
     for name, value in config.items():
-        if isinstance(value, dict):
+        label = SETTING_LABELS.get(name, name)
+        if name == "faults" and isinstance(value, dict):
+            yield from (f"{fault_label(fault)}={limit}" for fault, limit in value.items() if limit)
+        elif isinstance(value, dict):
             inner = _format_settings(value, non_default.get(name) or {})
-            yield from (word if name == "faults" else f"{name}.{word}" for word in inner)
+            yield from (f"{name}.{word}" for word in inner)
         elif type(value) is int:
-            yield from [f"{name}={value}"] * bool(value or name in non_default)
+            yield from [f"{label}={value}"] * bool(value or name in non_default)
         elif name in non_default and isinstance(value, list):
             yield f"{name}=[{','.join(map(_format_list_item, non_default[name]))}]"
         elif name in non_default:
-            yield f"{name}={json.dumps(value)}"
+            yield f"{label}={value if isinstance(value, str) else json.dumps(value)}"
 
 
 def _format_list_item(item: Any) -> str:
@@ -123,12 +139,13 @@ def _format_conclusion(explored: ExplorationResult, means: SearchOptions) -> str
     hold = f"{format_count(count, 'invariant')} {'holds' if count == 1 else 'hold'}"
     if trace is not None:
         if trace.verdict == "not_reached":
-            return "Undecided: it is not reached within its bound, but nothing repeats."
+            return f"Undecided: {trace.invariant} exceeded its bound, but no state repeats."
+        violated = f"{trace.invariant} is violated"
         if trace.verdict == "livelock":
-            return "A lasso: after these steps the loop can go on for ever, and is fair."
+            return f"{violated}: after these steps, the loop is fair and can repeat forever."
         if means.depth_first or explored.method.confluence or explored.question.after:
-            return "There may be a shorter way: `wavetank shrink` looks for one."
-        return "No shorter way breaks anything within these bounds."
+            return f"{violated}. `wavetank shrink` may find a shorter counterexample."
+        return f"{violated}. No shorter counterexample exists within these bounds."
     method = explored.method
     if (
         searched.is_complete
@@ -136,13 +153,13 @@ def _format_conclusion(explored: ExplorationResult, means: SearchOptions) -> str
         and method.symmetry
         and "group" not in method.tables
     ):
-        return f"Complete if names make no difference where that was not checked: {hold}."
+        return f"Search complete, assuming that the spot-checked symmetry is valid: {hold}."
     if searched.is_complete:
-        return f"Complete: {hold} in every world that can be come to."
+        return f"Search complete: {hold} in all reachable states."
     if means.depth_first and searched.stopped != "depth":
-        return f"Undecided, {STOP_REASONS[searched.stopped]}: {hold} in the worlds that were seen."
+        return f"Undecided, {STOP_REASONS[searched.stopped]}: {hold} in the visited states."
     return (
-        f"Undecided, {STOP_REASONS[searched.stopped]}: {hold} in all worlds at most "
+        f"Undecided, {STOP_REASONS[searched.stopped]}: {hold} in all states at most "
         f"{format_count(searched.depth, 'step')} from the start."
     )
 

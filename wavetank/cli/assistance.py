@@ -1,0 +1,106 @@
+"""``wavetank help`` and ``wavetank completion``."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Sequence
+from typing import Any
+
+from wavetank.cli.parser import leaf_parsers, subcommands_of
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+
+SHELLS = ("bash", "zsh", "fish", "tcsh")
+
+COMPLETION_EPILOG = """\
+examples:
+  eval "$(wavetank completion bash)"                    Enable it in this shell
+  wavetank completion bash > ~/.local/share/bash-completion/completions/wavetank
+  wavetank completion zsh > "${fpath[1]}/_wavetank"
+  wavetank completion fish > ~/.config/fish/completions/wavetank.fish
+
+The script completes commands, options, models, faults, user operations, defects and invariants. It
+does not run wavetank, so generate it again after an upgrade.
+"""
+
+PATH_METAVARS = ("PATH", "FILE", "DIR", "YAML", "PROGRAM")
+"""An argument whose metavar contains one of these words completes file names."""
+
+
+def add_to(commands: Any) -> None:
+    """Register the subcommands and their options."""
+    parser = commands.add_parser("help")
+    parser.add_argument(
+        "topic", nargs="*", metavar="COMMAND", help="Show this command, such as `conform raft`"
+    )
+    parser.set_defaults(run=show_help)
+    parser = commands.add_parser("completion", epilog=COMPLETION_EPILOG)
+    parser.add_argument(
+        "shell", choices=SHELLS, metavar="SHELL", help=f"Write it for {', '.join(SHELLS)}"
+    )
+    parser.set_defaults(run=print_completion)
+
+
+def show_help(options: argparse.Namespace) -> int:
+    """Print the same text as ``wavetank COMMAND --help``."""
+    from wavetank.cli import build_parser, check_command_name
+
+    for name in options.topic[:1]:
+        check_command_name(name)
+    parser = build_parser(*options.topic[:1])
+    for name in options.topic:
+        known = subcommands_of(parser)
+        if name not in known:
+            hint = f"; choose from: {', '.join(known)}" if known else ""
+            raise BadInput(
+                f"{parser.prog} has no subcommand {truncate_name(name)!r}"
+                f"{did_you_mean(name, known)}{hint}"
+            )
+        parser = known[name]
+    parser.print_help()
+    return 0
+
+
+def print_completion(options: argparse.Namespace) -> int:
+    """Print a completion script. It is static, so pressing Tab does not start Python."""
+    import shtab
+
+    from wavetank.cli import COMMAND_ALIASES, COMMANDS, build_parser
+
+    top = build_parser(*COMMANDS)
+    commands = next(a for a in top._actions if isinstance(a, argparse._SubParsersAction))
+    commands.help = "Run this command"  # shtab skips what has no help
+    for alias in COMMAND_ALIASES:
+        del commands.choices[alias]
+    commands._choices_actions = [
+        commands._ChoicesPseudoAction(name, (), each.help) for name, each in COMMANDS.items()
+    ]
+    values = _values_by_metavar() | {"COMMAND": list(COMMANDS)}
+    for parser in leaf_parsers(top):
+        for action in parser._actions:
+            metavar = str(action.metavar)
+            if action.choices is None and metavar in values:
+                action.choices = values[metavar]
+            elif any(word in metavar for word in PATH_METAVARS):
+                action.complete = shtab.FILE  # type: ignore[attr-defined]
+    print(shtab.complete(top, options.shell))
+    return 0
+
+
+def _values_by_metavar() -> dict[str, Sequence[str]]:
+    """Return the names to offer for an argument, by its metavar."""
+    from wavetank.cli.catalogue import all_invariants
+    from wavetank.defects.bank import all_defects
+    from wavetank.variants.restrictions import USER_OPERATIONS, fault_labels
+    from wavetank.worlds import layer_named, variants_of, world_names
+
+    models = world_names()
+    return {
+        "MODEL": models,
+        "DEFECT": [defect.id for defect in all_defects()],
+        "INVARIANT": sorted(all_invariants()),
+        "VARIANT": sorted(
+            {name.replace(" ", "_") for model in models for name in variants_of(model)}
+        ),
+        "FAULT[=N],...": sorted({f for name in models for f in fault_labels(layer_named(name))}),
+        "OPERATION,...": list(USER_OPERATIONS),
+    }
