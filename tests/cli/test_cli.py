@@ -36,7 +36,7 @@ def test_a_defect_is_found_told_and_saved(folder: Path, capsys: pytest.CaptureFi
     assert main(["hunt", "--defect", "r3", "--budget", "5000", "--seed", "4"]) == 1
     lines = capsys.readouterr().out.splitlines()
     assert lines[1].strip().startswith("1. ")
-    assert lines[-1].startswith("raft with R3: 1 counterexample in ")
+    assert lines[-1].startswith("FAILED: 1 counterexample (model raft, injected bug R3; ")
     assert "seed 4" in lines[-1]
     (saved,) = (folder / "traces").iterdir()
     assert saved.name.startswith("raft-R3-")
@@ -70,7 +70,7 @@ def test_the_same_seed_is_the_same_hunt(folder: Path, capsys: pytest.CaptureFixt
 
 BAD = {
     "unknown command": (["hutn"], "unknown command 'hutn'; did you mean 'hunt'"),
-    "unknown world": (["hunt", "--world", "rafft"], "unknown world 'rafft'; did you mean 'raft'"),
+    "unknown world": (["hunt", "--world", "rafft"], "unknown model 'rafft'; did you mean 'raft'"),
     "unknown defect": (["hunt", "--defect", "R33"], "unknown defect 'R33'; did you mean"),
     "unknown invariant": (
         ["hunt", "--world", "raft", "--invariant", "leader_completness"],
@@ -78,11 +78,11 @@ BAD = {
     ),
     "defect of another world": (
         ["hunt", "--world", "kube", "--defect", "R3"],
-        "defect R3 shows in the raft world, not in kube",
+        "defect R3 needs the raft model, not kube",
     ),
-    "bad budget": (["hunt", "--budget", "fast"], "budget 'fast': expected seconds like '60s'"),
+    "bad budget": (["hunt", "--budget", "fast"], "budget 'fast': expected a duration such as 60s"),
     "no budget": (["hunt", "--budget", "0s"], "budget '0s'"),
-    "no findings": (["hunt", "--findings", "0"], "expected at least 1"),
+    "no findings": (["hunt", "--findings", "0"], "expected a whole number of at least 1"),
     "absent file": (["replay", "traces/none.json"], "traces/none.json: cannot be read"),
     "absent extension": (["hunt", "--invariants", "mine.py"], "mine.py: no such file"),
     "absent module": (["hunt", "--invariants", "no_such_thing"], "no such module"),
@@ -155,16 +155,16 @@ def test_shrink_says_when_a_trace_is_as_short_as_it_can_be(
     trace: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["shrink", str(trace)]) == 1
-    assert "as short as it can be made" in capsys.readouterr().out.splitlines()[-1]
+    assert "already minimal" in capsys.readouterr().out.splitlines()[-1]
 
 
-@pytest.mark.parametrize("command", ["worlds", "invariants", "defects"])
+@pytest.mark.parametrize("command", ["models", "invariants", "defects"])
 def test_lists_are_tables_and_data(command: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main([command]) == 0
     last = capsys.readouterr().out.splitlines()[-1]
     assert main([command, "--json"]) == 0
     rows = json.loads(capsys.readouterr().out)
-    assert last == f"{len(rows)} {command}"
+    assert last.startswith(f"{len(rows)} {command}; ")
     assert rows
 
 
@@ -226,5 +226,5 @@ def test_what_a_hunt_is_to_do_without_never_strikes_in_it() -> None:
     order = HuntRequest.of(world="full", without=("crash", "crash node"))
     assert (order.config.raft.faults["crash"], order.config.kube.faults["crash node"]) == (0, 0)
     assert order.config.raft.faults["cut"] == 1
-    with pytest.raises(BadInput, match=r"--without crsh: no such fault .*did you mean 'crash'"):
+    with pytest.raises(BadInput, match=r"unknown fault 'crsh' .*did you mean 'crash'"):
         HuntRequest.of(world="raft", without=("crsh",))

@@ -86,7 +86,7 @@ def format_hunt_summary(result: HuntResult, saved: Sequence[Any]) -> str:
         format_count(result.steps, "step"),
         f"{result.seconds:.1f} s",
         f"seed {result.seed}",
-        *([f"{len(saved)} saved"] if len(saved) < len(result.traces) else []),
+        *([f"{len(saved)} saved"] if result.traces else []),
         *(["interrupted"] if result.interrupted and code != 130 else []),
     ]
     return f"{VERDICTS[code]}: {found} ({', '.join(subject)}; {', '.join(figures)})"

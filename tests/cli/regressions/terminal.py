@@ -9,7 +9,7 @@ import pytest
 from wavetank.cli import main
 
 HERE = Path(__file__).parent
-ROOT = HERE.parents[1]
+ROOT = HERE.parents[2]
 MANIFESTS = HERE / "manifests"
 
 Printed = pytest.CaptureFixture[str]

@@ -23,7 +23,7 @@ TRACES = {
     "12_version_float": (2, "$.version: expected a whole number"),
     "13_no_actions": (2, "$.actions: the field is missing"),
     "14_unknown_field": (2, "$.extra: unknown field"),
-    "15_unknown_layer": (2, "$.layer: unknown world 'zookeeper'"),
+    "15_unknown_layer": (2, "$.layer: unknown model 'zookeeper'"),
     "16_unknown_invariant": (2, "$.invariant: unknown invariant 'everything_is_fine'"),
     "17_unknown_defect": (2, "$.defect: unknown defect 'R99'; did you mean 'R9'"),
     "18_unknown_action": (2, "$.actions.0..do: the raft layer has no action 'explode'"),

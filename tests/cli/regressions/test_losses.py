@@ -40,8 +40,8 @@ def test_an_interrupt_while_shrinking_tells_and_saves(
     assert "held" not in out
     assert "no violation" not in out
     assert "one_change_at_a_time is broken" in out
-    assert "not as short as it can be, interrupted while shrinking" in out
-    assert out.splitlines()[-1].endswith("1 saved, interrupted")
+    assert "may not be minimal (interrupted while shrinking)" in out
+    assert out.splitlines()[-1].endswith("1 saved, interrupted)")
     (path,) = (folder / "traces").iterdir()
     assert main(["replay", str(path)]) == 1
 
@@ -67,7 +67,7 @@ def test_the_end_of_a_job_while_shrinking_tells_and_saves(
         assert signal.getsignal(signal.SIGTERM) is signal.SIG_DFL
     finally:
         signal.signal(signal.SIGTERM, before)
-    assert capsys.readouterr().out.splitlines()[-1].endswith("1 saved, interrupted")
+    assert capsys.readouterr().out.splitlines()[-1].endswith("1 saved, interrupted)")
 
 
 @contextmanager
@@ -87,7 +87,7 @@ def test_an_interrupt_before_anything_is_found_is_no_verdict(
     assert main(["hunt", "--world", "raft", "--budget", "20000"]) == 130
     out = capsys.readouterr().out
     assert "held" not in out
-    assert "interrupted: " in out
+    assert out.splitlines()[-1].startswith("INTERRUPTED: ")
 
 
 def test_a_counterexample_that_cannot_be_written_is_told_all_the_same(
@@ -97,7 +97,7 @@ def test_a_counterexample_that_cannot_be_written_is_told_all_the_same(
     assert main(["hunt", "--defect", "R3", "--budget", "5000"]) == 1
     told = capsys.readouterr()
     assert "  1. " in told.out
-    assert told.out.splitlines()[-1].endswith("0 saved")
+    assert told.out.splitlines()[-1].endswith("0 saved)")
     assert "traces: cannot be a folder of traces: traces is a file" in told.err
     assert "not saved: " in told.err
 

@@ -41,7 +41,7 @@ def test_workloads_that_are_not_run_are_no_green(tmp_path: Path, capsys: Printed
 def test_a_defect_that_is_not_found_is_missed(folder: Path, capsys: Printed) -> None:
     assert main(["hunt", "--defect", "E10", "--budget", "200"]) == 3
     out = capsys.readouterr().out
-    assert "E10 is put back and was not found" in out
+    assert "UNDECIDED: E10 was not found" in out
     assert "held" not in out
 
 
@@ -158,7 +158,7 @@ def test_a_full_device_is_one_line_and_no_verdict(arguments: str) -> None:
             text=True,
         )
     assert done.returncode == 70
-    assert done.stderr == "wavetank: the output cannot be written: No space left on device\n"
+    assert done.stderr == "wavetank: cannot write the output: No space left on device\n"
 
 
 def test_a_crash_is_one_line_that_says_how_to_report_it(
@@ -167,7 +167,7 @@ def test_a_crash_is_one_line_that_says_how_to_report_it(
     def broken(*_: object, **__: object) -> None:
         raise KeyError("who knows")
 
-    monkeypatch.setattr(wavetank.cli.hunt, "report", broken)
+    monkeypatch.setattr(wavetank.cli.hunt, "report_hunt", broken)
     assert main(["hunt", "--world", "raft", "--budget", "10"]) == 70
     err = capsys.readouterr().err
     assert err.count("\n") == 1
@@ -204,7 +204,7 @@ def test_a_users_invariant_that_throws_is_told_with_its_line(
         (["hunt", "--defect", "R99"], "did you mean 'R9'"),
         (["hunt", "--bugdet", "10"], "wavetank hunt: unknown argument '--bugdet'; did you mean"),
         (["conform", "raft", ".", "--jsno"], "wavetank conform raft: unknown argument '--jsno'"),
-        (["hunt", "--tour", "--defect", "R3"], "--tour hunts every world .* without --defect"),
+        (["hunt", "--tour", "--defect", "R3"], "--tour cannot be combined with --defect"),
         (["hunt", "--world", "no/such/place"], "no/such/place: no such file or directory"),
         (
             ["hunt", "--world", "raft", "--invariant", "rollout_completes"],
@@ -223,7 +223,7 @@ def test_a_mistake_is_told_with_what_would_be_right(
 
 def test_an_invariant_alone_chooses_the_world_that_has_it(folder: Path, capsys: Printed) -> None:
     main(["hunt", "--invariant", "rollout_completes", "--budget", "50"])
-    assert "kube, clean" in capsys.readouterr().out.splitlines()[-1]
+    assert "(model kube; " in capsys.readouterr().out.splitlines()[-1]
 
 
 def test_the_version_is_told(capsys: Printed) -> None:
