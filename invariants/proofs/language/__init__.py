@@ -1,0 +1,1 @@
+"""The language of the proofs: formulas, transition systems, obligations and an interpreter."""

@@ -1,0 +1,253 @@
+"""Concrete execution of a proof's system, for its example run and for refinement checks.
+
+The z3 terms that the prover reasons about are translated to Python, operator by operator. There is
+no second definition of any action.
+
+In a concrete state a relation is a frozenset of tuples, and a function is a map from tuples. Each
+sort is finite. One whose elements are given at the start is closed. Any other grows with the
+arguments of the actions, and relations are false for an element until then.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from functools import cache
+from typing import Any, TypeAlias
+
+import z3
+
+from wavetank.invariants.proofs.language.logic import BOOL, INT, Expr
+from wavetank.invariants.proofs.language.system import (
+    Assignment,
+    Declared,
+    InvalidProofError,
+    Proof,
+    Symbol,
+)
+from wavetank.model.frozen_map import FrozenMap
+
+Values: TypeAlias = FrozenMap[str, Any]
+"""A concrete state: the value of each symbol and the elements of each sort, by name."""
+
+
+class NotAStep(Exception):
+    """What was attempted is not a behaviour of the abstract system."""
+
+
+class Execution:
+    """A run of a proof's system. ``run["x"]`` is the current value of the variable ``x``."""
+
+    def __init__(self, proof: Proof, values: Values) -> None:
+        self.proof = proof
+        self.first = self.values = values
+        self.steps: list[tuple[str, tuple[Hashable, ...]]] = []
+
+    @classmethod
+    def start(cls, proof: Proof, **given: Any) -> Execution:
+        """Start in the state with these values and elements. The rest is empty, false or 0.
+
+        Raises :class:`NotAStep` unless the axioms and the initial conditions hold.
+        """
+        values = dict(_blank(proof))
+        if unknown := given.keys() - values.keys():
+            raise InvalidProofError(f"no variable or sort {min(unknown)!r} in {proof.name}")
+        for name, value in given.items():
+            symbol = proof.symbols.get(name)
+            values[name] = tuple(value) if symbol is None else _stored(symbol, value)
+        run = cls(proof, FrozenMap(values))
+        run.check(proof.axioms)
+        run.check(proof.initial)
+        return run
+
+    def __getitem__(self, name: str) -> Any:
+        return self.values[name]
+
+    def check(self, formulas: Mapping[str, Declared]) -> None:
+        """Raise :class:`NotAStep` unless these formulas hold in the current state."""
+        for name, declared in formulas.items():
+            if not _compiled_formula(self.proof, declared)(self.values):
+                raise NotAStep(f"{name} does not hold")
+
+    def take(self, action: str, *arguments: Hashable) -> None:
+        """Take a step. Raises :class:`NotAStep`, and changes nothing, if a guard is false."""
+        result = _compiled_action(self.proof, action)(self.values, *arguments)
+        if isinstance(result, str):
+            shown = ", ".join(map(str, arguments))
+            raise NotAStep(f"{action}({shown}) requires that {result}")
+        self.values = result
+        self.steps.append((action, arguments))
+
+    def is_enabled(self, action: str, *arguments: Hashable) -> bool:
+        return not isinstance(_compiled_action(self.proof, action)(self.values, *arguments), str)
+
+    def expect(self, what: str, abstract: object, concrete: object) -> None:
+        """Raise :class:`NotAStep` unless the abstract system and the model agree on a value."""
+        if abstract != concrete:
+            raise NotAStep(f"{what} is {concrete} in the model, {abstract} in the abstract system")
+
+
+@cache
+def _blank(proof: Proof) -> Values:
+    values: dict[str, Any] = {
+        sort.name: (0,) if sort.ordered else frozenset() for sort in proof.sorts()
+    }
+    for name, symbol in proof.symbols.items():
+        scalar = False if symbol.result == BOOL else _default(symbol)
+        values[name] = _stored(symbol, {}) if symbol.arguments else scalar
+    return FrozenMap(values)
+
+
+def _default(symbol: Symbol) -> int | None:
+    return 0 if symbol.result == INT or symbol.result.ordered else None
+
+
+def _stored(symbol: Symbol, value: Any) -> Any:
+    if not symbol.arguments:
+        return value
+    return frozenset(value) if symbol.result == BOOL else FrozenMap(value)
+
+
+_INFIX = {
+    z3.Z3_OP_AND: "and",
+    z3.Z3_OP_OR: "or",
+    z3.Z3_OP_EQ: "==",
+    z3.Z3_OP_LE: "<=",
+    z3.Z3_OP_LT: "<",
+    z3.Z3_OP_GE: ">=",
+    z3.Z3_OP_GT: ">",
+    z3.Z3_OP_ADD: "+",
+    z3.Z3_OP_SUB: "-",
+    z3.Z3_OP_MUL: "*",
+}
+_TEMPLATES = {
+    z3.Z3_OP_TRUE: "True",
+    z3.Z3_OP_FALSE: "False",
+    z3.Z3_OP_NOT: "(not {0})",
+    z3.Z3_OP_UMINUS: "(-{0})",
+    z3.Z3_OP_IMPLIES: "(not {0} or {1})",
+    z3.Z3_OP_ITE: "({1} if {0} else {2})",
+}
+
+
+class _Translator:
+    """Translates z3 terms to Python source in which ``s_x`` is the value of ``x``."""
+
+    def __init__(self, proof: Proof, arguments: Sequence[Expr] = ()) -> None:
+        self.proof = proof
+        self.locals = {term.decl().name(): f"a{at}" for at, term in enumerate(arguments)}
+        self.read: set[str] = set()
+
+    def value_of(self, name: str) -> str:
+        self.read.add(name)
+        return f"s_{name}"
+
+    def loop(self, variable: str, sort: Any) -> str:
+        if sort == z3.BoolSort():
+            return f"for {variable} in (False, True)"
+        if sort.name() not in _blank(self.proof):
+            raise InvalidProofError(f"cannot enumerate {sort}; use a Sort that a variable has")
+        return f"for {variable} in {self.value_of(sort.name())}"
+
+    def source(self, term: Expr, bound: tuple[str, ...] = ()) -> str:
+        if z3.is_var(term):
+            return bound[-1 - int(z3.get_var_index(term))]
+        if z3.is_quantifier(term):
+            names = [f"b{len(bound) + at}" for at in range(term.num_vars())]
+            loops = " ".join(self.loop(name, term.var_sort(at)) for at, name in enumerate(names))
+            body = self.source(term.body(), (*bound, *names))
+            return f"{'all' if term.is_forall() else 'any'}({body} {loops})"
+        if z3.is_int_value(term):
+            return f"({term.as_long()})"
+        kind, name = term.decl().kind(), term.decl().name()
+        parts = [self.source(child, bound) for child in term.children()]
+        if kind in _INFIX and parts:
+            return "(" + f" {_INFIX[kind]} ".join(parts) + ")"
+        if kind in _TEMPLATES:
+            return _TEMPLATES[kind].format(*parts)
+        if kind == z3.Z3_OP_DISTINCT and len(parts) == 2:
+            return f"({parts[0]} != {parts[1]})"
+        if kind != z3.Z3_OP_UNINTERPRETED:
+            raise InvalidProofError(f"the operator {name} cannot be executed")
+        return self.application(name, parts)
+
+    def application(self, name: str, parts: Sequence[str]) -> str:
+        if name in self.locals:
+            return self.locals[name]
+        if name not in self.proof.symbols:
+            if not name.endswith((".le", ".zero")):
+                raise InvalidProofError(f"{name} is not declared in {self.proof.name}")
+            return f"({parts[0]} <= {parts[1]})" if parts else "0"
+        symbol, value = self.proof.symbols[name], self.value_of(name)
+        if not parts:
+            return value
+        if symbol.result == BOOL:
+            return f"({_tuple(parts)} in {value})"
+        return f"{value}.get({_tuple(parts)}, {_default(symbol)})"
+
+    def assignment(self, assignment: Assignment, old: str) -> str:
+        """Return the source of the symbol's new value, given the source of its old one."""
+        fixed = [self.source(term) for term in assignment.fixed]
+        free = [f"f{at}" for at in range(len(assignment.free))]
+        self.locals |= {t.decl().name(): f for t, f in zip(assignment.free, free, strict=True)}
+        value, key = self.source(assignment.value), _tuple([*fixed, *free])
+        loops = " ".join(self.loop(f, t.sort()) for t, f in zip(assignment.free, free, strict=True))
+        if not assignment.symbol.arguments:
+            return value
+        if assignment.symbol.result != BOOL:
+            return f"{old}.update({{{key}: {value} {loops}}})"
+        if not free:
+            return f"({old} | {{{key}}} if {value} else {old} - {{{key}}})"
+        kept = f"[k for k in {old} if k[:{len(fixed)}] != {_tuple(fixed)}]"
+        return f"frozenset({kept} + [{key} {loops} if {value}])"
+
+    def function(self, arguments: int, prologue: list[str], body: list[str]) -> Callable[..., Any]:
+        loads = [f"s_{name} = values[{name!r}]" for name in sorted(self.read)]
+        header = f"def run(values, {', '.join(f'a{at}' for at in range(arguments))}):"
+        scope: dict[str, Any] = {}
+        exec("\n    ".join([header, *prologue, *loads, *body]), scope)
+        run: Callable[..., Any] = scope["run"]
+        return run
+
+
+def _tuple(parts: Sequence[str]) -> str:
+    return "(" + "".join(f"{part}, " for part in parts) + ")"
+
+
+@cache
+def _compiled_formula(proof: Proof, declared: Declared) -> Callable[..., Any]:
+    translator = _Translator(proof)
+    return translator.function(
+        0, [], [f"return {translator.source(declared.formula(proof.state()))}"]
+    )
+
+
+@cache
+def _compiled_action(proof: Proof, name: str) -> Callable[..., Any]:
+    """Return a function from a state and arguments to the next state, or to the false guard."""
+    action = proof.build(name)
+    translator = _Translator(proof, action.arguments)
+    prologue = []
+    for at, (parameter, sort) in enumerate(action.parameters.items()):
+        if sort.is_builtin:
+            continue
+        elements, refusal = f"values[{sort.name!r}]", f"return '{parameter} is a {sort.name}'"
+        grown = f"tuple(range(a{at} + 1))" if sort.ordered else f"{elements} | {{a{at}}}"
+        closed = f"a{at} < 0" if sort.ordered else f"type({elements}) is tuple"
+        prologue += [
+            f"if a{at} not in {elements}:",
+            f"    if {closed}: {refusal}",
+            f"    values = values.set({sort.name!r}, {grown})",
+        ]
+    body = [
+        f"if not {translator.source(guard)}: return {description!r}"
+        for description, guard in action.guards.items()
+    ]
+    new: dict[str, str] = {}
+    for assignment in action.assignments:
+        target = assignment.symbol.name
+        old = new.get(target) or translator.value_of(target)
+        body.append(f"n_{target} = {translator.assignment(assignment, old)}")
+        new[target] = f"n_{target}"
+    changes = ", ".join(f"{target!r}: {value}" for target, value in new.items())
+    body.append(f"return values.update({{{changes}}})" if new else "return values")
+    return translator.function(len(action.arguments), prologue, body)

@@ -1,0 +1,332 @@
+"""A transition system with its inductive invariant, declared in the style of Ivy.
+
+An action is a function that calls ``s.require`` and assigns to variables, in order. It runs once,
+on symbolic arguments. The prover and the interpreter both read the resulting :class:`Action`, so
+each action has one definition::
+
+    s.count = s.count + 1                    # a variable without arguments
+    s.holds[n] = True                        # one point of a relation or function
+    s.log[n] = lambda i, t: ...              # all points whose first argument is n
+    s.holds = lambda n: False                # all points
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from copy import copy
+from inspect import signature
+from typing import Any, TypeVar
+
+import z3
+from attrs import frozen
+
+from wavetank.invariants.proofs.language.logic import BOOL, Expr, Sort, exists, forall
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+
+class InvalidProofError(ValueError):
+    """A mistake in the declaration of a proof."""
+
+
+@frozen
+class Symbol:
+    """A state variable, or a constant that no action may change."""
+
+    name: str
+    arguments: tuple[Sort, ...]
+    result: Sort
+    is_constant: bool
+
+    def __call__(self, *arguments: Expr) -> Expr:
+        sorts = [sort.z3_sort for sort in (*self.arguments, self.result)]
+        return z3.Function(self.name, *sorts)(*arguments)
+
+
+@frozen(eq=False)
+class Assignment:
+    """``symbol(*fixed, *free) := value`` for all ``free``, in terms of the state before the
+    step.
+    """
+
+    symbol: Symbol
+    fixed: tuple[Expr, ...]
+    free: tuple[Expr, ...]
+    value: Expr
+
+    def over(self, previous: Callable[..., Expr]) -> Callable[..., Expr]:
+        """Return the symbol's definition after this assignment, given the one before."""
+
+        def definition(*arguments: Expr) -> Expr:
+            pairs = list(zip(self.free, arguments[len(self.fixed) :], strict=True))
+            value = z3.substitute(self.value, *pairs) if pairs else self.value
+            here = [left == right for left, right in zip(arguments, self.fixed, strict=False)]
+            return z3.If(z3.And(here), value, previous(*arguments)) if here else value
+
+        return definition
+
+
+class State:
+    """A symbolic state, whose attributes are the variables. An action changes it in place."""
+
+    def __init__(self, symbols: Mapping[str, Symbol], dropped: Sequence[str] = ()) -> None:
+        vars(self).update(_symbols=symbols, _definitions=dict(symbols), _dropped=dropped)
+        vars(self).update(_guards={}, _assignments=[], _ensures={}, _found=set())
+
+    def __getattr__(self, name: str) -> Any:
+        symbol = self._symbol(name)
+        function = _Function(self, symbol, self._definitions[name])
+        return function if symbol.arguments else function()
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        self._assign(self._symbol(name), (), value)
+
+    def require(self, description: str, condition: Expr) -> None:
+        """Add a guard: the action is enabled only if ``condition`` holds."""
+        self._add(self._guards, description, condition)
+
+    def ensure(self, description: str, condition: Expr) -> None:
+        """Add a postcondition, which must be proved for every step of this action."""
+        self._add(self._ensures, description, condition)
+
+    def _add(self, conditions: dict[str, Expr], description: str, condition: Expr) -> None:
+        if description in self._found:
+            raise InvalidProofError(f"two conditions are described as {description!r}")
+        self._found.add(description)
+        if description not in self._dropped:
+            conditions[description] = BOOL.wrap(condition)
+
+    def _symbol(self, name: str) -> Symbol:
+        symbols: Mapping[str, Symbol] = vars(self)["_symbols"]
+        if name not in symbols:
+            raise InvalidProofError(f"no variable {name!r}; declared are: {', '.join(symbols)}")
+        return symbols[name]
+
+    def _assign(self, symbol: Symbol, fixed: tuple[Expr, ...], value: Any) -> None:
+        if symbol.is_constant:
+            raise InvalidProofError(f"{symbol.name} is a constant; declare it as a variable")
+        self._found.add(symbol.name)
+        if symbol.name in self._dropped:
+            return
+        fixed = tuple(sort.wrap(e) for e, sort in zip(fixed, symbol.arguments, strict=False))
+        free = tuple(sort.fresh() for sort in symbol.arguments[len(fixed) :])
+        value = symbol.result.wrap(value(*free) if free else value)
+        assignment = Assignment(symbol, fixed, free, value)
+        self._assignments.append(assignment)
+        self._definitions[symbol.name] = assignment.over(self._definitions[symbol.name])
+
+
+@frozen
+class _Function:
+    """A variable with arguments, as it is defined at one point of an action."""
+
+    state: State
+    symbol: Symbol
+    definition: Callable[..., Expr]
+
+    def __call__(self, *arguments: Expr) -> Expr:
+        sorts = self.symbol.arguments
+        if len(arguments) != len(sorts):
+            raise InvalidProofError(f"{self.symbol.name} takes {len(sorts)} arguments")
+        terms = (sort.wrap(each) for each, sort in zip(arguments, sorts, strict=True))
+        return self.symbol.result.wrap(self.definition(*terms))
+
+    def __setitem__(self, key: Any, value: Any) -> None:
+        self.state._assign(self.symbol, key if isinstance(key, tuple) else (key,), value)
+
+
+@frozen(eq=False)
+class Action:
+    """A guarded command. All its formulas are in terms of the state before the step."""
+
+    name: str
+    parameters: Mapping[str, Sort]
+    arguments: tuple[Expr, ...]
+    guards: Mapping[str, Expr]
+    assignments: tuple[Assignment, ...]
+    ensures: Mapping[str, Expr]
+    after: State
+
+    def is_enabled(self) -> Expr:
+        """Return the formula that the guards hold for some arguments."""
+        guard = z3.And(list(self.guards.values()))
+        return exists(
+            list(self.parameters.values()),
+            lambda *bound: z3.substitute(guard, *zip(self.arguments, bound, strict=True)),
+        )
+
+
+@frozen
+class Declared:
+    """A function of a state and of one argument for each of ``sorts``."""
+
+    function: Callable[..., Any]
+    sorts: tuple[Sort, ...]
+
+    def formula(self, state: State) -> Expr:
+        """Return the universal closure of the function's result."""
+        return forall(self.sorts, lambda *bound: self.function(state, *bound))
+
+
+@frozen
+class Progress:
+    """The claim that ``goal`` is reached and then stays true. See :meth:`Proof.progress`."""
+
+    goal: Callable[[State], Expr]
+    rank: Callable[[State], Expr]
+    fair: tuple[str, ...]
+    faults: tuple[str, ...]
+
+
+@frozen
+class Bug:
+    """A mistake in ``action`` that must refute the proof: it omits what ``drops`` names."""
+
+    id: str
+    title: str
+    action: str
+    drops: tuple[str, ...]
+
+
+class Proof:
+    """A transition system, its inductive invariant, and the evidence that it is not vacuous.
+
+    ``assumes`` and ``outside`` say in words what the proof takes for granted and what it omits.
+    """
+
+    def __init__(
+        self, name: str, claim: str, *, assumes: Sequence[str] = (), outside: Sequence[str] = ()
+    ) -> None:
+        self.name, self.claim = name, claim
+        self.assumes, self.outside = tuple(assumes), tuple(outside)
+        self.symbols: dict[str, Symbol] = {}
+        self.axioms: dict[str, Declared] = {}
+        self.initial: dict[str, Declared] = {}
+        self.invariants: dict[str, Declared] = {}
+        self.theorems: dict[str, Declared] = {}
+        self.hints: dict[str, Declared] = {}
+        self.actions: dict[str, Declared] = {}
+        self.bugs: list[Bug] = []
+        self.liveness: Progress | None = None
+        self.example_run: Callable[[], Any] | None = None
+        self.injected: Bug | None = None
+
+    def variable(self, name: str, *sorts: Sort) -> None:
+        """Declare a state variable. The last sort is its result, and the others its arguments."""
+        self._declare_symbol(name, sorts, is_constant=False)
+
+    def constant(self, name: str, *sorts: Sort) -> None:
+        """Declare a parameter of the system. The proof holds for all values that the axioms
+        allow.
+        """
+        self._declare_symbol(name, sorts, is_constant=True)
+
+    def _declare_symbol(self, name: str, sorts: Sequence[Sort], *, is_constant: bool) -> None:
+        if name in self.symbols or hasattr(State, name) or not name.isidentifier():
+            raise InvalidProofError(f"the name {name!r} is taken or invalid; choose another")
+        if not sorts or not all(isinstance(sort, Sort) for sort in sorts):
+            raise InvalidProofError(f"{name} needs sorts, as in variable({name!r}, INT)")
+        self.symbols[name] = Symbol(name, tuple(sorts[:-1]), sorts[-1], is_constant)
+
+    def axiom(self, *sorts: Sort) -> Callable[[F], F]:
+        """Declare an assumption about the constants, for all arguments of these sorts."""
+        return _declarer(self.axioms, sorts)
+
+    def initially(self, *sorts: Sort) -> Callable[[F], F]:
+        """Declare a condition on the initial states."""
+        return _declarer(self.initial, sorts)
+
+    def action(self, *sorts: Sort) -> Callable[[F], F]:
+        """Declare an action, which may be taken with any arguments that satisfy its guards."""
+        return _declarer(self.actions, sorts)
+
+    def invariant(self, *sorts: Sort) -> Callable[[F], F]:
+        """Declare one conjunct of the inductive invariant."""
+        return _declarer(self.invariants, sorts)
+
+    def theorem(self, *sorts: Sort) -> Callable[[F], F]:
+        """Declare a safety property that must follow from the inductive invariant."""
+        return _declarer(self.theorems, sorts)
+
+    def hint(self, *sorts: Sort) -> Callable[[F], F]:
+        """Declare what a printed counterexample should satisfy if it can. No proof relies on it."""
+        return _declarer(self.hints, sorts)
+
+    def progress(
+        self,
+        goal: Callable[[State], Expr],
+        rank: Callable[[State], Expr],
+        *,
+        fair: Sequence[str],
+        faults: Sequence[str] = (),
+    ) -> None:
+        """Claim that ``goal`` is reached and stays true once the ``faults`` actions stop.
+
+        The integer ``rank`` must be non-negative, fall in every ``fair`` action and rise only in
+        faults. Until the goal is reached, a fair action must be enabled. Assumes weak fairness of
+        the disjunction of the fair actions.
+        """
+        self.liveness = Progress(goal, rank, tuple(fair), tuple(faults))
+
+    def bug(self, id: str, title: str, action: str, *drops: str) -> None:
+        """Declare a bug that must refute the proof.
+
+        Each of ``drops`` is the description of a guard of ``action``, or a variable that it
+        assigns.
+        """
+        self.bugs.append(Bug(id, title, action, drops))
+
+    def example(self, run: F) -> F:
+        """Declare a function that returns an ``Execution``, or a list, that takes every action."""
+        self.example_run = run
+        return run
+
+    def with_bug(self, bug: Bug) -> Proof:
+        """Return the same proof about the system with this bug."""
+        altered = copy(self)
+        altered.injected, altered.bugs = bug, []
+        altered.build(bug.action)  # raises if the bug names something that does not exist
+        return altered
+
+    def state(self) -> State:
+        """Return an arbitrary symbolic state."""
+        return State(self.symbols)
+
+    def sorts(self) -> Iterator[Sort]:
+        """Yield each declared sort that the system uses, once."""
+        used = [sort for s in self.symbols.values() for sort in (*s.arguments, s.result)]
+        for group in (self.axioms, self.initial, self.invariants, self.theorems, self.actions):
+            used += [sort for declared in group.values() for sort in declared.sorts]
+        yield from (sort for sort in dict.fromkeys(used) if not sort.is_builtin)
+
+    def build(self, name: str) -> Action:
+        """Run an action's function on symbolic arguments."""
+        if name not in self.actions:
+            raise InvalidProofError(f"no action {name!r}; declared are: {', '.join(self.actions)}")
+        declared, bug = self.actions[name], self.injected
+        dropped = bug.drops if bug is not None and bug.action == name else ()
+        names = list(signature(declared.function).parameters)[1:]
+        parameters = dict(zip(names, declared.sorts, strict=True))
+        arguments = tuple(sort.constant(f"{name}.{each}") for each, sort in parameters.items())
+        s = State(self.symbols, dropped)
+        if declared.function(s, *arguments) is not None:
+            raise InvalidProofError(f"action {name} returns a value; use s.require for a guard")
+        if unknown := set(dropped) - s._found:
+            raise InvalidProofError(f"action {name} has no guard or assignment {min(unknown)!r}")
+        return Action(name, parameters, arguments, s._guards, tuple(s._assignments), s._ensures, s)
+
+
+def _declarer(group: dict[str, Declared], sorts: tuple[Sort, ...]) -> Callable[[F], F]:
+    if not all(isinstance(sort, Sort) for sort in sorts):
+        raise InvalidProofError("call the decorator with sorts, or with none: @proof.action()")
+
+    def declare(function: F) -> F:
+        name = function.__name__
+        if name in group:
+            raise InvalidProofError(f"{name} is declared twice; choose another name")
+        if len(signature(function).parameters) != 1 + len(sorts):
+            raise InvalidProofError(f"{name} must take the state and one argument for each sort")
+        group[name] = Declared(function, sorts)
+        return function
+
+    return declare

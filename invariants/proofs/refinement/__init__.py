@@ -1,0 +1,7 @@
+"""Refinement: the executable model takes only steps of the proved systems.
+
+Each file maps one component of the model to the abstract system of the proof of the same name. A
+mapping only proposes abstract steps. Whether they are enabled and what they do is decided by the
+proof's own actions, and the result is compared with the model. The abstraction functions are
+ordinary Python, and are trusted.
+"""

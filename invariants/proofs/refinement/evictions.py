@@ -1,0 +1,161 @@
+"""Maps each PodDisruptionBudget to the system of ``proofs/evictions.py``.
+
+The abstraction function takes the status and its version from the store. Pods are identified by
+name, as in ``disruptedPods``. A sync of the controller is replayed when its write lands, from the
+cache that it read when it began, whatever resourceVersion the request names.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
+from wavetank.invariants.kube.oracle.pods import is_ready
+from wavetank.invariants.proofs.evictions import evictions
+from wavetank.invariants.proofs.language.interpreter import Execution, Values
+from wavetank.invariants.proofs.refinement.mapping import NotCovered, Refinement
+from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.apiserver.requests import Evict, Request, UpdateStatus
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent, Corrupted
+from wavetank.model.frozen_map import FrozenMap
+
+CONTROLLER = "disruption-controller"
+DELETION_TIMEOUT = 120
+
+
+@frozen
+class Reading:
+    """What a sync's cache showed: the budget's version, its live and its ready pods, the time."""
+
+    version: int
+    live: frozenset[str]
+    ready: frozenset[str]
+    now: int
+
+
+@frozen
+class Budgets:
+    """The abstract state of each budget by UID, and the reading behind each pending write."""
+
+    states: FrozenMap[str, Values] = FrozenMap()
+    pending: frozenset[tuple[Request, Reading]] = frozenset()
+
+
+def start(plane: ControlPlane) -> Budgets:
+    if plane.etcd is not None:
+        raise NotCovered("an eviction's reads are not atomic with a replicated etcd")
+    stored = (kv for kv in plane.store.range("") if isinstance(kv.value, PodDisruptionBudget))
+    return Budgets(
+        FrozenMap({kv.value.metadata.uid: _enter(kv.value, kv.mod_revision) for kv in stored})
+    )
+
+
+def _enter(budget: PodDisruptionBudget, version: int) -> Values:
+    """Return the abstract state of a new budget, or of one whose status a warm-up has computed."""
+    run, status = Execution.start(evictions, version=0, read_version=-1), budget.status
+    if status.disrupted_pods:
+        raise NotCovered("a budget that starts with evictions under way")
+    run.take("begin_sync", 0)
+    for number in range(status.current_healthy):
+        run.take("count_healthy", f"#{number}")
+    run.take("publish", status.desired_healthy, status.disruptions_allowed, version)
+    return run.values
+
+
+def step(budgets: Budgets, before: ControlPlane, seen: Any, after: ControlPlane) -> Budgets:
+    if isinstance(seen, Asked):
+        return _remember(budgets, seen) if seen.process.startswith(CONTROLLER) else budgets
+    if isinstance(seen, Corrupted):
+        raise NotCovered("corruption of a stored object")
+    if seen.kind == Pod.kind and isinstance(seen.request, Evict):
+        return _evicted(budgets, seen, before)
+    if seen.kind != PodDisruptionBudget.kind or seen.verb == "deleted":
+        return budgets
+    if seen.verb == "created":
+        values = _enter(seen.obj, seen.resource_version)
+        return evolve(budgets, states=budgets.states.set(seen.uid, values))
+    run, status = Execution(evictions, budgets.states[seen.uid]), seen.obj.status
+    readings = [reading for request, reading in budgets.pending if request == seen.request]
+    is_recounted = evolve(status, disruptions_allowed=0) != evolve(
+        seen.before.status, disruptions_allowed=0
+    )
+    if isinstance(seen.request, Evict):
+        run.take("grant", seen.request.key.partition("/")[2], seen.resource_version)
+    elif readings and (is_recounted or status.disruptions_allowed):
+        _publish(run, seen, readings[0], before)
+    else:
+        run.take("write_otherwise", status.disruptions_allowed, seen.resource_version)
+    listed = sorted(name for (name,) in run["disrupted"])
+    run.expect(f"disruptionsAllowed of {seen.key}", run["allowed"], status.disruptions_allowed)
+    run.expect(f"disruptedPods of {seen.key}", listed, sorted(status.disrupted_pods))
+    pending = frozenset(each for each in budgets.pending if each[0] != seen.request)
+    return Budgets(budgets.states.set(seen.uid, run.values), pending)
+
+
+def _remember(budgets: Budgets, seen: Asked) -> Budgets:
+    view, request = seen.view, seen.request
+    budget = view.get(PodDisruptionBudget, str(seen.key))
+    if budget is None or not isinstance(request, UpdateStatus):
+        return budgets
+    pods = [pod for pod in pods_covered_by(budget, view.list(Pod)) if not is_deleting(pod)]
+    reading = Reading(
+        view.resource_version(budget) or 0,
+        frozenset(pod.metadata.name for pod in pods),
+        frozenset(pod.metadata.name for pod in pods if is_ready(pod)),
+        view.now,
+    )
+    others = frozenset(each for each in budgets.pending if each[0] != request)
+    return evolve(budgets, pending=others | {(request, reading)})
+
+
+def _publish(run: Execution, seen: ApiEvent, reading: Reading, plane: ControlPlane) -> None:
+    status = seen.obj.status
+    if any((name,) in run["seen_deleted"] for name in reading.live):
+        raise NotCovered("a name that is used again, or a cache that goes back in time")
+    for name, since in seen.before.status.disrupted_pods.items():
+        if name in reading.live:
+            if reading.now - since >= DELETION_TIMEOUT:
+                raise NotCovered("an entry of disruptedPods that times out")
+            continue
+        pod = plane.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
+        if (name,) not in run["deleted"]:
+            if pod is not None and not is_deleting(pod):
+                raise NotCovered("an evicted pod that the cache does not show yet")
+            run.take("delete_otherwise", name)
+        run.take("observe_deletion", name)
+    run.take("begin_sync", reading.version)
+    for name in sorted(reading.ready):
+        if run.is_enabled("count_healthy", name):
+            run.take("count_healthy", name)
+    run.take("publish", status.desired_healthy, status.disruptions_allowed, seen.resource_version)
+    run.expect(f"currentHealthy of {seen.key}", run["tally"], status.current_healthy)
+
+
+def _evicted(budgets: Budgets, seen: ApiEvent, plane: ControlPlane) -> Budgets:
+    pod, states = seen.before, budgets.states
+    is_removed = seen.verb == "deleted" or is_deleting(seen.obj)
+    if not is_removed or is_deleting(pod) or not is_ready(pod) or pod.status.phase != "Running":
+        return budgets
+    name = pod.metadata.name
+    guards = [
+        budget.metadata.uid
+        for budget in plane.objects(PodDisruptionBudget.kind)
+        if pods_covered_by(budget, [pod])
+    ]
+    granting = [uid for uid, values in states.items() if (name,) in values["granted"]]
+    if guards and granting and not set(guards) & set(granting):
+        raise NotCovered("a budget that is replaced during an eviction")
+    for uid in [uid for uid in guards if uid in granting] or guards:
+        run = Execution(evictions, states[uid])
+        run.take("evict", name)
+        states = states.set(uid, run.values)
+    return evolve(budgets, states=states)
+
+
+REFINEMENT = Refinement(start, step, (Asked, ApiEvent, Corrupted))

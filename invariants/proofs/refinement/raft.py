@@ -1,0 +1,244 @@
+"""Maps a Raft group to the system of ``proofs/raft.py``.
+
+The abstraction function takes each member's term, vote and log from its synced disk, with compacted
+entries remembered, and ``leader_log`` from the leader's memory. A step of the model can stand for
+several abstract steps, because one sync completes a batch of writes. The messages that waited for
+the sync say which. After them, the abstract member must equal the disk. A message that leaves
+early therefore moves the abstract member ahead of its disk, and is caught at once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+from functools import lru_cache
+from itertools import combinations
+
+from wavetank.invariants.proofs.language.interpreter import Execution, NotAStep, Values
+from wavetank.invariants.proofs.raft import raft
+from wavetank.invariants.proofs.refinement.mapping import NotCovered, Refinement
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.member import Member
+from wavetank.model.raft.log import Entry, Log
+from wavetank.model.raft.message import Message, MessageType
+from wavetank.model.raft.node import Node, Role, Stable
+
+
+def start(group: RaftGroup) -> Values:
+    return _initial_state(group.ids, group.config.members)
+
+
+@lru_cache(maxsize=64)
+def _initial_state(ids: tuple[int, ...], voters: int) -> Values:
+    sizes = range(voters // 2 + 1, voters + 1)
+    quorums = [q for size in sizes for q in combinations(ids[:voters], size)]
+    return Execution.start(
+        raft,
+        Node=ids,
+        Quorum=quorums,
+        member=[(n, q) for q in quorums for n in q],
+        term=[(n, 0) for n in ids],
+        reached=[(n, 0) for n in ids],
+        log=[(n, 0, 0) for n in ids],
+        leader_log=[(0, 0, 0)],
+    ).values
+
+
+def step(values: Values, before: RaftGroup, _: None, after: RaftGroup) -> Values:
+    if after.members is before.members and after.network is before.network:
+        return values
+    run, sent = Execution(raft, values), _new_messages(before, after)
+    for n, member in after.members.items():
+        previous = before.members[n]
+        if member is not previous or n in sent:
+            _MemberStep(run, n).check(previous, member, sent.get(n, []))
+    return run.values
+
+
+def _new_messages(before: RaftGroup, after: RaftGroup) -> dict[int, list[Message]]:
+    sent: dict[int, list[Message]] = {}
+    if after.network is not before.network:
+        for link, queue in after.network.queues.items():
+            old = before.network.queues.get(link, ())
+            if queue is not old and (fresh := [each for each in queue if each not in old]):
+                sent.setdefault(link[0], []).extend(fresh)
+    return sent
+
+
+def _value(entry: Entry) -> Hashable:
+    return entry.data if entry.change is None else (entry.data, entry.change)
+
+
+class _MemberStep:
+    """Finds and takes the abstract steps for one step of the member ``n``."""
+
+    def __init__(self, run: Execution, n: int) -> None:
+        self.run, self.n = run, n
+
+    def check(self, old: Member, new: Member, sent: list[Message]) -> None:
+        run, n, disk = self.run, self.n, new.disk.synced
+        was, node = old.memory and old.memory.node, new.memory and new.memory.node
+        start = run.values
+        if old.memory and old.memory.writes and old.memory.writes[0].stable == disk:
+            for message in old.memory.writes[0].messages:  # after a crash they count as lost
+                self.send(message)
+        if disk is not old.disk.synced:
+            self.persist(disk)
+        if node is None and was is not None:
+            run.take("crash", n)
+        if node is not None and node.role is Role.LEADER:
+            self.lead(was, node)
+        for message in sent:
+            self.send(message)
+        if node is not None and (was is None or node.commit != was.commit):
+            self.learn(node, 0 if was is None else was.commit)
+        if new.memory and not (old.memory and old.memory.to_apply is new.memory.to_apply):
+            for entry in new.memory.to_apply:
+                if not old.memory or entry not in old.memory.to_apply:
+                    self.apply(entry.index, entry.term, _value(entry), new.memory.node.term)
+        if disk is not old.disk.synced or any(
+            start[name] is not run[name] for name in ("term", "voted_for", "log")
+        ):
+            self.compare(disk)
+
+    # Reading the abstract state.
+
+    def term(self) -> int:
+        return next(int(t) for n, t in self.run["term"] if n == self.n)
+
+    def terms_in(self, relation: str, owner: int) -> list[int]:
+        """Return the terms of an abstract log by index, or nothing if it does not exist."""
+        return [t for _, t in sorted((i, t) for o, i, t in self.run[relation] if o == owner)]
+
+    def last_entry(self) -> tuple[int, int]:
+        return max((i, t) for n, i, t in self.run["log"] if n == self.n)
+
+    def commits(self, index: int, term: int) -> Iterator[tuple[int, int]]:
+        """Yield the commits, by leaders up to ``term``, that include ``index``."""
+        return ((w, k) for w, k in self.run["committed"] if k >= index and w <= term)
+
+    # What becomes durable.
+
+    def enter(self, term: int) -> None:
+        if (self.n, term) not in self.run["term"]:
+            self.run.take("enter_term", self.n, term)
+
+    def copy(self, w: int, index: int) -> int:
+        """Copy the log of the leader of ``w`` up to ``index``, and return the term there."""
+        source = self.terms_in("leader_log", w)
+        if index >= len(source):
+            raise NotAStep(f"member {self.n} has index {index} from term {w}, whose leader has not")
+        for i in range(1, index + 1):
+            if (self.n, i, source[i]) not in self.run["log"]:
+                self.run.take("append", self.n, w, i - 1, source[i - 1], i, source[i])
+        return source[index]
+
+    def persist(self, disk: Stable) -> None:
+        """Take the steps that no message announces: a new term, and the entries of a torn write."""
+        self.enter(disk.term)
+        last = disk.log.last_index, disk.log.last_term
+        if (self.n, *last) not in self.run["log"]:
+            sources = [w for w, *entry in self.run["leader_log"] if tuple(entry) == last]
+            self.copy(max(sources, default=last[1]), last[0])
+
+    def compare(self, disk: Stable) -> None:
+        run, n = self.run, self.n
+        votes = [c for voter, c in run["voted_for"] if voter == n]
+        run.expect(f"the term on member {n}'s disk", self.term(), disk.term)
+        run.expect(f"the vote on member {n}'s disk", min(votes, default=0), disk.vote)
+        self.compare_log(f"member {n}'s log on disk", "log", "value", n, disk.log)
+
+    def compare_log(self, what: str, relation: str, values: str, owner: int, log: Log) -> None:
+        terms, stored = self.terms_in(relation, owner), self.run[values]
+        concrete = [log.compacted_term, *(entry.term for entry in log.entries)]
+        where = f"the list of terms from index {log.compacted} in {what}"
+        self.run.expect(where, terms[log.compacted :], concrete)
+        for i, entry in enumerate(log.entries, log.compacted + 1):
+            if (i, stored.get((owner, i))) != (entry.index, _value(entry)):
+                raise NotAStep(f"{what} has {entry.sentence()} at index {i}; its leader had not")
+
+    # What is sent.
+
+    def send(self, message: Message) -> None:
+        run, n, kind, term = self.run, self.n, message.type, message.term
+        if message.reject:
+            return
+        if kind is MessageType.VOTE:
+            if (n, term, message.index, message.log_term) not in run["requested"]:
+                run.take("campaign", n, term, message.index, message.log_term)
+        elif kind is MessageType.VOTE_RESP and (n, term, message.target) not in run["voted"]:
+            self.vote(message.target, term)
+        elif kind is MessageType.APP_RESP and message.index:
+            if not any((n, term, message.index, t) in run["acked"] for t in range(term + 1)):
+                self.enter(term)
+                run.take("acknowledge", n, term, message.index, self.copy(term, message.index))
+        elif kind in (MessageType.APP, MessageType.SNAP, MessageType.HEARTBEAT):
+            self.check_request(message)
+
+    def vote(self, c: int, term: int) -> None:
+        if c == self.n:
+            self.run.take("campaign", c, term, *self.last_entry())
+            return
+        self.enter(term)
+        asked = [(i, u) for d, t, i, u in self.run["requested"] if (d, t) == (c, term)]
+        self.run.take("vote", self.n, c, term, *min(asked, default=(0, 0)), *self.last_entry())
+
+    def check_request(self, message: Message) -> None:
+        """Check that ``leader_log`` and ``committed`` stand for what a leader's message says."""
+        run, w, snapshot = self.run, message.term, message.snapshot
+        named = [(message.index, message.log_term), *((e.index, e.term) for e in message.entries)]
+        commit = message.commit
+        if snapshot is not None:
+            named, commit = [(snapshot.index, snapshot.term)], snapshot.index
+        is_from_the_log = all(
+            (w, i, t) in run["leader_log"] and i == named[0][0] + offset
+            for offset, (i, t) in enumerate(named)
+        ) and all(run["leader_value"].get((w, e.index)) == _value(e) for e in message.entries)
+        if (self.n, w) not in run["elected"] or not is_from_the_log:
+            raise NotAStep(f"{message.sentence()} is not from the log of that term's leader")
+        if commit and not any(self.commits(commit, w)):
+            raise NotAStep(f"{message.sentence()} announces an index that is not committed")
+
+    # What happens in memory.
+
+    def lead(self, was: Node | None, node: Node) -> None:
+        run, n, w = self.run, self.n, node.term
+        if was is None or was.role is not Role.LEADER or was.term != w:
+            run.take("become_leader", n, w, self.quorum("voted", w, n))
+        elif was.log is node.log and was.commit == node.commit:
+            return
+        for entry in node.log.entries_after(len(self.terms_in("leader_log", w)) - 1):
+            if entry.change is not None:
+                raise NotCovered("a membership change")
+            run.take("propose", n, w, entry.index, _value(entry))
+        self.compare_log(f"leader {n}'s log", "leader_log", "leader_value", w, node.log)
+        if was is not None and node.commit > was.commit:
+            entry_id = node.commit, node.log.term_at(node.commit) or 0
+            run.take("commit", w, *entry_id, self.quorum("acked", w, *entry_id))
+
+    def quorum(self, relation: str, *message: int) -> Hashable:
+        """Return the quorum with the most members that sent this message."""
+        senders = {n for n in self.run["Node"] if (n, *message) in self.run[relation]}
+        return min(self.run["Quorum"], key=lambda q: len(set(q) - senders))
+
+    def learn(self, node: Node, known: int) -> None:
+        """Check what a higher commit index covers, even if it is not handed out for applying
+        yet.
+        """
+        log = node.log
+        if node.commit > log.last_index:
+            raise NotAStep(f"member {self.n} commits {node.commit}, beyond its log")
+        if known < log.compacted:
+            snapshot = log.compacted, log.compacted_term
+            commits = self.commits(log.compacted, node.term)
+            if not any((w, *snapshot) in self.run["leader_log"] for w, _ in commits):
+                raise NotAStep(f"member {self.n} has a snapshot that is not committed")
+        for entry in log.between(known, node.commit):
+            self.apply(entry.index, entry.term, _value(entry), node.term)
+
+    def apply(self, index: int, term: int, value: Hashable, own_term: int) -> None:
+        commit = min(self.commits(index, own_term), default=(own_term, index))
+        if (self.n, index, term, value, *commit) not in self.run["applied"]:
+            self.run.take("apply", self.n, index, term, value, *commit)
+
+
+REFINEMENT = Refinement(start, step)

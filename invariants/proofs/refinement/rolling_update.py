@@ -1,0 +1,135 @@
+"""Maps each sync of the Deployment controller to the system of ``proofs/rolling_update.py``.
+
+The abstraction function sums up the ReplicaSets in the controller's cache. Every such state is an
+initial state of the proof, so each sync is checked by itself: its writes must be the step that the
+abstract controller takes, and it must take one if one is enabled.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER
+from wavetank.invariants.kube.oracle.ownership import has_orphans, selected_dependents
+from wavetank.invariants.kube.oracle.rollouts import (
+    has_current_template,
+    is_scaling,
+    owned_replica_sets,
+    rollout_bounds,
+)
+from wavetank.invariants.proofs.language.interpreter import Execution
+from wavetank.invariants.proofs.refinement.mapping import Refinement
+from wavetank.invariants.proofs.rolling_update import rollout
+from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.apiserver.requests import Create, Request, Update
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
+
+
+@frozen
+class Sync:
+    """A sync in progress: its cached objects, and its requests so far. ``gap``: why not covered."""
+
+    gap: str = ""
+    deployment: Deployment | None = None
+    owned: tuple[ReplicaSet, ...] = ()
+    requests: tuple[Request, ...] = ()
+
+
+Syncs = FrozenMap[tuple[str, str], Sync]
+"""By process and key, the sync in progress, or the last one if it was not covered."""
+
+
+def step(syncs: Syncs, before: ControlPlane, seen: Any, after: ControlPlane) -> Syncs:
+    if not seen.process.startswith(DEPLOYMENT_CONTROLLER):
+        return syncs
+    if isinstance(seen, Answered):
+        if not seen.response.ok and isinstance(seen.request, Create | Update):
+            for where, each in syncs.items():
+                if seen.request in each.requests:
+                    syncs = syncs.set(where, Sync("a write of the sync failed"))
+        return syncs
+    where = seen.process, str(seen.key)
+    if isinstance(seen, ReconcileBegan):
+        return syncs.set(where, _begin(seen))
+    sync = syncs.get(where)
+    if sync is None or sync.gap:
+        return syncs
+    if isinstance(seen, Asked):
+        return syncs.set(where, evolve(sync, requests=(*sync.requests, seen.request)))
+    if sync.deployment is not None:
+        _check(sync.deployment, sync)
+    return syncs.discard(where)
+
+
+def _begin(seen: ReconcileBegan) -> Sync:
+    view = seen.view
+    deployment = view.get(Deployment, str(seen.key))
+    if deployment is None or is_deleting(deployment):
+        return Sync()
+    spec = deployment.spec
+    owned = owned_replica_sets(deployment, view.managed_by(ReplicaSet, deployment.metadata.uid))
+    if spec.paused or spec.strategy.type == "Recreate":
+        return Sync("a paused or Recreate Deployment")
+    is_releasing = len(selected_dependents(view, deployment, ReplicaSet)) != len(owned)
+    if is_releasing or has_orphans(view, deployment, ReplicaSet):
+        return Sync("adoption or release of a ReplicaSet")
+    if any(is_scaling(rs, deployment) for rs in owned):
+        return Sync("a resized Deployment")
+    if any(rs.status.available_replicas > rs.spec.replicas for rs in owned):
+        return Sync("a status that lags behind a scale-down")
+    return Sync("", deployment, tuple(owned))
+
+
+def _abstract(deployment: Deployment, sets: list[ReplicaSet]) -> dict[str, int]:
+    current = next((rs for rs in sets if has_current_template(rs, deployment)), None)
+    sums = dict.fromkeys(("new", "new_available", "old", "old_available"), 0)
+    for rs in sets:
+        age = "new" if rs is current else "old"
+        sums[age] += rs.spec.replicas
+        sums[f"{age}_available"] += min(rs.status.available_replicas, rs.spec.replicas)
+    return sums
+
+
+def _check(deployment: Deployment, sync: Sync) -> None:
+    written = [each.obj for each in sync.requests if isinstance(each, Create | Update)]
+    sets = {rs.metadata.name: rs for rs in (*sync.owned, *written) if isinstance(rs, ReplicaSet)}
+    old, new = _abstract(deployment, list(sync.owned)), _abstract(deployment, list(sets.values()))
+    if old == new and (
+        len(sets) > len(sync.owned) or any(o.kind == Deployment.kind for o in written)
+    ):
+        return  # it created an empty ReplicaSet or annotated the Deployment, and will sync again
+    bounds, size = rollout_bounds(deployment), deployment.spec.replicas
+    limits = {"max_surge": bounds.most - size, "max_unavailable": size - bounds.least}
+    run = Execution.start(rollout, replicas=size, **limits, **old)
+    if run.is_enabled("scale_new"):
+        run.take("scale_new")
+    else:
+        removed = old["old"] - new["old"]
+        healthy = old["old_available"] - new["old_available"]
+        # Search for the step, so that a sync that does nothing when it could is caught too.
+        steps = [(removed - healthy, healthy)] if removed else []
+        steps += [
+            (u, h)
+            for u in range(old["old"] - old["old_available"] + 1)
+            for h in range(old["old_available"] + 1)
+            if not removed and run.is_enabled("scale_old", u, h)
+        ]
+        if steps:
+            run.take("scale_old", *steps[0])
+    for name, value in new.items():
+        run.expect(
+            f"{name} after a sync of {deployment.metadata.name} from {old}", run[name], value
+        )
+
+
+REFINEMENT = Refinement(
+    lambda plane: FrozenMap(),
+    step,
+    (ReconcileBegan, Asked, Answered, ReconcileRan),
+    lambda syncs: next((sync.gap for sync in syncs.values() if sync.gap), ""),
+)

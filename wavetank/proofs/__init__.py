@@ -1,0 +1,1 @@
+"""Runs the proofs of ``invariants/proofs``, and checks the model against them."""
