@@ -87,7 +87,7 @@ def node(number: int) -> Node:
 def follow(run: Run[ControlPlane], actions: Iterable[Action]) -> None:
     """Take the enabled actions; exit if an invariant is violated."""
     for finding in run.follow(actions):
-        sys.exit(f"{finding.invariant.name} is broken: {finding.evidence[0]}")
+        sys.exit(f"{finding.invariant.name} is violated: {finding.evidence[0]}")
     run.actions.clear()
 
 
@@ -118,7 +118,7 @@ def come_to_rest(run: Run[ControlPlane]) -> None:
             follow(run, map(CatchUp, plane.names))
         if is_at_rest(run.world):
             return
-    sys.exit(f"the Deployments are not at rest after {ROUNDS_MOST} rounds")
+    sys.exit(f"the Deployments have not converged after {ROUNDS_MOST} rounds")
 
 
 def resident() -> float:
@@ -143,7 +143,7 @@ def day(share: int, seconds: int) -> Figures:
 
     def tell(what: str) -> None:
         spent = process_time() - began
-        figures = f"{steps.count:,} small steps, {spent:.0f} s, {steps.count / spent:,.0f} a second"
+        figures = f"{steps.count:,} small steps, {spent:.0f} s, {steps.count / spent:,.0f} steps/s"
         print(f"{what}: {figures}, {resident():.0f} MiB", flush=True)
 
     come_to_rest(run)
@@ -163,8 +163,10 @@ def day(share: int, seconds: int) -> Figures:
 def main() -> None:
     """Run each requested size in its own process."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--minutes", type=int, default=DAY // 60, help="of modelled time")
-    parser.add_argument("--growth", action="store_true", help="smaller clusters too")
+    parser.add_argument("--minutes", type=int, default=DAY // 60, help="Minutes of simulated time")
+    parser.add_argument(
+        "--growth", action="store_true", help="Also run smaller clusters and print growth exponents"
+    )
     options = parser.parse_args()
     shares = (16, 4, 1) if options.growth else (1,)
     with ProcessPoolExecutor(1, max_tasks_per_child=1) as pool:
@@ -172,8 +174,11 @@ def main() -> None:
     if options.growth:
         small, large = days[0], days[-1]
         times = large.objects / small.objects
-        print(f"exponent of a small step: {math.log(large.seconds / small.seconds, times):.2f}")
-        print(f"exponent of memory: {math.log(large.memory / small.memory, times):.2f}")
+        print(
+            "growth exponent of time per small step: "
+            f"{math.log(large.seconds / small.seconds, times):.2f}"
+        )
+        print(f"growth exponent of memory: {math.log(large.memory / small.memory, times):.2f}")
 
 
 if __name__ == "__main__":

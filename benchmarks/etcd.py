@@ -36,7 +36,10 @@ def monitors(name: str) -> None:
     rates = [steps_a_second(layer, invariants, STEPS[name])[0] for invariants in (every, fewer) * 2]
     with_it, without = max(rates[::2]), max(rates[1::2])
     print(f"{name}: {with_it:,.0f} steps/s with all {len(every)} invariants")
-    print(f"{name}: time with refinement to without {without / with_it:.2f} (at most 2)")
+    print(
+        f"{name}: time ratio with/without refinement invariants: {without / with_it:.2f} (target: "
+        "at most 2)"
+    )
 
 
 def histories(folder: Path) -> None:
@@ -47,7 +50,7 @@ def histories(folder: Path) -> None:
         check_linearizability(history.operations, history.specification)
     spent = process_time() - began
     ratio = spent / (PORCUPINE * len(read))
-    print(f"{len(read)} histories: {spent:.3f} s, {ratio:.2f} of Porcupine's time (goal 0.5)")
+    print(f"{len(read)} histories: {spent:.3f} s, {ratio:.2f} times Porcupine's time (target: 0.5)")
 
 
 def real_server() -> None:
@@ -61,7 +64,7 @@ def real_server() -> None:
     requests, cpu_seconds = outcome.asked.total(), process_time() - began
     print(
         f"conform etcd: {requests / outcome.seconds:,.0f} requests/s; "
-        f"{requests / cpu_seconds:,.0f} a CPU second"
+        f"{requests / cpu_seconds:,.0f} requests per CPU second"
     )
 
 

@@ -40,11 +40,10 @@ def measured(
     assert not explored.method.given_up, explored.method.given_up
     seconds = found.seconds if "means" in way else seconds
     print(
-        f"  {words}, {len(invariants)} invariants: {found.distinct:,} distinct, "
-        f"{found.generated:,} generated, "
-        f"{found.depth} deep, {'complete' if found.is_complete else 'cut off'}, "
-        f"{seconds:.1f} s: {found.distinct / seconds:,.0f} and "
-        f"{found.generated / seconds:,.0f} a second",
+        f"  {words}, {len(invariants)} invariants: {found.distinct:,} states, {found.generated:,} "
+        f"transitions, depth {found.depth}, {'complete' if found.is_complete else 'incomplete'}, "
+        f"{seconds:.1f} s: {found.distinct / seconds:,.0f} states/s, "
+        f"{found.generated / seconds:,.0f} transitions/s",
         flush=True,
     )
     return found, found.distinct / seconds
@@ -53,14 +52,14 @@ def measured(
 def rate() -> str:
     _, speed = measured(SMALL)
     return (
-        f"{speed / TLC_LOADED:.0f} times TLC under load (25 asked), "
-        f"{speed / TLC_FREE:.0f} times TLC on a free machine (or 20)"
+        f"{speed / TLC_LOADED:.0f} times TLC's rate under load (target: 25), "
+        f"{speed / TLC_FREE:.0f} times its rate on an idle machine (target: 20)"
     )
 
 
 def monitors() -> str:
     ratio = measured(SMALL)[1] / measured(SMALL, (Kind.ALWAYS, Kind.TRANSITION))[1]
-    return f"{ratio:.2f} of the rate without (0.8 asked)"
+    return f"{ratio:.2f} times the rate without monitors (target: 0.8)"
 
 
 def reductions() -> str:
@@ -68,13 +67,13 @@ def reductions() -> str:
     for words in (SMALL, ASYNCHRONOUS):
         reduced, _ = measured(words, how="symmetry", confluence=True)
         ratios.append(f"{measured(words)[0].generated / reduced.generated:.0f}")
-    return f"{' and '.join(ratios)} times fewer transitions (100 asked)"
+    return f"{' and '.join(ratios)} times fewer transitions (target: 100)"
 
 
 def workers() -> str:
     one, two = (measured(ASYNCHRONOUS, means=SearchOptions(workers=n))[0] for n in (1, 2))
     assert (one.distinct, one.generated) == (two.distinct, two.generated)
-    return f"two are {one.seconds / two.seconds:.2f} times one, by the wall clock (1.7 asked)"
+    return f"wall-clock speedup with two workers: {one.seconds / two.seconds:.2f} (target: 1.7)"
 
 
 def large() -> str:
@@ -82,20 +81,23 @@ def large() -> str:
     resident = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 2**20
     trail = 16 * found.distinct / 2**30
     return (
-        f"{found.distinct / speed:.0f} s (300 asked), {resident:.2f} GiB resident and "
-        f"{trail:.2f} of the trail (2 asked)"
+        f"{found.distinct / speed:.0f} s (target: 300 s), {resident:.2f} GiB resident and "
+        f"{trail:.2f} GiB of parent log (target: 2 GiB)"
     )
 
 
 def complete() -> str:
     found, speed = measured(LARGE, only=("time_out member=1",))
-    return f"{found.distinct / speed:.0f} s for the large question where one member alone stands"
+    return (
+        f"{found.distinct / speed:.0f} s for the large search with only one member starting "
+        "elections"
+    )
 
 
 FIGURES = {each.__name__: each for each in (large, complete, rate, monitors, reductions, workers)}
 
 if __name__ == "__main__":
     if not set(sys.argv[1:]) <= set(FIGURES):
-        sys.exit(f"expected some of: {', '.join(FIGURES)}")
+        sys.exit(f"unknown benchmark; choose from: {', '.join(FIGURES)}")
     for name in sys.argv[1:] or FIGURES:
         print(f"{name}: {FIGURES[name]()}")

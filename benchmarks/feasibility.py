@@ -227,9 +227,8 @@ def main() -> None:
     rival = multiprocessing.get_context("spawn").Pool(1) if options.cp_sat else None
     ratios, decided = [], Counter[tuple[bool, bool]]()
     print(
-        "| instance | nodes x pods | kinds | full | wavetank | s | CP-SAT | s |\n"
-        + "| --- " * 8
-        + "|"
+        "| instance | nodes x pods | pod types | utilization | wavetank | time (s) | CP-SAT | "
+        "time (s) |\n" + "| --- " * 8 + "|"
     )
     for name, make in cases(options.cluster):
         capacities, pods = case = make()
@@ -257,9 +256,10 @@ def main() -> None:
         print(row, flush=True)
     if ratios:
         print(
-            f"\nboth decide {decided[True, True]}, wavetank alone {decided[True, False]}, CP-SAT "
-            f"alone {decided[False, True]}, neither {decided[False, False]}; where CP-SAT decides "
-            f"it takes {median(ratios):.1f} times as long in the median"
+            f"\ninstances decided by both: {decided[True, True]}, only wavetank: "
+            f"{decided[True, False]}, only CP-SAT: {decided[False, True]}, neither: "
+            f"{decided[False, False]}; median time ratio CP-SAT/wavetank where CP-SAT decides: "
+            f"{median(ratios):.1f}"
         )
 
 

@@ -38,7 +38,7 @@ ROUNDS = 6
 
 STEPS = 300
 EPISODES = 6
-COUNTED = ("an action", "a small step")
+COUNTED = ("per action", "per small step")
 SMALL = SmallSteps()
 
 
@@ -81,7 +81,7 @@ def exponents(times: Mapping[str, float]) -> Mapping[str, float]:
     """Return the exponents with which the time grows in the number of objects."""
     few, *_, many = DEPLOYMENTS
     return {
-        f"kube, exponent of {what}": math.log(
+        f"kube, growth exponent of time {what}": math.log(
             times[f"kube, {many} objects, {what}"] / times[f"kube, {few} objects, {what}"],
             many / few,
         )

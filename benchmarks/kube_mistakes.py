@@ -35,7 +35,7 @@ def main(seconds: str = "3", *names: str) -> None:
     ):
         if not isinstance(result, str):
             name, verdict = result
-            unseen = "survives" if verdict.ran else "survives, it never mattered"
+            unseen = "survives" if verdict.ran else "survives, never triggered"
             print(f"{name:22} {verdict.noticed.partition(':')[0] or unseen}", flush=True)
 
 

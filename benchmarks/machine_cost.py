@@ -92,9 +92,9 @@ def measure() -> Mapping[str, float]:
     figures = {}
     for name in LAYERS:
         ours, small, empty = costs(name)
-        figures[f"{name}, a step (us)"] = ours
-        figures[f"{name}, over an empty machine"] = ours / empty
-        figures[f"{name}, the same by small steps"] = small / empty
+        figures[f"{name}, time per step (us)"] = ours
+        figures[f"{name}, time per action relative to an empty machine"] = ours / empty
+        figures[f"{name}, time per small step relative to an empty machine"] = small / empty
     return figures
 
 

@@ -32,7 +32,7 @@ def main(name: str = "raft") -> None:
         if done >= STEPS:
             break
     growth = marks[-1] / marks[len(marks) // 2 - 1]
-    print(f"{name}: growth over the last half: {growth:.3f} times")
+    print(f"{name}: memory growth factor over the second half: {growth:.3f}")
 
 
 if __name__ == "__main__":

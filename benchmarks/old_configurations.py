@@ -83,13 +83,17 @@ def main(words: set[str]) -> None:
             found = explore(
                 question(*line), defect=defect and defect_named(defect), confluence=True
             )
-            result = "complete, one leader a term" if found.searched.is_complete else "undecided"
+            result = (
+                "complete, at most one leader per term"
+                if found.searched.is_complete
+                else "undecided"
+            )
             if found.trace is not None:
                 result = (
                     f"{found.trace.evidence[0]}: "
                     f"{save_traces([found.trace], Path('build')).paths[0]}"
                 )
-            spent = f"{found.searched.distinct:,} places, {process_time() - began:.0f} s"
+            spent = f"{found.searched.distinct:,} states, {process_time() - began:.0f} s"
             print(*line, f"({spent}): {result}", *found.method.given_up, flush=True)
 
 

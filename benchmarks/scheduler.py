@@ -81,6 +81,6 @@ if __name__ == "__main__":
         for name in rules(""):
             first, then = measure(*size, name)
             print(
-                f"{size[0]:>5} nodes {size[1]:>6} pods  {name:20} "
-                f"first {first:5.1f}  next {then:5.1f}"
+                f"{size[0]:>5} nodes {size[1]:>6} pods  {name:20} first {first:5.1f} ms  next "
+                f"{then:5.1f} ms"
             )

@@ -35,7 +35,7 @@ def seconds_to_start() -> float:
 
 def measure() -> Mapping[str, float]:
     """Return the median of several starts."""
-    return {"serve, until its first answer": median(seconds_to_start() for _ in range(STARTS))}
+    return {"serve, time to first response": median(seconds_to_start() for _ in range(STARTS))}
 
 
 if __name__ == "__main__":

@@ -36,7 +36,7 @@ def length_of(go: Callable[[], None]) -> int:
         go()
     except InvariantViolation as violation:
         return len(violation.trace.actions)
-    raise SystemExit("not found")
+    raise SystemExit("the injected bug was not found")
 
 
 def main() -> None:
@@ -46,11 +46,13 @@ def main() -> None:
     config, invariants = layer.config(), invariants_for(layer)
     with put_back(defect):
         test = SETTINGS(binary_test(layer, config, invariants))
-        timed("binary, our pass at the end", lambda: length_of(lambda: run_binary(test)))
+        timed(
+            "binary driver, then wavetank's shrinker", lambda: length_of(lambda: run_binary(test))
+        )
         machine = machine_for(layer, config, invariants)
         timed("rule machine", lambda: length_of(lambda: run_machine(machine, SETTINGS)))
     timed(
-        "random walk, our shrinker",
+        "random walk, wavetank's shrinker",
         lambda: len(
             hunt(layer, config, invariants, budget=Budget(seconds=60), seed=0, defect=defect)
             .traces[0]

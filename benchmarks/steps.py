@@ -54,7 +54,7 @@ def measure() -> Mapping[str, float]:
         actions, small = steps_a_second(layer, invariants_for(layer), steps)
         figures[f"{name}, all invariants, actions"] = actions
         figures[f"{name}, all invariants, small steps"] = small
-        figures[f"{name}, none, actions"] = steps_a_second(layer, (), steps)[0]
+        figures[f"{name}, no invariants, actions"] = steps_a_second(layer, (), steps)[0]
     return figures
 
 

@@ -47,12 +47,12 @@ def measure() -> Mapping[str, float]:
         keys = FrozenMap({_key(number): number for number in range(size)})
         store = _store_of(size)
         for what, value, change in (
-            ("FrozenMap, a new key", keys, lambda m, n: m.set(_key(n) + "x", n)),
-            ("FrozenMap, a key again", keys, lambda m, n: m.set(_key(n % len(m)), -1)),
-            ("FrozenMap, a look-up", keys, lambda m, n: m.get(_key(n))),
-            ("store, a new key", store, lambda s, n: s.put(_key(n) + "x", n)),
+            ("FrozenMap, insert", keys, lambda m, n: m.set(_key(n) + "x", n)),
+            ("FrozenMap, update", keys, lambda m, n: m.set(_key(n % len(m)), -1)),
+            ("FrozenMap, lookup", keys, lambda m, n: m.get(_key(n))),
+            ("store, insert", store, lambda s, n: s.put(_key(n) + "x", n)),
         ):
-            figures[f"{what}, of {size:,}"] = _microseconds(value, change, size)
+            figures[f"{what}, {size:,} keys"] = _microseconds(value, change, size)
     return figures
 
 

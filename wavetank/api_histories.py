@@ -51,7 +51,7 @@ def history_of_run(
     """
     plane_of = next((each.of for each in layer.components if each.name == "kube"), None)
     if plane_of is None:
-        raise BadInput(f"the {layer.name} world has no API server; expected kube or full")
+        raise BadInput(f"the {layer.name} model has no API server; expected kube or full")
     world, recorder = layer.start(config), _Recorder()
     start = FrozenMap({key: kv.mod_revision for key, kv in plane_of(world).store.keys.items()})
     operations: list[Operation] = []
@@ -59,7 +59,7 @@ def history_of_run(
         reason = layer.why_not(world, action)
         if reason is not None:
             raise BadInput(
-                f"step {number} is not possible: {reason}; try `wavetank replay --rebase`"
+                f"step {number} is not enabled: {reason}; try `wavetank replay --rebase`"
             )
         transition = layer.step(world, action)
         world = transition.world

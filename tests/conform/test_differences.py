@@ -109,11 +109,13 @@ def test_a_model_that_fails_ends_its_script_and_is_named(monkeypatch: pytest.Mon
     assert failed.block.directive == "stabilize"
     assert "KeyError: 'no such thing' (test_differences.py:" in failed.printed
     assert not any(each.agrees for each in later)
-    assert all(each.printed.startswith("not run, for the model failed at line") for each in later)
+    assert all(
+        each.printed.startswith("not run, because the model failed at line") for each in later
+    )
     assert "+the model failed at line" in failed.difference()
 
 
 def test_a_group_that_never_comes_to_rest_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("wavetank.conform.raft.group.has_ready", lambda raw: True)
     outcomes = run_script(SCRIPTS / "safe_read.txt").outcomes
-    assert "do not come to rest within 1,000 rounds" in outcomes[3].printed
+    assert "do not stabilize within 1,000 rounds" in outcomes[3].printed

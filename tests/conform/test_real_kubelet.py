@@ -36,7 +36,7 @@ def test_a_pod_that_is_deleted_later_is_a_difference() -> None:
     story = stories()["stop-slowly"]
     made, (second, *deleted) = story["moves"]
     found = replay_and_compare(story | {"moves": [made, [second + 10, *deleted]]}, driven=False)
-    assert any(each.startswith("Container one/main: is there") for each in found)
+    assert any(each.startswith("Container one/main: exists") for each in found)
 
 
 def test_all_that_is_written_is_recorded() -> None:
@@ -46,5 +46,5 @@ def test_all_that_is_written_is_recorded() -> None:
 
 def test_a_line_that_is_no_story_is_named(tmp_path: Path) -> None:
     (path := tmp_path / "bad.jsonl").write_text('{"name": "one"}\n')
-    with pytest.raises(BadInput, match=r"bad.jsonl:1: expected an object with node"):
+    with pytest.raises(BadInput, match=r"bad.jsonl:1: expected an object with the field node"):
         list(read_scenarios(path))

@@ -40,12 +40,12 @@ def test_a_difference_is_shown_and_counted(
     ("text", "complaint"),
     [
         ("", "some.jsonl: the file is empty"),
-        ("{", "some.jsonl:1: no JSON"),
+        ("{", "some.jsonl:1: invalid JSON"),
         ('{"input": {}}', "some.jsonl:1: expected an object with input and expected"),
-        ('\n{"input": {"pots": 3}, "expected": {}}', "some.jsonl:2: an unknown kind of decision"),
+        ('\n{"input": {"pots": 3}, "expected": {}}', "some.jsonl:2: unknown kind of decision"),
         (
             '{"input": {"mode": "rolling", "replicaSets": 5}, "expected": {}}',
-            "some.jsonl:1: no case of deployment",
+            "some.jsonl:1: not a valid deployment case",
         ),
     ],
 )
@@ -62,6 +62,6 @@ def test_a_directory_without_recordings_is_told(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["conform", "controllers", str(tmp_path)]) == 2
-    assert "no recordings in it" in capsys.readouterr().err
+    assert "no recordings in this directory" in capsys.readouterr().err
     assert main(["conform", "controllers", str(tmp_path / "none")]) == 2
     assert "none: No such file" in capsys.readouterr().err

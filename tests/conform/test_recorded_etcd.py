@@ -27,5 +27,5 @@ def test_a_recording_never_replaces_another(tmp_path: Path) -> None:
     with pytest.raises(BadInput, match="a new file"), new_recording(path):
         pass
     assert list(read_json_lines(path, "anything")) == [(1, {"a": 1})]
-    with pytest.raises(BadInput, match=r"new\.jsonl\.gz:1: expected a line of"):
+    with pytest.raises(BadInput, match=r"new\.jsonl\.gz:1: expected a line written by"):
         list(read_sequences(path))

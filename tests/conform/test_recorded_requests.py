@@ -84,7 +84,7 @@ def test_a_difference_is_shown_and_counted(
     ("text", "complaint"),
     [
         ("", "the file is empty"),
-        ("{", ":1: no JSON"),
+        ("{", ":1: invalid JSON"),
         ("[]", ":1: expected an object with id and steps"),
         ('{"steps": [{}]}', "steps[0]: expected an object with request and response"),
         ('{"steps": [{"request": {}, "response": {}}]}', "steps[0]: expected a method, a path"),

@@ -57,11 +57,11 @@ def test_what_is_no_decision_is_refused(
     path = tmp_path / "one.jsonl"
     path.write_text(json.dumps(case) + "\r\n", encoding="utf-8-sig", newline="")
     assert main(["conform", "scheduler", str(path)]) == 2
-    assert "one.jsonl:1: expected: no decision of a scheduler" in capsys.readouterr().err
+    assert "one.jsonl:1: expected: not a scheduling decision" in capsys.readouterr().err
 
 
 def test_another_recording_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "other.jsonl"
     path.write_text('{"input": {"pods": []}, "expected": {}}', encoding="utf-8")
     assert main(["conform", "scheduler", str(path)]) == 2
-    assert "other.jsonl:1: an unknown kind of decision" in capsys.readouterr().err
+    assert "other.jsonl:1: unknown kind of decision" in capsys.readouterr().err

@@ -86,4 +86,4 @@ def test_a_session_fills_the_card(tmp_path: Path, capsys: pytest.CaptureFixture[
 
     other = next(Path("traces").glob("kube-*.json"))
     assert main(["conform", "apiserver", str(other), "--scorecard"]) == 2
-    assert "no client sends requests" in capsys.readouterr().err
+    assert "has no client requests" in capsys.readouterr().err

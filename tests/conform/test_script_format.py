@@ -84,11 +84,11 @@ fourth
 @pytest.mark.parametrize(
     ("text", "line", "why"),
     [
-        ("ok\n----\nok\n\nstabilize 1\nok\n", 5, "has no line '----' before its output"),
+        ("ok\n----\nok\n\nstabilize 1\nok\n", 5, "has no '----' line before its output"),
         ("# fine\nadd-nodes 1 voters=(1,2\n----\n", 2, "no closing parenthesis for '(1,2'"),
-        ("add-nodes =3\n----\n", 1, "cannot read the arguments from '=3' on"),
-        ("\nraft-log 1\n----\n----\nout\n----\n", 2, "and so it must end"),
-        ("subtest end\n", 1, "without a subtest that has begun"),
+        ("add-nodes =3\n----\n", 1, "cannot parse the arguments at '=3'"),
+        ("\nraft-log 1\n----\n----\nout\n----\n", 2, "must also end with two"),
+        ("subtest end\n", 1, "without a matching 'subtest NAME'"),
         ("subtest\n", 1, "expected 'subtest NAME'"),
         ("subtest a\nsubtest end b\n", 2, "expected the end of subtest 'a'"),
     ],
@@ -113,11 +113,11 @@ ADD = "add-nodes 1 voters=(1) index=2\n----\nok\n\n"
 @pytest.mark.parametrize(
     ("case", "why"),
     [
-        ("stabilize 7", "there is no node 7; added so far: 1"),
+        ("stabilize 7", "node 7 does not exist; nodes added so far: 1"),
         ("raft-log", "expected a number as the first argument"),
         ("raft-log x", 'strconv.Atoi: parsing "x": invalid syntax'),
         ("propose 1", "expected a node and one word to propose"),
-        ("read-index 1 a=b", "expected a node and one word to know the read by"),
+        ("read-index 1 a=b", "expected a node and one word as the read's request context"),
         ("deliver-msgs 1 drop=(1)", "can't both deliver and drop msgs to 1"),
         ("deliver-msgs 1 type=MsgFoo", "unknown message type MsgFoo"),
         ("add-nodes many", 'parsing "many"'),
@@ -134,8 +134,8 @@ ADD = "add-nodes 1 voters=(1) index=2\n----\nok\n\n"
         ("set-randomized-election-timeout 1", "expected one argument timeout=VALUE"),
         ("set-randomized-election-timeout 1 timeout=0", "expected a timeout of at least 1"),
         ("transfer-leadership from=1", "expected one argument to=VALUE"),
-        ("transfer-leadership from=1 to=2", "there is no node 2"),
-        ("report-unreachable 1 2", "there is no node 2"),
+        ("transfer-leadership from=1 to=2", "node 2 does not exist"),
+        ("report-unreachable 1 2", "node 2 does not exist"),
         ("propose-conf-change 1 v1=true", "exactly one operation"),
         ("log-level", "expected a level"),
     ],
@@ -152,9 +152,9 @@ def test_arguments_that_no_test_of_etcd_could_have(tmp_path: Path, case: str, wh
 @pytest.mark.parametrize(
     ("case", "why"),
     [
-        ("committed cfg=(1) idx=(0)", "0 cannot be an idx"),
+        ("committed cfg=(1) idx=(0)", "idx cannot be 0"),
         ("committed cfg=() idx=()", 'parsing ""'),
-        ("committed cfg=(1) cfgj=(zero,2) idx=(1)", "'zero' stands alone"),
+        ("committed cfg=(1) cfgj=(zero,2) idx=(1)", "cannot be combined with voter IDs"),
         ("vote cfg=(1) votes=(maybe)", "unknown vote 'maybe'; expected y, n or _"),
         ("vote cfg=(1) vote=(y)", "unknown argument 'vote'"),
         ("enter-joint leave=true", "expected one argument autoleave=VALUE"),

@@ -50,7 +50,7 @@ def test_a_recording_gives_trials_that_can_be_pickled(name, file, tmp_path: Path
 
 def test_a_file_of_no_suite_is_bad_input(tmp_path: Path) -> None:
     (path := tmp_path / "other.jsonl").write_text('{"name": "web"}\n')
-    with pytest.raises(BadInput, match=r"other\.jsonl: not a recording; expected a file of"):
+    with pytest.raises(BadInput, match=r"other\.jsonl: not a recording; expected a file for"):
         suite_for(path)
 
 
@@ -63,7 +63,7 @@ def test_a_scheduler_log_is_compared_pod_by_pod(tmp_path: Path, capsys) -> None:
     assert type(suite_for(path)) is type(load_suite("scheduler"))
     assert main(["conform", "scheduler", str(path)]) == 1
     output = capsys.readouterr().out
-    assert "TaintToleration gives" in output
+    assert "TaintToleration score for" in output
     assert "11 of 12 decisions agree, 1 differ" in output
     path.write_text(json.dumps(log | {"decisions": [{}]}))
     assert main(["conform", "scheduler", str(path)]) == 2

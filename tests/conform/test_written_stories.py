@@ -36,11 +36,11 @@ def test_events_are_held_and_requests_refused(tmp_path: Path, story: str, pods: 
 
 
 @pytest.mark.parametrize(
-    ("story", "said"), [("sett(1)", "expected METHOD Kind"), ("echo", "a word stands for itself")]
+    ("story", "said"), [("sett(1)", "expected METHOD Kind"), ("echo", "recursive macro")]
 )
 def test_what_is_no_move_is_told(tmp_path: Path, story: str, said: str) -> None:
     (tmp_path / "mine.yaml").write_text(SCRIPT + story)
-    with pytest.raises(BadInput, match=f"story it: {said}"):
+    with pytest.raises(BadInput, match=f"scenario it: {said}"):
         read_script(tmp_path / "mine.yaml")
 
 

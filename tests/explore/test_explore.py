@@ -118,14 +118,17 @@ def test_it_takes_a_torn_write_to_stand_two_changes_behind(
 TOLD = {
     "raft members=1 crashes=1": (0, "the chance of a collision is below"),
     "kube objects=0": (0, "Complete: "),
-    "kube --depth 2 --symmetry": (3, "without symmetry: no two pods or nodes begin alike"),
+    "kube --depth 2 --symmetry": (
+        3,
+        "symmetry reduction disabled: no two pods or nodes are identical in the initial state",
+    ),
     "raft tems=2": (2, "no bound 'tems'; did you mean 'terms'"),
     "raft terms=x": (2, "$.terms: expected a whole number, found 'x'"),
     "raft terms": (2, "'terms': expected a bound like terms=2"),
     "full raft.terms=-1": (2, "$.config.raft.terms: expected a number from 0"),
     "raft --without tock": (2, "no such action; did you mean 'tick'"),
     "raft --only crash": (2, "its fields: member, kept"),
-    "raft --liveness --symmetry": (2, "leave out --symmetry"),
+    "raft --liveness --symmetry": (2, "remove --symmetry"),
 }
 
 

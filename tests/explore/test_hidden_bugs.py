@@ -95,7 +95,7 @@ def test_an_invariant_of_steps_that_reads_all_links() -> None:
 
     asked = invariant(looks, Kind.TRANSITION, reads=lambda group: group.network.queues)
     explored = explore(asking("raft", asked), limits=SearchLimits(2))
-    assert "looks reads the links" in explored.method.given_up[0]
+    assert "looks reads the network links" in explored.method.given_up[0]
 
 
 @pytest.mark.parametrize("confluence", [False, True])

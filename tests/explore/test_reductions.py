@@ -118,7 +118,7 @@ def test_a_monitor_to_which_the_order_matters_ends_confluence() -> None:
 
     monitor = invariant(who_applied_last, Kind.HISTORY, sees=(Applied,))
     explored = explore(asking("raft members=2 proposals=0", monitor), confluence=True)
-    assert "who_applied_last can tell" in explored.method.given_up[0]
+    assert "who_applied_last depends on when" in explored.method.given_up[0]
     assert explored.searched.is_complete
 
 
@@ -157,7 +157,7 @@ def test_queues_that_are_not_asked_on_purpose_are_noticed(monkeypatch: pytest.Mo
     every = GroupEncoding.with_single_queues
     monkeypatch.setattr(GroupEncoding, "with_single_queues", lambda *given: [*every(*given)][:1])
     explored = explore(question, confluence=True, limits=SearchLimits(places=3000))
-    assert "was not asked" in explored.method.given_up[0]
+    assert "were not checked on a skipped" in explored.method.given_up[0]
 
 
 def test_values_that_are_not_asked_on_purpose_are_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -168,7 +168,7 @@ def test_values_that_are_not_asked_on_purpose_are_noticed(monkeypatch: pytest.Mo
     views_of = InvariantChecks._views_of
     monkeypatch.setattr(InvariantChecks, "_views_of", the_first_alone)
     explored = explore(asking_all("raft members=2"), confluence=True)
-    assert "was not asked" in explored.method.given_up[0]
+    assert "were not checked on a skipped" in explored.method.given_up[0]
 
 
 def test_a_world_after_an_ignored_message_is_asked_too() -> None:
@@ -189,7 +189,7 @@ def test_symmetry_that_forgets_too_much_is_noticed(monkeypatch: pytest.MonkeyPat
     forgetful = "wavetank.explore.raft.encoding.anonymous"
     monkeypatch.setattr(forgetful, lambda memory: evolve(anonymous(memory), writes=()))
     explored = explore(asking("raft members=2 proposals=0"), how="symmetry")
-    assert "what is taken off a member" in explored.method.given_up[0]
+    assert "member data that the reduction discards" in explored.method.given_up[0]
 
 
 def test_a_member_that_is_special_ends_symmetry() -> None:
@@ -201,7 +201,10 @@ def test_a_member_that_is_special_ends_symmetry() -> None:
         id="X1", name="", title="", source="", layer="raft", breaks=(), replaces=replaced
     )
     explored = explore(asking("raft members=2 proposals=0"), defect=defect, how="symmetry")
-    assert "names make a difference when the oldest message" in explored.method.given_up[0]
+    assert (
+        "symmetric states have different successors when the oldest message"
+        in explored.method.given_up[0]
+    )
 
 
 @pytest.mark.parametrize("special", [1, 2])
@@ -226,5 +229,5 @@ def test_a_rule_that_looks_at_everybody_is_searched_by_parts() -> None:
     explored, plain = (
         explore(question, limits=SearchLimits(4), how=how) for how in ("tables", "plain")
     )
-    assert "time_out looks at several members" in explored.method.given_up[0]
+    assert "time_out reads several members" in explored.method.given_up[0]
     assert explored.searched.distinct == plain.searched.distinct

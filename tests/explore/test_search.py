@@ -142,10 +142,10 @@ def test_a_search_that_loses_a_worker_is_not_complete() -> None:
 def test_a_checkpoint_of_something_else_or_a_damaged_one_is_refused(tmp_path: Path) -> None:
     means = SearchOptions(checkpoint=tmp_path)
     counts(limits=SearchLimits(2), means=means)
-    with pytest.raises(BadInput, match="of a search with other invariants"):
+    with pytest.raises(BadInput, match="belongs to a search with different invariants"):
         explore(OPENS, means=means)
     (tmp_path / "trail-0").write_bytes(b"")
-    with pytest.raises(BadInput, match="trail-0 is damaged"):
+    with pytest.raises(BadInput, match="trail-0 is corrupt"):
         counts(means=means)
 
 
@@ -153,4 +153,6 @@ def test_what_a_rule_says_it_touches_is_not_believed() -> None:
     layer = evolve(LOCK, rules=(evolve(TURN, touches=lambda action: ("0", "1")),))
     searched = explore(evolve(QUESTION, layer=layer)).searched
     assert (searched.distinct, searched.generated) == ALL
-    assert searched.remarks == ["turn also touches 2, and was taken with it"]
+    assert searched.remarks == [
+        "turn also accesses 2, which it does not declare; the search included it"
+    ]

@@ -30,9 +30,9 @@ def test_a_calm_cluster_has_kept_all() -> None:
 def test_the_model_explains_the_write_that_a_real_member_has_lost() -> None:
     lines = recorded("issue-13766")
     assert {"members_agree", "acknowledged_write_is_durable"} <= set(broken(lines))
-    assert "the model has the same with E1" in list(explain_divergence(lines))[1]
+    assert "the model reproduces this only with bug E1" in list(explain_divergence(lines))[1]
     unharmed = [line for line in lines if line["process"] != "faults"]
-    assert "does not explain" in list(explain_divergence(unharmed))[1]
+    assert "does not reproduce" in list(explain_divergence(unharmed))[1]
 
 
 def _without_prev_kv(said: Any) -> None:

@@ -111,17 +111,19 @@ def test_a_mistake_says_where_and_what_would_be_right(old: str, new: str, messag
 
 
 def test_two_objects_of_one_name() -> None:
-    with pytest.raises(BadInput, match=r"Node 'n1' is given twice; first in test.yaml, document 1"):
+    with pytest.raises(
+        BadInput, match=r"duplicate Node 'n1'; first defined in test.yaml, document 1"
+    ):
         read(NODE + "---" + NODE)
 
 
 def test_a_field_given_twice() -> None:
-    with pytest.raises(BadInput, match="line 3: the field 'kind' is given twice"):
+    with pytest.raises(BadInput, match="line 3: duplicate field 'kind'"):
         read("apiVersion: v1\nkind: Pod\nkind: Pod\n")
 
 
 def test_broken_yaml_names_the_line() -> None:
-    with pytest.raises(BadInput, match=r"test.yaml: line 3: not YAML"):
+    with pytest.raises(BadInput, match=r"test.yaml: line 3: invalid YAML"):
         read("a: 1\nb: [1, 2\nc: 3\n")
 
 
@@ -130,7 +132,7 @@ def test_an_alias_bomb_ends() -> None:
         f"{n}: &{n} [{', '.join(['*' + p] * 9)}]\n"
         for p, n in zip("abcdefghi", "bcdefghij", strict=True)
     )
-    with pytest.raises(BadInput, match=r"aliases expand without end"):
+    with pytest.raises(BadInput, match=r"aliases expand to more than 100,000 values"):
         read(bomb)
 
 
@@ -179,8 +181,8 @@ def test_a_file_of_a_directory_that_is_no_manifest_is_passed_over_and_told(tmp_p
     found = read_manifests([str(tmp_path)])
     assert [obj.metadata.name for obj in found.objects] == ["a"]
     assert [line.rpartition("/")[2] for line in found.passed_over] == [
-        "templated.yaml: a template, not a manifest",
-        "values.yaml: no manifest: nothing in it has a kind",
+        "templated.yaml: an unrendered template, not a manifest",
+        "values.yaml: not a manifest: no document has a kind",
     ]
     (tmp_path / "b.yaml").write_text("kind: ConfigMap\nmetadata: {name: b}\n")
     with pytest.raises(BadInput, match=r"b.yaml: .*apiVersion is missing"):

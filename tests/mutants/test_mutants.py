@@ -109,11 +109,11 @@ def test_a_larger_sample_has_the_smaller_one() -> None:
     few, more = sample_mutations(files, 5, seed=1), sample_mutations(files, 20, seed=1)
     assert len(few) == 5 and set(few) < set(more)
     assert set(few) != set(sample_mutations(files, 5, seed=2))
-    assert few[0].kind in format_diff(few[0])
+    assert few[0].description in format_diff(few[0])
 
 
 def test_a_pattern_that_means_no_file_is_refused() -> None:
-    with pytest.raises(BadInput, match=r"no file of the model; did you mean 'model/scheduler/sc"):
+    with pytest.raises(BadInput, match=r"matches no model file; did you mean 'model/scheduler/sc"):
         find_model_files(["model/scheduler/score.py"])
 
 

@@ -99,7 +99,7 @@ def test_a_crash_between_two_writes_is_found_and_told_in_one_step() -> None:
     better = replay_with_operator(
         OperatorProgram(str(EXAMPLES / "websites.py")), saved, plan_of(saved, "it")
     )
-    assert better.differs.startswith("at request ")
+    assert better.differs.startswith("request ")
 
 
 def test_all_runs_of_a_seed_are_one() -> None:
@@ -153,10 +153,10 @@ def test_an_operator_that_is_not_the_same_each_time_is_told(tmp_path: Path) -> N
 @pytest.mark.parametrize(
     ("text", "told"),
     [
-        ("x = 1", "is no operator"),
+        ("x = 1", "not an operator"),
         ("import nothing_of_that_name", "cannot be imported"),
-        ("async def main():\n    raise ValueError('no')", "ended by itself"),
-        ("import asyncio\nasync def main():\n    await asyncio.sleep(1e9)", "changed nothing"),
+        ("async def main():\n    raise ValueError('no')", "exited in a run without faults"),
+        ("import asyncio\nasync def main():\n    await asyncio.sleep(1e9)", "made no API writes"),
     ],
 )
 def test_what_is_no_operator_is_bad_input(tmp_path: Path, text: str, told: str) -> None:

@@ -145,26 +145,26 @@ class Sink(Action):
 BROKEN = {
     "a rule that does not say what to act on": (
         FAULT + "add_rule('raft', Rule(Sink, lambda world, action: Transition(world)))\n",
-        r"mine.py:9: the rule of Sink has 0 domains, and the action 1 fields? \(member\): give "
+        r"mine.py:9: the rule for Sink has 0 domains, but the action has 1 fields? \(member\): pass "
         r"domains=lambda world: \(values, ...\)",
     ),
     "a rule for a world that there is none of": (
         FAULT + "add_rule('rafft', Rule(Sink, lambda world, action: Transition(world)))\n",
-        r"mine.py:9: add_rule: unknown world 'rafft'; did you mean 'raft'",
+        r"mine.py:9: add_rule: unknown model 'rafft'; did you mean 'raft'",
     ),
     "a step that returns no transition": (
         FAULT
         + "add_rule('raft', Rule(Sink, lambda world, action: world, lambda world: ((1, 2),)))\n",
-        r"mine.py:9: the rule of Sink: step must return a Transition\(world\), not RaftGroup",
+        r"mine.py:9: the rule for Sink: step must return a Transition\(world\), not RaftGroup",
     ),
     "domains that throw": (
         FAULT + "add_rule('raft', Rule(Sink, lambda w, a: Transition(w), lambda w: (w.membrs,)))\n",
-        r"mine.py:9: the rule of Sink: domains\(world\) raises AttributeError: .*membrs",
+        r"mine.py:9: the rule for Sink: domains\(world\) raises AttributeError: .*membrs",
     ),
     "an action that is no attrs class": (
         FAULT.replace("@frozen\n", "")
         + "add_rule('raft', Rule(Sink, lambda w, a: Transition(w), lambda w: ((1,),)))\n",
-        r"mine.py:8: Sink must be a frozen attrs class: write @frozen above it",
+        r"mine.py:8: Sink must be a frozen attrs class: decorate it with @frozen",
     ),
     "an invariant without a sentence": (
         FAULT + "@always('raft', source='us')\ndef nothing_sinks(group):\n    yield from ()\n",
@@ -173,7 +173,7 @@ BROKEN = {
     "an invariant of no component": (
         FAULT
         + "@always('rafft', source='us')\ndef no_sinking(group):\n    'It does not.'\n    yield\n",
-        r"mine.py:9: invariant no_sinking: no world has a component 'rafft'; did you mean 'raft'",
+        r"mine.py:9: invariant no_sinking: no model has a component 'rafft'; did you mean 'raft'",
     ),
     "an invariant that takes something else": (
         FAULT
@@ -192,7 +192,7 @@ BROKEN = {
         GHOST.replace("@ghost('raft', start=lambda part: 0)\n", "")
         + "@always('raft', source='us', ghosts=(led,))\n"
         + "def no_sinking(part, led):\n    'It does not.'\n    yield\n",
-        r"mine.py:6: invariant no_sinking: led is no ghost: write @ghost",
+        r"mine.py:6: invariant no_sinking: led is not a ghost variable: decorate it with @ghost",
     ),
     "a ghost that takes something else": (
         GHOST.replace("led(value, before, seen, after)", "led(value, seen)")
@@ -204,7 +204,7 @@ BROKEN = {
         GHOST.replace("@ghost('raft'", "@ghost('rafft'")
         + "@always('raft', source='us', ghosts=(led,))\n"
         + "def no_sinking(part, led):\n    'It does not.'\n    yield\n",
-        r"mine.py:3: ghost led: no world has a component 'rafft'; did you mean 'raft'",
+        r"mine.py:3: ghost led: no model has a component 'rafft'; did you mean 'raft'",
     ),
     "an invariant of a name that is taken": (
         FAULT

@@ -43,12 +43,12 @@ MISTAKES = {
         ALWAYS,
         "while any(member.disk.written.term for member in group.members.values()): pass\n"
         "    yield from ()",
-        r"mine.py:7: InvariantHangs: an invariant does not come to its end",
+        r"mine.py:7: InvariantHangs: an invariant does not terminate",
     ),
     "a loop in the first world": (
         ALWAYS,
         "while True: pass\n    yield from ()",
-        r"mine.py:7: InvariantHangs: an invariant does not come to its end",
+        r"mine.py:7: InvariantHangs: an invariant does not terminate",
     ),
     "async": (ASYNC, "return ()", r"mine.py:4: .*invariant it_is_so is async"),
     "a list of a monitor": (HISTORY, "return []", r"mine.py:4: invariant it_is_so returns a list"),
@@ -71,7 +71,7 @@ def test_an_invariant_that_is_none_is_told_with_its_line(
     body: str,
     said: str,
 ) -> None:
-    monkeypatch.setattr(hunt, "watched", lambda _=0: hang_watchdog(0.3))
+    monkeypatch.setattr(hunt, "hang_watchdog", lambda _=0: hang_watchdog(0.3))
     kind, head = what
     (tmp_path / "mine.py").write_text(INVARIANT.format(kind=kind, head=head, body=body))
     done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "300")
@@ -93,29 +93,32 @@ add_rule('raft', {rule})
 RULES = {
     "no candidates": (
         "Rule(Sink, stay, both, candidates=lambda w: ())",
-        r"candidates\(world\) leaves out Sink\(member=1\); it lists what there is to act on",
+        r"candidates\(world\) omits Sink\(member=1\); it must return every enabled action",
     ),
     "candidates of another kind": (
         "Rule(Sink, stay, both, candidates=lambda w: (1, 2))",
-        r"candidates\(world\) lists 1, which is no Sink",
+        r"candidates\(world\) returns 1, which is not an instance of Sink",
     ),
     "a set for a domain": (
         "Rule(Sink, stay, lambda w: ({1, 2},))",
-        r"the domain of member must be a tuple or a range, .* not of type set",
+        r"the domain of member must be a tuple or a range, .* found type set",
     ),
     "a reason without words": (
         "Rule(Sink, stay, both, why_not=lambda w, a: True)",
-        r"why_not\(world, Sink\(member=1\)\) returns True; it returns None for what is possible",
+        r"why_not\(world, Sink\(member=1\)\) returns True; expected None if the action is enabled",
     ),
-    "a weight that is none": ("Rule(Sink, stay, both, weight='x')", r"weight must be a whole num"),
-    "a name that is none": ("Rule(Sink, stay, both, name=5)", r"name must be a text"),
+    "a weight that is none": (
+        "Rule(Sink, stay, both, weight='x')",
+        r"weight must be a non-negative int",
+    ),
+    "a name that is none": ("Rule(Sink, stay, both, name=5)", r"name must be a non-empty string"),
     "a step to nowhere": (
         "Rule(Sink, lambda w, a: Transition(5), both)",
-        r"leads to a world of type int, not RaftGroup",
+        r"returns a state of type int; expected RaftGroup",
     ),
     "a step that shows no observation": (
         "Rule(Sink, lambda w, a: Transition(w, ('hello',)), both)",
-        r"observes \('hello',\); it must be a tuple of Observation values",
+        r"returns the observations \('hello',\); expected a tuple of Observation values",
     ),
     "a schedule of no actions": (
         "Schedule(Sink, lambda w, a: (each for each in (5,)), both)",
@@ -123,7 +126,7 @@ RULES = {
     ),
     "a budget that nobody has": (
         "fault_rule('crahs', Sink, stay, both)",
-        r"the raft world has no budget of 'crahs' faults; did you mean 'crash'",
+        r"the raft model has no fault 'crahs'; did you mean 'crash'",
     ),
 }
 
@@ -135,7 +138,9 @@ def test_a_rule_that_breaks_the_contract_is_told_with_its_line(
     (tmp_path / "mine.py").write_text(RULE.format(rule=rule))
     done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "100")
     assert done.returncode == 2, done.stdout + done.stderr
-    assert re.search(rf"^wavetank: mine.py:8: the rule of Sink: .*{said}", done.stderr), done.stderr
+    assert re.search(rf"^wavetank: mine.py:8: the rule for Sink: .*{said}", done.stderr), (
+        done.stderr
+    )
     assert done.stderr.count("\n") == 1, done.stderr
 
 
@@ -177,16 +182,16 @@ SHOPS = {
     ),
     "a world that is no value": (
         "what['start'], more = (lambda config: [0]), {}",
-        r"its first world, as a frozen value, raises TypeError",
+        r"hashing its initial state, which must be immutable, raises TypeError",
     ),
-    "a name that is a path": ("what['name'], more = 'a/b', {}", r"a world cannot be called 'a/b'"),
+    "a name that is a path": ("what['name'], more = 'a/b', {}", r"invalid model name 'a/b'"),
     "a component that is none": (
         "what['components'], more = ('shop',), {}",
         r"its components must be Component\(name, of\), not 'shop'",
     ),
     "a domain that shrinks": (
         "what['rules'], more = (Rule(Pay, pay, lambda shop: (range(5 - shop),)),), {}",
-        r"the domain of till was \(0, 1, 2, 3, 4\) and is .* a step later; a domain only grows",
+        r"the domain of till changed from \(0, 1, 2, 3, 4\) to .* in one step; a domain may only grow",
     ),
     "a scene of no module": ("more = {'scene': 'nope'}", r"module 'nope' raises ModuleNotFound"),
     "invariants of no module": ("more = {'invariants': ('nope',)}", r"module 'nope' raises Modul"),
@@ -232,7 +237,7 @@ add_controller(controller({name!r}, 'Deployment', reconcile))
             "",
             r"mine.py:2: reconcile returns Reconciled\(requeue_after='5s', .* whole seconds",
         ),
-        ("Remember(1)", "kubelet-n1", "", r"mine.py:6: a controller cannot be called 'kubelet-n1'"),
+        ("Remember(1)", "kubelet-n1", "", r"mine.py:6: invalid controller name 'kubelet-n1'"),
         (
             "Remember(1)",
             "mine",
@@ -273,7 +278,7 @@ def no_sinking(group, one, two):
     ("first", "said"),
     [
         ("@always('raft', source='us')", r"mine.py:7: .*invariant led: declared in .* and again"),
-        ("@ghost('raft', start=lambda group: 0)", r"ghost led: there is one of that name already"),
+        ("@ghost('raft', start=lambda group: 0)", r"ghost led: this name is already defined"),
     ],
 )
 def test_two_of_one_name_in_one_file_are_told(

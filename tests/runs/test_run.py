@@ -198,7 +198,7 @@ def test_a_step_that_hangs_is_a_counterexample(action: Action) -> None:
         run.step(action)
     (finding,) = run.findings
     assert finding.invariant is NO_STEP_HANGS
-    assert "does not end" in finding.evidence[0]
+    assert "does not terminate" in finding.evidence[0]
 
 
 def test_a_step_that_gets_no_time_to_compute_does_not_hang() -> None:
@@ -248,7 +248,9 @@ def grows(counter: Counter) -> Iterator[str]:
         yield "it is small"
 
 
-@pytest.mark.parametrize(("check", "said"), [(never_ends, "its end"), (divides, "ZeroDivision")])
+@pytest.mark.parametrize(
+    ("check", "said"), [(never_ends, "does not terminate"), (divides, "ZeroDivision")]
+)
 def test_an_invariant_that_hangs_or_throws_says_nothing_of_the_step(check: Any, said: str) -> None:
     run = Run(LAYER, Settings(), asked(check))
     run.step(Add())
@@ -263,7 +265,7 @@ def hangs_at_once(counter: Counter) -> Iterator[str]:
 
 
 def test_nor_does_it_in_the_first_world() -> None:
-    with hang_watchdog(seconds=0.05), pytest.raises(InvariantRaised, match="its end"):
+    with hang_watchdog(seconds=0.05), pytest.raises(InvariantRaised, match="does not terminate"):
         Run(LAYER, Settings(), asked(hangs_at_once))
 
 

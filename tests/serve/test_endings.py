@@ -159,6 +159,6 @@ def test_what_does_not_come_true_in_the_end_is_told_as_that() -> None:
     before = session.plane
     session.rest()
     (broken,) = session.broken
-    assert broken.words.startswith("in the end rollout_completes is not reached")
+    assert broken.words.startswith("rollout_completes is not satisfied after the recovery")
     assert session.plane is before
     assert replay(broken.trace).outcome == "same"

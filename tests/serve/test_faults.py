@@ -125,14 +125,18 @@ def test_what_went_wrong_is_in_the_trace_and_a_client_that_does_otherwise_is_tol
         divergences_by_client(requests_of(trace.actions), requests_of(other.session.run.actions))
     )
     assert told == (
-        f"somebody is not deterministic: at request 2 it sends POST {NOTES}, "
-        f"there it was GET {NOTES}?resourceVersion=0",
+        f"somebody is not deterministic: request 2 is POST {NOTES}, "
+        f"but the recording has GET {NOTES}?resourceVersion=0",
     )
 
 
 @pytest.mark.parametrize(
     ("text", "told"),
-    [("conflct", "did you mean 'conflict'"), ("lost@0", "a number from 1"), ("", "there are: ")],
+    [
+        ("conflct", "did you mean 'conflict'"),
+        ("lost@0", "a positive integer"),
+        ("", "choose from: "),
+    ],
 )
 def test_a_fault_that_there_is_not_is_told(text: str, told: str) -> None:
     with pytest.raises(BadInput, match=told):
@@ -152,7 +156,7 @@ def test_who_asks_while_etcd_loses_its_leader_cannot_tell_whether_a_write_took_e
 
 
 def test_no_leader_can_be_lost_where_etcd_is_one_store() -> None:
-    with pytest.raises(BadInput, match="add --world full"):
+    with pytest.raises(BadInput, match="add --model full"):
         Client("leader")
 
 

@@ -61,5 +61,5 @@ def test_a_broken_invariant_fails_the_test_and_leaves_a_trace(pytester: pytest.P
     pytester.makepyfile(rules=OWN)
     pytester.makepyfile(test_it=WRITES)
     ran = pytest_apart(pytester.path, "--tank-invariants", "rules.py", "test_it.py")
-    ran.stdout.fnmatch_lines(["*nobody_writes_notes is broken: there is note*", "*saved: *.json"])
+    ran.stdout.fnmatch_lines(["*nobody_writes_notes is violated: there is note*", "*saved: *.json"])
     assert ran.ret == 1

@@ -28,16 +28,16 @@ def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
     except OSError as error:
         raise BadInput(f"{path}: {error.strerror or error}") from None
     except (EOFError, UnicodeDecodeError, zlib.error):
-        raise BadInput(f"{path}: expected JSON lines as text, plain or gzipped") from None
+        raise BadInput(f"{path}: expected JSON Lines in UTF-8, plain or gzipped") from None
     lines = text.splitlines()
     if not any(map(str.strip, lines)):
-        raise BadInput(f"{path}: the file is empty; expected {a_line} a line")
+        raise BadInput(f"{path}: the file is empty; expected {a_line} per line")
     for number, line in enumerate(lines, 1):
         if line.strip():
             try:
                 yield number, json.loads(line)
             except (ValueError, RecursionError) as error:
-                raise BadInput(f"{path}:{number}: no JSON: {error}") from None
+                raise BadInput(f"{path}:{number}: invalid JSON: {error}") from None
 
 
 @contextmanager

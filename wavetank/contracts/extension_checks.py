@@ -88,34 +88,35 @@ def check_rule(name: str, rule: Any, place: str) -> None:
     """Raise ``BadInput`` unless ``rule`` is a well-formed rule and the model ``name`` exists."""
     if name not in world_names():
         raise BadInput(
-            f"{place}: add_rule: unknown world {truncate_name(str(name))!r}"
-            f"{did_you_mean(str(name), world_names())}; there are: {', '.join(world_names())}"
+            f"{place}: add_rule: unknown model "
+            f"{truncate_name(str(name))!r}{did_you_mean(str(name), world_names())}; choose from: "
+            f"{', '.join(world_names())}"
         )
     if not isinstance(rule, Rule | Schedule):
         raise BadInput(
-            f"{place}: add_rule: expected a Rule (or what fault_rule returns), found {rule!r}"
+            f"{place}: add_rule: expected a Rule or the result of fault_rule(...), found {rule!r}"
         )
     action: Any = rule.action
     if not (isinstance(action, type) and issubclass(action, Action)):
         raise BadInput(f"{place}: the rule's action must be a subclass of Action, not {action!r}")
     if not attrs.has(action) or action.__hash__ is None:
         raise BadInput(
-            f"{place}: {action.__name__} must be a frozen attrs class: write @frozen above it"
+            f"{place}: {action.__name__} must be a frozen attrs class: decorate it with @frozen"
         )
 
 
 def exercise_rule(layer: Layer[Any], rule: Row[Any], place: str) -> None:
     """Exercise the rule on the first few states; raise ``BadInput`` if it violates the contract."""
-    what = f"the rule of {rule.action.__name__}"
+    what = f"the rule for {rule.action.__name__}"
     _check_fault(layer, rule, f"{place}: {what}")
     world = layer.start(layer.config())
     names = [field.name for field in attrs.fields(rule.action)]  # type: ignore[arg-type]
     domains = _call_user_code(place, f"{what}: domains(world)", lambda: tuple(rule.domains(world)))
     if len(domains) != len(names):
         raise BadInput(
-            f"{place}: {what} has {len(domains)} domains, and the action {len(names)} fields "
-            f"({', '.join(names) or 'none'}): give domains=lambda world: (values, ...), "
-            "the values worth trying of each field in order"
+            f"{place}: {what} has {len(domains)} domains, but the action has {len(names)} fields "
+            f"({', '.join(names) or 'none'}): pass domains=lambda world: (values, ...), with the "
+            "values to try for each field, in order"
         )
     try:
         check_rule_contract(
@@ -134,20 +135,20 @@ def _check_fault(layer: Layer[Any], rule: Row[Any], what: str) -> None:
     known = sorted({*faults.left, *others})
     if rule.fault not in known:
         raise BadInput(
-            f"{what}: the {layer.name} world has no budget of {rule.fault!r} faults"
-            f"{did_you_mean(rule.fault, known)}; there are: {', '.join(known)}"
+            f"{what}: the {layer.name} model has no fault "
+            f"{rule.fault!r}{did_you_mean(rule.fault, known)}; choose from: {', '.join(known)}"
         )
 
 
 def check_controller(controller: Any, place: str) -> None:
     """Raise ``BadInput`` unless ``controller`` is a controller with a valid process name."""
     if not isinstance(controller, Controller):
-        raise BadInput(f"{place}: add_controller: expected what controller(...) returns")
+        raise BadInput(f"{place}: add_controller: expected the result of controller(...)")
     name = controller.name
     if not isinstance(name, str) or not name or name.startswith(KUBELET):
         raise BadInput(
-            f"{place}: a controller cannot be called {name!r}: it needs a name of its own, and "
-            f"{KUBELET}... are the kubelets"
+            f"{place}: invalid controller name {name!r}: expected a non-empty string that does "
+            f"not start with {KUBELET!r}, which is reserved for kubelets"
         )
 
 
@@ -157,12 +158,11 @@ def check_layer(layer: Any, place: str) -> None:
         raise BadInput(f"{place}: add_world: expected a Layer, found {layer!r}")
     if not isinstance(layer.name, str) or not re.fullmatch(r"[\w-]+", layer.name):
         raise BadInput(
-            f"{place}: a world cannot be called {layer.name!r}: "
-            "letters, digits, - and _ make a name"
+            f"{place}: invalid model name {layer.name!r}: use only letters, digits, - and _"
         )
-    what = f"the world {layer.name!r}"
+    what = f"model {layer.name!r}"
     if not layer.rules:
-        raise BadInput(f"{place}: {what} has no rules: nothing can ever happen in it")
+        raise BadInput(f"{place}: {what} has no rules; add at least one")
     for part in layer.components:
         if not isinstance(part, Component):
             raise BadInput(
@@ -170,7 +170,9 @@ def check_layer(layer: Any, place: str) -> None:
             )
     world = _call_user_code(place, f"{what}: start(config())", lambda: layer.start(layer.config()))
     _call_user_code(
-        place, f"{what}: its first world, as a frozen value,", lambda: (hash(world), digest(world))
+        place,
+        f"{what}: hashing its initial state, which must be immutable,",
+        lambda: (hash(world), digest(world)),
     )
     for part in layer.components:
         _call_user_code(place, f"{what}: component {part.name!r}", partial(part.of, world))
@@ -180,11 +182,13 @@ def check_layer(layer: Any, place: str) -> None:
 def check_scene_and_invariants(scene: Any, invariants: Any, place: str) -> None:
     """Raise ``BadInput`` unless ``scene`` and ``invariants`` are valid for ``add_world``."""
     if not isinstance(scene, str) and not hasattr(scene, "cards"):
-        raise BadInput(f"{place}: add_world: scene must be a Scene, or a module, not {scene!r:.60}")
+        raise BadInput(f"{place}: add_world: scene must be a Scene or a module, not {scene!r:.60}")
     if not isinstance(invariants, tuple):
-        raise BadInput(f"{place}: add_world: invariants must be a tuple of names of modules")
+        raise BadInput(f"{place}: add_world: invariants must be a tuple of module names")
     for module in (*invariants, *([scene] if scene and isinstance(scene, str) else [])):
-        _call_user_code(place, f"add_world: the module {module!r}", partial(import_module, module))
+        _call_user_code(
+            place, f"add_world: importing module {module!r}", partial(import_module, module)
+        )
 
 
 class _ValidationStep(Action):
@@ -197,7 +201,7 @@ def _call_user_code(place: str, what: str, call: Callable[[], Any]) -> Any:
         with hang_watchdog(KNOWN_HANG_TIMEOUT), running_step(_ValidationStep()):
             return call()
     except StepHangs:
-        raise BadInput(f"{place}: {what} does not end") from None
+        raise BadInput(f"{place}: {what} does not terminate") from None
     except Exception as error:
         location = error_location(error.__traceback__) or place
         raise BadInput(f"{location}: {what} raises {describe_error(error)}") from None
@@ -230,8 +234,8 @@ def _check_component_exists(place: str, what: str, component: str) -> None:
         components += parts
     known = list(dict.fromkeys(components))
     raise BadInput(
-        f"{place}: {what}: no world has a component {component!r}"
-        f"{did_you_mean(component, known)}; there are: {', '.join(known)}"
+        f"{place}: {what}: no model has a component "
+        f"{component!r}{did_you_mean(component, known)}; choose from: {', '.join(known)}"
     )
 
 
@@ -243,8 +247,8 @@ def _check_decorator_arguments(inv: Invariant) -> None:
     for name, value in round_counts.items():
         if type(value) is not int or value < 0:
             raise BadInput(
-                f"{_invariant_location(inv)}: invariant {inv.name}: "
-                f"{name} is a number of rounds, not {value!r}"
+                f"{_invariant_location(inv)}: invariant {inv.name}: {name} must be a non-negative "
+                f"number of rounds, not {value!r}"
             )
     tuple_fields: dict[str, Any] = {
         "ghosts": inv.ghosts,
@@ -261,9 +265,8 @@ def _check_decorator_arguments(inv: Invariant) -> None:
     for kind in inv.sees or ():
         if not (isinstance(kind, type) and issubclass(kind, Observation)):
             raise BadInput(
-                f"{_invariant_location(inv)}: invariant {inv.name}: "
-                f"sees {kind!r}, which is no kind of "
-                "Observation"
+                f"{_invariant_location(inv)}: invariant {inv.name}: sees contains {kind!r}, which "
+                "is not a subclass of Observation"
             )
 
 
@@ -278,15 +281,15 @@ def _check_ghosts(inv: Invariant) -> None:
         if not isinstance(ghost, Ghost):
             name = getattr(ghost, "__name__", repr(ghost))
             raise BadInput(
-                f"{_invariant_location(inv)}: invariant {inv.name}: {name} is no ghost: "
-                "write @ghost(component, start=...) above it"
+                f"{_invariant_location(inv)}: invariant {inv.name}: {name} is not a ghost "
+                "variable: decorate it with @ghost(component, start=...)"
             )
         place = _ghost_location(ghost)
         for other in (each for inv in declared_invariants() for each in inv.ghosts):
             if other.name == ghost.name and _ghost_location(other) != place:
                 raise BadInput(
-                    f"{place}: ghost {ghost.name}: there is one of that name already, from "
-                    f"{_ghost_location(other)}: choose a name"
+                    f"{place}: ghost {ghost.name}: this name is already defined at "
+                    f"{_ghost_location(other)}; choose a different name"
                 )
         _check_component_exists(place, f"ghost {ghost.name}", ghost.component)
         parameters = ("value", "before", "seen", "after")

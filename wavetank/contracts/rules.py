@@ -46,7 +46,7 @@ def check_rule_contract(
     for _ in range(STATES_TRIED):
         domains = tried("domains(world)", partial(_domains, row, world))
         _check_domains(row, domains, before)
-        enabled = tried("what is enabled", partial(_first_enabled_actions, row, world))
+        enabled = tried("listing the enabled actions", partial(_first_enabled_actions, row, world))
         _check_enabled_actions(row, world, domains, enabled, tried)
         after = world
         for action in enabled:
@@ -73,9 +73,12 @@ def _frozen_digest(value: Any) -> str:
 def _check_weight_and_name(row: Row[Any]) -> None:
     """Check the row's weight and name, which need no state."""
     if type(row.weight) is not int or row.weight < 0:
-        raise ContractViolation(f"weight must be a whole number from 0, not {row.weight!r}")
+        raise ContractViolation(f"weight must be a non-negative integer, not {row.weight!r}")
     if not isinstance(row.name, str) or not row.name:
-        raise ContractViolation(f"name must be a text, as traces write it, not {row.name!r}")
+        raise ContractViolation(
+            "name must be a non-empty string (it identifies the action in traces), not "
+            f"{row.name!r}"
+        )
 
 
 def _check_domains(row: Row[Any], domains: tuple[Any, ...], before: tuple[Any, ...]) -> None:
@@ -83,14 +86,14 @@ def _check_domains(row: Row[Any], domains: tuple[Any, ...], before: tuple[Any, .
     for name, values in zip(names, domains, strict=True):
         if not isinstance(values, Sequence) or isinstance(values, str):
             raise ContractViolation(
-                f"the domain of {name} must be a tuple or a range, so that a number stands for the "
-                f"same value in every run, not of type {type(values).__name__}"
+                f"the domain of {name} must be a tuple or a range, so that an index selects the "
+                f"same value in every run; found type {type(values).__name__}"
             )
     for name, old, new in zip(names, before, domains, strict=False):
         if tuple(new[: len(old)]) != tuple(old):
             raise ContractViolation(
-                f"the domain of {name} was {tuple(old)!r:.60} and is {tuple(new)!r:.60} a step "
-                "later; a domain only grows, at its end, and why_not says what is not possible now"
+                f"the domain of {name} changed from {tuple(old)!r:.60} to {tuple(new)!r:.60} in "
+                "one step; a domain may only grow by appending, so use why_not to disable a value"
             )
 
 
@@ -105,12 +108,15 @@ def _check_enabled_actions(
     for action in enabled:
         if type(action) is not row.action:
             raise ContractViolation(
-                f"candidates(world) lists {action!r:.60}, which is no {_action_name(row)}"
+                f"candidates(world) returns {action!r:.60}, which is not an instance of "
+                f"{_action_name(row)}"
             )
-        call_user_code(f"{action}, as a frozen value,", partial(_frozen_digest, action))
+        call_user_code(
+            f"hashing {action}, which must be immutable,", partial(_frozen_digest, action)
+        )
         if not isinstance(action.sentence(), str):
             raise ContractViolation(
-                f"{_action_name(row)}.sentence() must return a text, not {action.sentence()!r}"
+                f"{_action_name(row)}.sentence() must return a string, not {action.sentence()!r}"
             )
     if any(isinstance(values, OpenDomain) for values in domains):
         return
@@ -122,15 +128,15 @@ def _check_enabled_actions(
             possible.append(action)
         elif not isinstance(reason, str):
             raise ContractViolation(
-                f"why_not(world, {action}) returns {reason!r}; it returns None for what is "
-                "possible, else the reason in words"
+                f"why_not(world, {action}) returns {reason!r}; expected None if the action is "
+                "enabled, otherwise the reason as a string"
             )
     if possible[:MAX_ACTIONS_TRIED] != enabled:
         missing = next((each for each in possible if each not in enabled), None)
-        problem = f"leaves out {missing}" if missing is not None else f"lists {enabled[-1]}"
+        problem = f"omits {missing}" if missing is not None else f"includes {enabled[-1]}"
         raise ContractViolation(
-            f"candidates(world) {problem}; it lists what there is to act on, all of it, "
-            "out of the domains and in their order"
+            f"candidates(world) {problem}; it must return every enabled action, using only values "
+            "from the domains, in domain order"
         )
 
 
@@ -142,7 +148,7 @@ def _check_step(
 ) -> Any:
     """Return the state after ``action``, checking that the step is pure and deterministic."""
     what = f"step(world, {action})"
-    digest_before = call_user_code("the world", partial(_frozen_digest, world))
+    digest_before = call_user_code("hashing the state", partial(_frozen_digest, world))
     digests = []
     for _ in range(2):
         after = world
@@ -150,17 +156,15 @@ def _check_step(
             after = transition.world
         if type(after) is not type(world):
             raise ContractViolation(
-                f"{what} leads to a world of type {type(after).__name__}, not "
+                f"{what} returns a state of type {type(after).__name__}; expected "
                 f"{type(world).__name__}"
             )
         digests.append(call_user_code(what, partial(_frozen_digest, after)))
     if digest(world) != digest_before:
-        raise ContractViolation(
-            f"{what} changes the world that it is given; it returns another one"
-        )
+        raise ContractViolation(f"{what} mutates its input state; return a new state instead")
     if digests[0] != digests[1]:
         raise ContractViolation(
-            f"{what} leads to another world when it is made again; it must be a function"
+            f"{what} returns a different state when it is called again; it must be deterministic"
         )
     return after
 
@@ -201,7 +205,8 @@ def _checked_transitions(
             not isinstance(each, Observation) for each in observed
         ):
             raise ContractViolation(
-                f"{what} observes {observed!r:.60}; it must be a tuple of Observation values"
+                f"{what} returns the observations {observed!r:.60}; expected a tuple of "
+                "Observation values"
             )
         yield transition
 

@@ -35,9 +35,14 @@ REJECTING_POINTS = ("pre_enqueue", "filter", "reserve", "permit", "pre_bind", "b
 def validate_plugin(plugin: Any, place: str) -> Plugin:
     """Return the plugin with its return values validated. Raise ``BadInput`` if it is malformed."""
     if not isinstance(plugin, Plugin):
-        raise BadInput(f'{place}: add_plugin: expected Plugin("Name", filter=...), say')
+        raise BadInput(
+            f'{place}: add_plugin: expected a Plugin, such as Plugin("Name", filter=...)'
+        )
     if not plugin.name or plugin.name in CURRENT.plugins:
-        raise BadInput(f"{place}: a plugin needs a name of its own, not {plugin.name!r}")
+        raise BadInput(
+            f"{place}: invalid plugin name {plugin.name!r}: it must be non-empty and differ from "
+            "the built-in plugins"
+        )
     guarded: dict[str, Any] = {}
     for point, parameters in PARAMETERS_BY_POINT.items():
         function, what = getattr(plugin, point), f"{place}: plugin {plugin.name}: {point}"
@@ -46,7 +51,9 @@ def validate_plugin(plugin: Any, place: str) -> Plugin:
         try:
             inspect.signature(function).bind(*parameters)
         except TypeError:
-            raise BadInput(f"{what} must be a function of ({', '.join(parameters)})") from None
+            raise BadInput(
+                f"{what} must be a function with the parameters ({', '.join(parameters)})"
+            ) from None
         guarded[point] = _wrap_with_validation(plugin, point, what)
     return evolve(plugin, **guarded)
 
@@ -83,7 +90,7 @@ def _describe_expected_result(
         return None if rejects or waits else 'None, or Refusal(("why",))'
     if point in ("score", "normalize"):
         if not isinstance(result, list | tuple) or len(result) != len(arguments[point == "score"]):
-            return "a list with one number a node"
+            return "a list with one score per node"
         is_final = point == "normalize" or plugin.normalize is None
         if is_final and not all(0 <= each <= MAX_NODE_SCORE for each in result):
             return f"scores from 0 to {MAX_NODE_SCORE}"

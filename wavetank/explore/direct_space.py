@@ -48,8 +48,8 @@ def initial_search_state(
                 break
         except (NotEnabled, LookupError) as error:
             raise BadInput(
-                f"--after: step {number} is beyond these bounds, or needs the --defect of its "
-                f"trace: {error}"
+                f"--after: step {number} exceeds these bounds, or needs the --defect that its "
+                f"trace was recorded with: {error}"
             ) from None
     if run.findings:
         raise ViolationFound

@@ -68,19 +68,18 @@ class SearchMethod:
         """
         in_use = [each for each in ("confluence", "symmetry", "tables") if getattr(self, each)]
         if not in_use:
-            raise BadInput(
-                f"{why}; expected steps and invariants that depend on their arguments alone"
-            )
+            raise BadInput(f"{why}; steps and invariants must be pure functions of their arguments")
         what = what if what in in_use else in_use[0]
         if what == "confluence":
-            left = evolve(self, confluence=False)
+            left, what = evolve(self, confluence=False), "confluence reduction"
         elif what == "symmetry":
-            left, what = evolve(self, symmetry=self.symmetry[:-1]), f"{what} of {self.symmetry[-1]}"
+            left = evolve(self, symmetry=self.symmetry[:-1])
+            what = f"symmetry reduction of {self.symmetry[-1]}"
         else:
-            what = "tables over members and links" if self.tables[0] == "group" else what
-            what += ", and confluence" * self.confluence
+            what = "memoization by member and link" if self.tables[0] == "group" else "memoization"
+            what += " and confluence reduction" * self.confluence
             left = evolve(self, tables=self.tables[1:], confluence=False)
-        return evolve(left, given_up=[*self.given_up, f"without {what}: {why}"])
+        return evolve(left, given_up=[*self.given_up, f"{what} disabled: {why}"])
 
 
 @frozen
@@ -210,17 +209,17 @@ def _check_options(
     symmetry = {"--symmetry": how in SYMMETRY_MODES}
     is_cut = means.depth_first and limits.depth is not None
     for is_asked, why, others in (
-        (exact, "--exact keeps whole worlds in one process", shared | symmetry),
-        (is_cut, "--depth-first with --depth keeps distances in one process", shared),
+        (exact, "--exact stores full states in a single process", shared | symmetry),
+        (is_cut, "--depth-first with --depth stores state depths in a single process", shared),
         (
             liveness,
-            "--liveness keeps the whole graph in one process",
+            "--liveness stores the state graph in a single process",
             shared | symmetry | {"--confluence": confluence},
         ),
     ):
         for option, is_given in others.items():
             if is_asked and is_given:
-                raise BadInput(f"{why}; leave out {option}")
+                raise BadInput(f"{why}; remove {option}")
 
 
 def _initial_state(question: SearchProblem) -> Any:
@@ -239,10 +238,10 @@ def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -
     tables = ["group"] * (layer.name == "raft") + ["parts"] * bool(layer.parts)
     method = SearchMethod([] if how == "plain" else tables, confluence=confluence)
     if confluence and "group" not in method.tables:
-        method = method.without("confluence", "it is asked of the tables of the raft world")
+        method = method.without("confluence", "it requires the raft model with memoization")
     if method.tables and (look := find_undetectable_access(find_user_files(question))):
         method = SearchMethod(
-            [], given_up=[f"without tables{' and confluence' * confluence}: {look}"]
+            [], given_up=[f"memoization{' and confluence reduction' * confluence} disabled: {look}"]
         )
     if how not in SYMMETRY_MODES:
         return method
@@ -254,13 +253,17 @@ def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -
     for symmetry in alike:
         method = evolve(method, symmetry=[*method.symmetry, symmetry.name])
         if by_name := names.intersection(symmetry.unless):
-            method = method.without("symmetry", f"{min(by_name)} goes by their names")
+            method = method.without("symmetry", f"action {min(by_name)} depends on their names")
         elif look := find_field_access(find_user_files(question), symmetry.blurs):
             method = method.without("symmetry", look)
     if not alike:
         things = " or ".join(symmetry.name for symmetry in layer.symmetries)
-        why = f"no two {things} begin alike" if things else "the layer has no symmetries"
-        method = evolve(method, given_up=[*method.given_up, f"without symmetry: {why}"])
+        why = (
+            f"no two {things} are identical in the initial state"
+            if things
+            else "the model declares no symmetries"
+        )
+        method = evolve(method, given_up=[*method.given_up, f"symmetry reduction disabled: {why}"])
     return method
 
 
@@ -307,5 +310,7 @@ def _build_trace(
     with hang_watchdog():
         run = Run(question.layer, question.config, checker)
         if not (run.findings or run.follow((*question.after, *way)) or run.settle(loop)):
-            raise ReductionFailed("tables", "what breaks in the search holds in a run")
+            raise ReductionFailed(
+                "tables", "a violation found by the search does not reproduce on replay"
+            )
         return evolve(build_trace(run, defect, "explore", None), loop=loop)

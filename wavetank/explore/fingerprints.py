@@ -86,8 +86,8 @@ def _parts_getter(kind: Any) -> Callable[[Any], Any]:
         names = [each.name for each in fields(kind) if each.compare]
     else:
         raise BadInput(
-            f"a {kind.__qualname__} is part of a world or of a monitor's state; expected values "
-            "that cannot change: numbers, texts, tuples, frozensets, FrozenMaps, frozen classes"
+            f"the state of the model or of a monitor contains a {kind.__qualname__}; expected "
+            "immutable values: numbers, strings, tuples, frozensets, FrozenMaps or frozen classes"
         )
     return lambda value: [getattr(value, name) for name in names]
 
@@ -110,7 +110,10 @@ class Interner(Generic[K]):
             number = self._of.setdefault(value, len(self.values))
             if number == len(self.values):
                 if number >= self._most:
-                    raise ReductionFailed("tables", f"a part has more than {self._most:,} values")
+                    raise ReductionFailed(
+                        "tables",
+                        f"a part of the state has more than {self._most:,} distinct values",
+                    )
                 self.values.append(value)
                 self._of_object[id(value)] = number
         return number

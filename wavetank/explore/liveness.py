@@ -79,8 +79,8 @@ class LivenessSpace(DirectSpace):
                 leads[action] = self._name(self._after(place, action))
             elif action not in leads:
                 self.remarks.add(
-                    f"where {layer.name_of(action)} is due and beyond the bounds no other loop is "
-                    "fair: there the layer's own order of the rounds was tried, and no other"
+                    f"in some states fairness requires {layer.name_of(action)}, which exceeds the "
+                    "bounds; from those states only the model's default schedule was checked"
                 )
         self._graph[name] = GraphNode(
             {

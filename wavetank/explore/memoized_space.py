@@ -153,7 +153,7 @@ class MemoizedSpace(StateSpace):
             except PlaceholderAccessed as further:
                 if further.part in paths:
                     raise ReductionFailed(
-                        "tables", f"{rule.name} keeps what it was shown"
+                        "tables", f"{rule.name} keeps a reference to a state from an earlier call"
                     ) from None
                 paths.append(further.part)
             except Exception:  # evaluating the full state shows if a placeholder caused this
@@ -179,7 +179,10 @@ class MemoizedSpace(StateSpace):
             rule.step(partial_state.world, action)
         except PlaceholderAccessed as further:
             name = self.frames.name_of(further.part)
-            self.remarks.add(f"{rule.name} also touches {name}, and was taken with it")
+            self.remarks.add(
+                f"{rule.name} also accesses {name}, which it does not declare; the search "
+                "included it"
+            )
         except Exception:  # reported when the step runs on the full state
             return
 
@@ -207,7 +210,9 @@ class MemoizedSpace(StateSpace):
                     twins = self.plain.twins(self._whole(self._fields(place)))
                     check_symmetry(self, place, map(self.number, twins))
         except PlaceholderAccessed:
-            raise ReductionFailed("tables", "a step keeps what it was shown") from None
+            raise ReductionFailed(
+                "tables", "a step keeps a reference to a state from an earlier call"
+            ) from None
         return successors
 
     def look_again(self, place: int) -> None:
@@ -218,7 +223,9 @@ class MemoizedSpace(StateSpace):
         except (ViolationFound, PlaceholderAccessed):
             is_same = False
         if not is_same:
-            raise ReductionFailed("tables", "they lead elsewhere than the rules")
+            raise ReductionFailed(
+                "tables", "cached successors differ from those that the rules compute"
+            )
         self.plain.look_again(self._whole(self._fields(place)))
 
     def fingerprints(self, places: Sequence[int]) -> list[int]:

@@ -108,7 +108,7 @@ def _apply_filters(rule: Rule[Any], filters: list[ActionFilter]) -> Rule[Any]:
 
     def why_not(world: Any, action: Action) -> str | None:
         is_taken = {choice.only for choice in filters if choice.has(action)} == wanted
-        return rule.guard(world, action) if is_taken else "it is left out"
+        return rule.guard(world, action) if is_taken else "the action is excluded from this search"
 
     return evolve(rule, why_not=why_not) if filters else rule
 

@@ -79,9 +79,10 @@ class StateSplitter:
         for word in cuts:
             if word not in keys and (word != "*" or not (keys or value in ((), FrozenMap()))):
                 raise BadInput(
-                    f"parts of the {self.layer.name} world: {self.name_of((*path, word))}: a "
-                    f"{type(value).__name__} has no such part{did_you_mean(word, map(str, keys))}; "
-                    "expected a field of an attrs class, or * for all in a tuple or FrozenMap"
+                    f"parts of the {self.layer.name} model: {self.name_of((*path, word))}: "
+                    f"{type(value).__name__} has no such "
+                    f"part{did_you_mean(word, map(str, keys))}; expected a field of an attrs "
+                    "class, or * for every item of a tuple or FrozenMap"
                 )
         changes = {
             key: self._mapped(_get_child(value, key), inner, (*path, key), change)

@@ -72,7 +72,9 @@ class Renamings:
         ]
         count = prod(factorial(len(group)) for _, group in groups)
         if count > MAX_RENAMINGS:
-            raise ReductionFailed("symmetry", f"{count:,} renamings; {MAX_RENAMINGS} at most")
+            raise ReductionFailed(
+                "symmetry", f"{count:,} permutations exceed the limit of {MAX_RENAMINGS}"
+            )
         choices = [
             [(each, dict(zip(group, order, strict=True))) for order in permutations(group)]
             for each, group in groups
@@ -118,7 +120,9 @@ def checking_symmetric_states() -> Iterator[None]:
     try:
         yield
     except ViolationFound:
-        raise ReductionFailed("symmetry", "an invariant breaks under other names only") from None
+        raise ReductionFailed(
+            "symmetry", "an invariant holds in one state but is violated in a symmetric one"
+        ) from None
 
 
 def check_symmetry(space: StateSpace, place: Any, twins: Iterable[Any]) -> None:
@@ -141,7 +145,7 @@ def check_tidy_is_sound(space: StateSpace, place: Any, tidied: Callable[[Any], A
                 _check_equivalent(space, twin, [successor])
             except ReductionFailed:
                 raise ReductionFailed(
-                    "symmetry", "what `tidy` takes off makes a difference"
+                    "symmetry", "data that `tidy` discards affects the successors"
                 ) from None
 
 
@@ -153,7 +157,9 @@ def _check_equivalent(space: StateSpace, place: Any, twins: Iterable[Any]) -> No
             actual = _actions_by_successor(space, twin)
         if expected.keys() != actual.keys():
             action = (expected | actual)[min(expected.keys() ^ actual.keys())]
-            raise ReductionFailed("symmetry", f"names make a difference when {action.sentence()}")
+            raise ReductionFailed(
+                "symmetry", f"symmetric states have different successors when {action.sentence()}"
+            )
 
 
 def _actions_by_successor(space: StateSpace, place: Any) -> dict[int, Any]:

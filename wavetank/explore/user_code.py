@@ -63,12 +63,12 @@ def find_undetectable_access(files: list[Path]) -> str | None:
     for file, node in _walk_ast(files):
         match node:
             case ast.Call(func=ast.Name(id="type" | "id" as name), args=[_]):
-                construct = f"{name}(); it does notice isinstance() and __class__"
+                construct = f"{name}(); use isinstance() or __class__ instead"
             case ast.MatchMapping():
                 construct = "a mapping pattern"
             case _:
                 continue
-        return f"{file.name}, line {node.lineno}: no stand-in notices {construct}"
+        return f"{file.name}, line {node.lineno}: cannot track state accesses through {construct}"
     return None
 
 
@@ -86,5 +86,8 @@ def find_field_access(files: list[Path], names: tuple[str, ...]) -> str | None:
             case _:
                 continue
         for name in filter(names.__contains__, read):
-            return f"{file.name}, line {node.lineno} reads `{name}`, which goes by name"
+            return (
+                f"{file.name}, line {node.lineno} reads `{name}`, which is not symmetric under "
+                "renaming"
+            )
     return None

@@ -24,11 +24,11 @@ def parse_edn(text: str) -> Iterator[Any]:
         if token in _CLOSING:
             inside.append((_CLOSING[token], []))
             if len(inside) > MAX_DEPTH:
-                raise ValueError(f"more than {MAX_DEPTH} brackets are open")
+                raise ValueError(f"brackets are nested more than {MAX_DEPTH} levels deep")
             continue
         if token in "])}":
             if not inside or inside[-1][0] != token:
-                raise ValueError(f"{token} closes nothing")
+                raise ValueError(f"unmatched {token}")
             value = tuple(inside.pop()[1])
         elif token.startswith("#"):
             continue
@@ -37,7 +37,7 @@ def parse_edn(text: str) -> Iterator[Any]:
         else:
             yield value
     if inside:
-        raise ValueError(f"{inside[-1][0]} is missing")
+        raise ValueError(f"missing closing {inside[-1][0]}")
 
 
 def format_edn(value: Any) -> str:

@@ -110,7 +110,7 @@ def _split_json_array(text: str, where: str) -> list[str]:
     try:
         return [json.dumps(each) for each in json.loads(text)]
     except (ValueError, RecursionError) as error:
-        raise BadInput(f"{where}: no JSON: {error}") from None
+        raise BadInput(f"{where}: invalid JSON: {error}") from None
 
 
 def _parse_lines(text: str, where: str) -> Iterator[_Line]:
@@ -148,7 +148,7 @@ def _parse_edn_line(text: str, number: int) -> _Line:
     """Parse an EDN map such as ``{:type :invoke, :f :write, :value 3, :process 0}``."""
     row, *more = parse_edn(text)
     if more or len(row) % 2:
-        raise ValueError("expected one EDN map a line, with a value for each field")
+        raise ValueError("expected one EDN map per line, with a value for each field")
     fields = dict(zip(row[::2], row[1::2], strict=True))
     for name in (":process", ":type", ":f"):
         if name not in fields:
@@ -171,10 +171,10 @@ def _parse_json_line(line: str, number: int) -> _Line:
     try:
         event = json.loads(line)
     except (ValueError, RecursionError) as error:
-        raise ValueError(f"no JSON: {error}") from None
+        raise ValueError(f"invalid JSON: {error}") from None
     for name in ("process", "type", "f"):
         if not isinstance(event.get(name), str | int):
-            raise ValueError(f"{name}: expected a text or a number")
+            raise ValueError(f"{name}: expected a string or a number")
     process, kind, f = (str(event[name]) for name in ("process", "type", "f"))
     return _Line(
         number,
@@ -195,11 +195,14 @@ def _pair_operations(lines: list[_Line], where: str, read: Any) -> list[Operatio
         if line.type not in TYPES:
             known = ", ".join(TYPES)
             raise BadInput(
-                f"{where}: line {line.number}: unknown type :{line.type}; there are: {known}"
+                f"{where}: line {line.number}: unknown type :{line.type}; choose from: {known}"
             )
         if line.type == "invoke":
             if line.process in pending:
-                raise BadInput(f"{where}: line {line.number}: process {line.process} is busy")
+                raise BadInput(
+                    f"{where}: line {line.number}: process {line.process} invokes an operation "
+                    "before its previous one has completed"
+                )
             pending[line.process] = len(operations)
             request, _ = read(line, where)
             operations.append(Operation(line.process, line.number, None, request, key=line.key))
@@ -208,13 +211,16 @@ def _pair_operations(lines: list[_Line], where: str, read: Any) -> list[Operatio
         if position is None:
             if line.type == "info":
                 continue
-            raise BadInput(f"{where}: line {line.number}: process {line.process} asked nothing")
+            raise BadInput(
+                f"{where}: line {line.number}: process {line.process} completes an operation that "
+                "it did not invoke"
+            )
         invocation = operations[position]
         assert invocation is not None
         if line.type != "info" and line.f != invocation.request[0]:
             raise BadInput(
-                f"{where}: line {line.number}: process {line.process} asked "
-                f":{invocation.request[0]} in line {invocation.called}, and is answered :{line.f}"
+                f"{where}: line {line.number}: process {line.process} invoked "
+                f":{invocation.request[0]} on line {invocation.called}, but completes :{line.f}"
             )
         if line.type == "ok":
             _, result = read(line, where)
@@ -236,12 +242,12 @@ def _parse_register_operation(line: _Line, where: str) -> tuple[Any, Any]:
         if line.type == "invoke" and len(words) != 2:
             raise BadInput(
                 f"{where}: line {line.number}: cas {truncate_name(format_edn(line.value))}: "
-                f"expected two values, the old and the new"
+                "expected two values, [old new]"
             )
         return ("cas", *words), True
     raise BadInput(
-        f"{where}: line {line.number}: a register has no operation :{line.f}; "
-        f"there are: read, write, cas"
+        f"{where}: line {line.number}: unknown register operation :{line.f}; choose from: read, "
+        "write, cas"
     )
 
 
@@ -266,10 +272,10 @@ def _parse_string_operation(line: _Line, where: str) -> tuple[Any, Any]:
     """Return the request and result of a string operation (get, put or append)."""
     at = f"{where}: line {line.number}"
     if line.f not in ("get", "put", "append"):
-        raise BadInput(f"{at}: a text has no operation :{line.f}; there are: get, put, append")
+        raise BadInput(f"{at}: unknown string operation :{line.f}; choose from: get, put, append")
     text = '""' if line.value is None else format_edn(line.value)
     if not text.startswith('"'):
-        raise BadInput(f"{at}: {line.f} {truncate_name(text)}: expected a text in quotes")
+        raise BadInput(f"{at}: {line.f} {truncate_name(text)}: expected a quoted string")
     value = text[1:-1]
     return (("get",), value) if line.f == "get" else ((line.f, value), True)
 
@@ -278,7 +284,7 @@ def describe_operation(operation: Operation) -> str:
     """Describe an operation, for example ``process 3: cas 1 4 -> False``."""
     words = " ".join(map(format_edn, operation.request))
     about = f" of {operation.key}" if operation.key else ""
-    result = "no answer" if operation.returned is None else operation.result
+    result = "no response" if operation.returned is None else operation.result
     suffix = (
         "" if result is True else f" -> {'nothing' if result in (None, '') else format_edn(result)}"
     )

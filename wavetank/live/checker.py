@@ -110,7 +110,8 @@ def check_history_file(path: Path) -> LiveResult:
         return check_history([json.loads(line) for line in text.splitlines() if line.strip()])
     except (ValueError, LookupError, TypeError, StopIteration):
         raise BadInput(
-            f"{path}: no history as `wavetank live` saves it; `wavetank linearizable` reads others"
+            f"{path}: not a history saved by `wavetank live`; use `wavetank linearizable` for "
+            "other formats"
         ) from None
 
 
@@ -124,7 +125,7 @@ def check_history(lines: Sequence[HistoryLine]) -> LiveResult:
     }
     violations["serializable_reads_never_go_back"] = list(_check_monotonic_reads(lines))
     if len(stored) < 3:
-        undecided.append("watches and stores: the cluster is not whole after the faults")
+        undecided.append("watches and stored data: not all members recovered after the faults")
     else:
         record = _replay_writes(max(stored.values(), key=len))
         violations["serializable_reads_see_a_past_state"] = list(
@@ -166,7 +167,9 @@ def _check_linearizability(lines: Sequence[HistoryLine], undecided: list[str]) -
         history.operations, history.specification, steps=MAX_LINEARIZATION_STEPS
     )
     if verdict.linearizable is None:
-        undecided.append(f"linearizability: no verdict after {MAX_LINEARIZATION_STEPS:,} steps")
+        undecided.append(
+            f"linearizability: undecided after {MAX_LINEARIZATION_STEPS:,} search steps"
+        )
     if verdict.linearizable is not False:
         return []
     return list(
@@ -226,7 +229,10 @@ def _check_durability(
         for client, data in entries_of(lines, "written"):
             key, value, revision = data["key"], data["value"], data["revision"]
             if (key, value, revision) not in present:
-                yield f"{client} has written {key}={value}@{revision}; {member} does not have that"
+                yield (
+                    f"{client} wrote {key}={value} at revision {revision}, but the write is "
+                    f"missing on {member}"
+                )
 
 
 def _watch_observations(line: HistoryLine) -> Iterator[Observation]:
@@ -287,4 +293,4 @@ def _check_members_agree(lines: Sequence[HistoryLine]) -> Iterator[str]:
     for name, form in (("revision", "d"), ("hash", "08x")):
         if len({data[name] for data in stored.values()}) > 1:
             values = ", ".join(f"{member} {data[name]:{form}}" for member, data in stored.items())
-            yield f"at one index of the log they have each this {name}: {values}"
+            yield f"members differ in {name} at the same Raft index: {values}"

@@ -43,7 +43,7 @@ def explain_divergence(lines: Sequence[HistoryLine]) -> Iterator[str]:
         return
     names, divergent = list(stored), min(range(3), key=lambda n: row.count(row[n]))
     majority = stored[names[divergent - 1]]
-    yield f"{names[divergent]} is the first to differ from the others, at revision {at + 2}"
+    yield f"{names[divergent]} is the first to diverge from the other members, at revision {at + 2}"
     kills = [
         e
         for e in lines
@@ -56,15 +56,17 @@ def explain_divergence(lines: Sequence[HistoryLine]) -> Iterator[str]:
             with_defect = replay()
         real = [stored[name][at : at + len(writes) - (name == names[divergent])] for name in names]
         if with_defect.changes() == real and replay().changes() == [writes] * 3:
-            yield f"the model has the same with {suspect.id} ({suspect.source}), and not without:"
+            yield (
+                f"the model reproduces this only with bug {suspect.id} injected ({suspect.source}):"
+            )
             yield from (f"  {number}. {words}" for number, words in enumerate(with_defect.story, 1))
             for name, changes in zip(names, real, strict=True):
                 described = (
                     f"{e.kind} {e.key}={e.current.value}@{e.revision}" for b in changes for e in b
                 )
-                yield f"  {name}, real and modelled: {', '.join(described) or 'nothing'}"
+                yield f"  {name}, in etcd and the model: {', '.join(described) or 'no changes'}"
             return
-    yield f"the model does not explain that with {suspect.id}"
+    yield f"the model does not reproduce this with bug {suspect.id} injected"
 
 
 class _Replay:
@@ -91,7 +93,7 @@ class _Replay:
             Apply(leader),
             Deliver(leader, odd),
         )
-        self.story.append(f"that is committed, and member {odd} begins to apply it")
+        self.story.append(f"the write is committed, and member {odd} starts to apply it")
         for action in (CommitBackend(odd), Crash(odd, "everything"), Restart(odd)):
             self._take(action)
             self.story.append(action.sentence())
@@ -108,7 +110,7 @@ class _Replay:
         self.world = self.world.call(
             "client", f"q{self.world.asked}", build_txn(batch), leader
         ).world
-        self.story.append(f"a client asks: {build_txn(batch).sentence()}")
+        self.story.append(f"a client sends: {build_txn(batch).sentence()}")
 
     def changes(self) -> list[Changes]:
         """Return each member's changes after the agreed revision."""

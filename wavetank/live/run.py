@@ -76,12 +76,15 @@ def run_live(
                     Flag(), list(_workloads(plan, members, links, notes, random))
                 ):
                     _wait(
-                        plan.seconds, lambda left: tell(f"{len(notes.lines):,} lines, {left:.0f} s")
+                        plan.seconds,
+                        lambda left: tell(
+                            f"{len(notes.lines):,} history entries, {left:.0f} s left"
+                        ),
                     )
             except KeyboardInterrupt:
                 notes.tell("cluster", "interrupted")
             clear_faults(members, links)
-            tell("the faults are over")
+            tell("faults stopped; waiting for the members to converge")
             revisions = _await_convergence(members, watchers)
         if revisions is not None:
             _record_final_state(members, revisions, notes)

@@ -30,7 +30,7 @@ def parse_behaviours(pod: Pod) -> dict[str, Behaviour]:
         if key.startswith(BEHAVIOUR_ANNOTATION_PREFIX):
             image = images.get(key.removeprefix(BEHAVIOUR_ANNOTATION_PREFIX))
             if image is None:
-                raise ValueError(f"{key}: no such container; expected one of {', '.join(images)}")
+                raise ValueError(f"{key}: no such container; choose from: {', '.join(images)}")
             behaviours[image] = Behaviour(**dict(_parse_field(key, word) for word in text.split()))
     return behaviours
 
@@ -38,11 +38,13 @@ def parse_behaviours(pod: Pod) -> dict[str, Behaviour]:
 def _parse_field(key: str, word: str) -> tuple[str, Any]:
     name, _, value = word.partition("=")
     if name not in fields_dict(Behaviour):
-        raise ValueError(f"{key}: {name!r}: expected one of {', '.join(fields_dict(Behaviour))}")
+        raise ValueError(
+            f"{key}: unknown setting {name!r}; choose from: {', '.join(fields_dict(Behaviour))}"
+        )
     try:
         if name == "ports":
             return name, tuple(map(int, value.split(",")))
         return name, parse_amount("memory", value) if name in BYTE_FIELDS else int(value)
     except (ValueError, NotAQuantity):
-        expected = "an amount like 300Mi" if name in BYTE_FIELDS else "a whole number"
+        expected = "a quantity such as 300Mi" if name in BYTE_FIELDS else "an integer"
         raise ValueError(f"{key}: {word!r}: expected {expected}") from None

@@ -57,5 +57,8 @@ def render_hint(paths: Sequence[str]) -> str:
         for name, command in RENDER_COMMANDS.items():
             found = min(folder.rglob(name), key=lambda each: (len(each.parts), each), default=None)
             if found is not None:
-                return f"{found} is not followed: pipe in what `{command} {found.parent}` prints"
+                return (
+                    f"{found} is not rendered automatically: pipe in the output of `{command} "
+                    f"{found.parent}`"
+                )
     return ""

@@ -128,9 +128,9 @@ def parse_documents(text: str, file: str) -> Iterator[tuple[int, Located]]:
         except yaml.MarkedYAMLError as error:
             mark = error.problem_mark
             at = line + (mark.line + 1 if mark is not None else 1)
-            raise BadInput(f"{file}: line {at}: not YAML: {error.problem}") from None
+            raise BadInput(f"{file}: line {at}: invalid YAML: {error.problem}") from None
         except yaml.YAMLError as error:
-            raise BadInput(f"{file}: not YAML: {' '.join(str(error).split())[:200]}") from None
+            raise BadInput(f"{file}: invalid YAML: {' '.join(str(error).split())[:200]}") from None
         except RecursionError:
             raise BadInput(f"{file}: nested too deeply") from None
         finally:
@@ -166,7 +166,9 @@ class _DocumentBuilder:
     def document(self, node: Any) -> Located:
         found, size = self._build(node, 0, ())
         if size > self.written + MAX_ALIAS_EXPANSION:
-            raise self._place(node).error("aliases expand without end")
+            raise self._place(node).error(
+                f"YAML aliases expand to more than {MAX_ALIAS_EXPANSION:,} values"
+            )
         return found
 
     def _place(self, node: Any) -> SourceLocation:
@@ -178,7 +180,7 @@ class _DocumentBuilder:
     def _build(self, node: Any, depth: int, ancestors: tuple[int, ...]) -> tuple[Located, int]:
         """Return the node's value and its size, counted in values with all aliases expanded."""
         if id(node) in ancestors:
-            raise self._place(node).error("an alias refers to itself")
+            raise self._place(node).error("a YAML alias refers to itself")
         if id(node) in self.made:
             return self.made[id(node)]
         if depth > MAX_DEPTH:
@@ -202,8 +204,8 @@ class _DocumentBuilder:
         for key, value in node.value:
             if not isinstance(key, yaml.ScalarNode):
                 rendered = isinstance(key, yaml.MappingNode)
-                hint = "; a template has to be rendered first" if rendered else ""
-                raise self._place(key).error(f"expected a plain field name{hint}")
+                hint = "; if this is a template, render it first" if rendered else ""
+                raise self._place(key).error(f"expected a string as the field name{hint}")
             item, count = self._build(value, depth + 1, ancestors)
             size += count
             if key.tag == "tag:yaml.org,2002:merge":
@@ -211,7 +213,7 @@ class _DocumentBuilder:
                     merged.setdefault(name, each)
                 continue
             if key.value in fields:
-                raise self._place(key).error(f"the field {key.value!r} is given twice")
+                raise self._place(key).error(f"duplicate field {key.value!r}")
             fields[key.value] = item
         return Located({**merged, **fields}, self._line(node)), size
 
@@ -223,7 +225,9 @@ class _DocumentBuilder:
         found: dict[str, Located] = {}
         for each in several:
             if not isinstance(each.value, dict):
-                raise self._place(node).error("expected an object to merge, or a list of them")
+                raise self._place(node).error(
+                    "expected a mapping or a list of mappings after the merge key <<"
+                )
             for name, item in each.value.items():
                 found.setdefault(name, item)
         return found
@@ -265,4 +269,4 @@ def read_text(path: Path) -> str:
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
     except UnicodeDecodeError:
-        raise BadInput(f"{path}: not text in UTF-8") from None
+        raise BadInput(f"{path}: not UTF-8 text; save it as UTF-8") from None

@@ -150,7 +150,7 @@ def read_manifests(
         raise
     if not manifests.objects and not manifests.skipped and not taken:
         names = ", ".join("standard input" if path == "-" else path for path in paths)
-        reason = advice or next(iter(passed_over), "there is nothing in it but comments or blanks")
+        reason = advice or next(iter(passed_over), "the input contains only comments or whitespace")
         raise BadInput(f"{names}: no manifests: {reason}")
     return evolve(manifests, passed_over=(*passed_over, *filter(None, (advice,))))
 
@@ -244,14 +244,14 @@ def _skip_reason(text: str, name: str) -> str | None:
         try:  # alerting rules and dashboards also contain double braces
             read_manifests_text([(name, text)])
         except BadInput:
-            return "a template, not a manifest"
+            return "an unrendered template, not a manifest"
     try:
         values = [document.value for _, document in parse_documents(text, name)]
     except BadInput:
         return None
     if any(isinstance(value, dict) and "kind" in value for value in values):
         return None
-    return "no manifest: nothing in it has a kind" if values else None
+    return "not a manifest: no document has a kind" if values else None
 
 
 def _expand_lists(
@@ -277,7 +277,7 @@ def _expand_lists(
         yield document, evolve(place, path=path, line=document.line)
         return
     if items is None or not isinstance(items.value, list):
-        raise evolve(place, path="items").error("expected the list of objects")
+        raise evolve(place, path="items").error("expected a list of objects")
     for number, item in enumerate(items.value):
         if base and isinstance(item.value, dict) and "kind" not in item.value:
             inherited = {"kind": Located(base, item.line), "apiVersion": value.get("apiVersion")}
@@ -315,24 +315,26 @@ def _resolve_kind(item: Located, place: SourceLocation, defined: Defined) -> Kin
     """Return the object's :class:`Kind`, or None if the model does not know the kind."""
     kind, api = item.value.get("kind"), item.value.get("apiVersion")
     if not _string_of(kind):
-        raise place.error("the field kind is missing; expected one like Deployment")
+        raise place.error("the field kind is missing; expected a kind such as Deployment")
     if not _string_of(api):
         raise place.error(
-            f"{_string_of(kind)}: the field apiVersion is missing; expected one like v1"
+            f"{_string_of(kind)}: the field apiVersion is missing; expected a version such as v1"
         )
     name, api_version = _string_of(kind), _string_of(api)
     row = find_kind(api_version, name, defined)
     if row is not None:
         if api_version in row.gone:
             at = evolve(place, line=api.line, path="apiVersion")
-            raise at.error(f"no server has {name} in {api_version} any more; use {row.api_version}")
+            raise at.error(f"{name} is no longer served in {api_version}; use {row.api_version}")
         return row
     versions = {v for each in KINDS.values() for v in (each.api_version, *each.served)}
     if api_version in versions and name not in PODLESS_BUILTIN_KINDS:
         at = evolve(place, line=kind.line, path="kind")
         known = KINDS.get(name)
         if known is not None:
-            raise at.error(f"there is no {name} in {api_version}; use {known.api_version}")
+            raise at.error(
+                f'no matches for kind "{name}" in version "{api_version}"; use {known.api_version}'
+            )
         raise at.error(f"unknown kind {name!r} in {api_version}{nearest(name, KINDS)}")
     return None
 
@@ -353,7 +355,7 @@ def _read_object(
         )
     place = evolve(place, path="", object=f"{row.kind} {name}".strip())
     for path, number in item.not_json():
-        message = f"expected a number that JSON has, found {number.text}"
+        message = f"expected a valid JSON number, found {number.text}"
         raise _located_error(Cause(path, INVALID, message), item, place)
     data = item.plain()
     struct = openapi.struct_of(_string_of(item.value["apiVersion"]), row.kind)
@@ -413,6 +415,6 @@ def check_unique_names(objects: Sequence[Any], places: Sequence[SourceLocation])
         first = seen.setdefault((obj.kind, meta.namespace, meta.name), place)
         if first is not place:
             raise evolve(place, path="metadata.name").error(
-                f"{obj.kind} {meta.name!r} is given twice; first in {first.file}, "
-                f"document {first.document}, line {first.line}"
+                f"duplicate {obj.kind} {meta.name!r}; first defined in {first.file}, document "
+                f"{first.document}, line {first.line}"
             )

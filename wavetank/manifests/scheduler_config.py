@@ -54,7 +54,7 @@ def read_scheduler_config(path: Path) -> SchedulerConfig:
     """Read the configuration from a file. Raises ``BadInput`` naming the invalid profile."""
     parsed = [document.plain() for _, document in parse_documents(read_text(path), str(path))]
     if len(parsed) != 1 or not isinstance(parsed[0], dict) or parsed[0].get("kind") != KIND:
-        raise BadInput(f"{path}: expected one object of the kind {KIND}")
+        raise BadInput(f"{path}: expected exactly one object of kind {KIND}")
     return parse_scheduler_config(parsed[0], str(path))
 
 
@@ -62,7 +62,10 @@ def parse_scheduler_config(whole: Any, path: str) -> SchedulerConfig:
     """Parse the configuration from JSON data. ``path`` names its source in error messages."""
     at = "profiles"
     if whole.get("extenders"):
-        raise BadInput(f"{path}: extenders cannot be asked; write a plugin instead (--with)")
+        raise BadInput(
+            f"{path}: scheduler extenders are not supported; write a plugin and load it using "
+            "--with"
+        )
     try:
         profiles = []
         each: Any
@@ -78,7 +81,7 @@ def parse_scheduler_config(whole: Any, path: str) -> SchedulerConfig:
     except (ValueError, Undecodable) as error:
         raise BadInput(f"{path}: {at}: {error.args[0]}") from None
     except (TypeError, AttributeError):
-        raise BadInput(f"{path}: {at}: not of the form that a {KIND} has") from None
+        raise BadInput(f"{path}: {at}: does not match the {KIND} schema") from None
 
 
 def _parse_profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
@@ -97,7 +100,8 @@ def _parse_profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
                 fields[PLUGIN_ARGUMENTS[name][0]] = PLUGIN_ARGUMENTS[name][1](value)
             elif value:
                 raise ValueError(
-                    f"{each['name']}: no argument {name!r}; known: {', '.join(PLUGIN_ARGUMENTS)}"
+                    f"{each['name']}: unknown argument {name!r}; choose from: "
+                    f"{', '.join(PLUGIN_ARGUMENTS)}"
                 )
     disabled, weights = _parse_plugins(data.get("plugins") or {})
     return ProfileConfig(

@@ -152,7 +152,7 @@ def _trial_sources(case: MutationTestRequest) -> Iterator[tuple[str, Iterator[tu
     for world in case.worlds:
         for variant in (DEFAULT_VARIANT, *variants_of(world)):
             yield f"{world} {variant}", random_walk_trials(world, variant, case.seed, case.seconds)
-        yield f"{world} drawn", random_config_trials(world, case.seed, case.seconds)
+        yield f"{world} random configurations", random_config_trials(world, case.seed, case.seconds)
         yield f"{world} traces", saved_trace_trials(world)
 
 

@@ -96,8 +96,8 @@ def find_model_files(patterns: Sequence[str]) -> tuple[Path, ...]:
         if not matches:
             close = did_you_mean(pattern, [path.as_posix() for path in all_files])
             raise BadInput(
-                f"--files {truncate_name(pattern)}: no file of the model{close}; "
-                "expected model/scheduler, say, or 'model/*/endpoints.py'"
+                f"--files {truncate_name(pattern)}: matches no model file{close}; expected a path "
+                "such as model/scheduler or 'model/*/endpoints.py'"
             )
         found.update(dict.fromkeys(matches))
     return tuple(found)
@@ -125,7 +125,7 @@ def format_diff(mutation: Mutation) -> str:
     """Return a mutation as a unified diff."""
     text = read_model_source(mutation.file)
     sides = (text.splitlines(keepends=True), mutation.applied_to(text).splitlines(keepends=True))
-    return "".join(unified_diff(*sides, mutation.file, mutation.kind, n=1))
+    return "".join(unified_diff(*sides, mutation.file, mutation.description, n=1))
 
 
 def models_for_mutation(mutation: Mutation) -> tuple[str, ...]:
@@ -147,7 +147,9 @@ def run_oracle_in_subprocess(case: MutationTestRequest) -> VerdictStream:
             pickle.dump(case, process.stdin)
         yield from receive_results(reading)
     if process.returncode:
-        raise ChildProcessError(f"{case.judge}: the judge has ended with {process.returncode}")
+        raise ChildProcessError(
+            f"{case.judge}: the oracle process exited with code {process.returncode}"
+        )
 
 
 RECORD_PREFIX = '{"id": "'
@@ -181,7 +183,7 @@ class VerdictCache:
             except (ValueError, LookupError, TypeError):
                 if not line.startswith(RECORD_PREFIX) and not RECORD_PREFIX.startswith(line):
                     raise BadInput(
-                        f"{path}:{number}: no verdict of `wavetank bench mutants`"
+                        f"{path}:{number}: not a result written by `wavetank bench mutants`"
                     ) from None
 
     def of(self, case: MutationTestRequest, mutation: Mutation) -> MutantVerdict | None:

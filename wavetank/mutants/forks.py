@@ -38,7 +38,7 @@ def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -
     finally:
         _, status = os.waitpid(child, 0)
     if status:
-        raise ChildProcessError("it does not come to its end")
+        raise ChildProcessError("the process crashed or timed out")
 
 
 def send_results(work: Callable[[], Iterable[object]], descriptor: int) -> None:

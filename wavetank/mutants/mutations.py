@@ -37,13 +37,31 @@ MESSAGE_ARGUMENTS = ("note", "message", "reason", "why")
 EXIT_STATEMENTS = (ast.Return, ast.Continue, ast.Break, ast.Raise)
 """Statements that end a guard clause."""
 
+_DESCRIPTIONS = {
+    "a guard is gone": "guard clause removed",
+    "all are taken": "comprehension filter removed",
+    "not is forgotten": "negation removed",
+    "true and false": "boolean constant flipped",
+    "one too many": "integer constant incremented",
+    "a field is not set": "field update removed",
+    "a statement is gone": "statement removed",
+    "a change is gone": "reassignment removed",
+    "another operator": "operator replaced",
+    "a condition is forgotten": "boolean operand removed",
+    "the opposite": "condition negated",
+    "and is or": "`and` replaced by `or`",
+    "or is and": "`or` replaced by `and`",
+    **{f"{old} or {new}": f"{old}() replaced by {new}()" for old, new in SWAPPED_FUNCTIONS.items()},
+}
+"""The description of each :attr:`Mutation.kind`."""
+
 
 @frozen
 class Mutation:
     """A mutant: in ``file`` (``model/...``), ``instead`` replaces the text from ``start`` to
     ``end``.
 
-    - ``kind``: a description of the mutation operator.
+    - ``kind``: the mutation operator. It is part of ``id``, so its spelling must not change.
     - ``line``: the line where the edit begins, counted from 1.
     - ``source``: the original text of that line.
     - ``id``: stable as long as this line and identical lines are unchanged.
@@ -57,6 +75,11 @@ class Mutation:
     end: int
     instead: str
     id: str
+
+    @property
+    def description(self) -> str:
+        """The mutation operator as reports name it."""
+        return _DESCRIPTIONS.get(self.kind, self.kind)
 
     def applied_to(self, text: str) -> str:
         """Return the file's text with the mutation applied."""

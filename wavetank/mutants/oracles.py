@@ -35,7 +35,7 @@ from wavetank.support.errors import BadInput
 VerdictStream = Iterator[tuple[str, MutantVerdict] | str]
 """A stream of (mutant id, verdict) pairs, interleaved with progress messages."""
 
-SKIPPED_TRIAL_PREFIX = "left out, for it fails without any mistake: "
+SKIPPED_TRIAL_PREFIX = "skipped, because it fails on the unmodified model: "
 """Message prefix for a trial that is skipped because it fails on the unmodified model."""
 
 TIMEOUT_MARGIN_SECONDS = 12
@@ -50,7 +50,7 @@ def run_oracle(case: MutationTestRequest) -> VerdictStream:
     surveyed: list[TrialRecord] = []
     for record in run_in_fork(partial(run_baseline, case)):
         if not surveyed or record.source != surveyed[-1].source:
-            yield f"the model as it is: {record.source}"
+            yield f"baseline on the unmodified model: {record.source}"
         # anomaly traces are expected to fail
         if record.alarm and not record.source.endswith(" traces"):
             yield f"{SKIPPED_TRIAL_PREFIX}{record.source}: {record.alarm}"
@@ -152,7 +152,9 @@ def _run_test_oracle(case: MutationTestRequest) -> VerdictStream:
         if files not in baseline:
             (baseline[files],) = run_in_fork(partial(_run_pytest, case, files, None))
         if failing := baseline[files].noticed:
-            raise BadInput(f"the model as it is does not pass {failing}, mend that first")
+            raise BadInput(
+                f"{failing} fails on the unmodified model; fix it before testing mutants"
+            )
         try:
             limit = 3 * baseline[files].seconds + TIMEOUT_MARGIN_SECONDS
             (verdict,) = run_in_fork(partial(_run_pytest, case, files, each), limit)

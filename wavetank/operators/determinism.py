@@ -82,8 +82,7 @@ def deterministic_environment(
         travel: Any = import_module("time_machine").travel
     except ModuleNotFoundError:
         raise BadInput(
-            "--operator needs time-machine, which is not installed: "
-            "pip install 'wavetank[operator]'"
+            "--operator needs time-machine, which is not installed: pip install time-machine"
         ) from None
     entropy = random.Random()
 

@@ -125,7 +125,9 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
     async def getaddrinfo(self, host: Any, port: Any, **_: Any) -> list[Any]:
         """Resolve localhost. No other name exists in the simulator."""
         if host not in (HOST, "localhost", None):
-            raise socket.gaierror(socket.EAI_NONAME, f"there is no {host!r} in the tank")
+            raise socket.gaierror(
+                socket.EAI_NONAME, f"cannot resolve {host!r}: the simulator resolves only localhost"
+            )
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (HOST, int(port or 0)))]
 
     async def sock_connect(self, sock: socket.socket, address: Any) -> None:
@@ -149,7 +151,7 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
             sock.close()
         require_cluster_address(host, port)
         if ssl:
-            raise OSError(ECONNREFUSED, "there is no TLS in the tank")
+            raise OSError(ECONNREFUSED, "the simulator does not support TLS")
         protocol = protocol_factory()
         transport = self._connect(self, protocol)
         protocol.connection_made(transport)
@@ -190,4 +192,7 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
 def require_cluster_address(host: str | None, port: int | None) -> None:
     """Raise ``OSError`` (ECONNREFUSED) for any address other than the cluster's."""
     if (host, port) not in ((HOST, PORT), ("localhost", PORT)):
-        raise OSError(ECONNREFUSED, f"nobody listens on {host}:{port} in the tank")
+        raise OSError(
+            ECONNREFUSED,
+            f"cannot connect to {host}:{port}: only the simulated API server is reachable",
+        )

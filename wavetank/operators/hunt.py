@@ -125,10 +125,14 @@ def first_difference(one: OperatorRun, two: OperatorRun) -> str:
         if before != after:
             number = 1 + sum(" -> " in line for line in one.log[:index])
             return (
-                f"not deterministic at request {number}: {after[:200]}, and before {before[:200]}"
+                f"not deterministic at request {number}: the second run has {after[:200]}, the "
+                f"first had {before[:200]}"
             )
     if len(one.log) != len(two.log):
-        return f"not deterministic: {len(two.log)} requests and deliveries, before {len(one.log)}"
+        return (
+            f"not deterministic: the second run has {len(two.log)} requests and watch deliveries, "
+            f"the first had {len(one.log)}"
+        )
     return ""
 
 
@@ -216,10 +220,15 @@ class OperatorHunt:
         """Raise ``BadInput`` if the operator exits or writes nothing in a fault-free run."""
         name, warning = self.program.name, "; ".join(outcome.said[-1:])
         if outcome.ended:
-            raise BadInput(f"{name}: ended by itself though nothing went wrong: {outcome.ended[0]}")
+            raise BadInput(
+                f"{name}: the operator exited in a run without faults: {outcome.ended[0]}"
+            )
         if not outcome.tank.writes:
-            because = f"; it says: {warning}" if warning else ""
-            raise BadInput(f"{name}: changed nothing, whatever users did{because}")
+            because = f"; its last warning: {warning}" if warning else ""
+            raise BadInput(
+                f"{name}: the operator made no API writes in response to any user "
+                f"operation{because}"
+            )
 
     def go(self, budget: Budget, seed: int) -> OperatorHuntResult:
         """Run plans until an invariant is violated or the budget is spent."""

@@ -48,5 +48,6 @@ def plan_of(trace: Trace, where: str) -> OperatorPlan:
         )
     except (TypeError, KeyError, ValueError):
         raise BadInput(
-            f"{where}: no operator was run for this trace; `wavetank hunt --operator` makes such"
+            f"{where}: this trace has no operator run; expected a trace from `wavetank hunt "
+            "--operator`"
         ) from None

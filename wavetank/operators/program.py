@@ -52,12 +52,12 @@ class OperatorProgram:
             return started
         if kopf is None:
             raise BadInput(
-                f"{self.name}: has no `async def main()`, and kopf is not installed: "
-                "pip install 'wavetank[operator]'"
+                f"{self.name}: no `async def main()` found, and kopf is not installed: pip "
+                "install kopf"
             )
         if _lacks_handlers(registry):
             raise BadInput(
-                f"{self.name}: is no operator: expected handlers of kopf's, or `async def main()`"
+                f"{self.name}: not an operator: expected kopf handlers or `async def main()`"
             )
         operated: Coroutine[Any, Any, Any] = kopf.operator(
             registry=registry, clusterwide=True, standalone=True

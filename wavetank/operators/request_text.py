@@ -30,7 +30,7 @@ def describe_write(request: IncomingRequest, code: int, rows: Mapping[str, Kind]
     row = rows[parts[0]]
     name = parts[1] if len(parts) > 1 else _name_from_body(request)
     subresource = f"the {parts[2]} of " if len(parts) > 2 else ""
-    failure = "" if code < 400 else f", and is told {code}"
+    failure = "" if code < 400 else f" and gets HTTP {code}"
     return f"{verb} {subresource}{row.kind} {name}".rstrip() + failure
 
 

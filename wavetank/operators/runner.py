@@ -96,17 +96,19 @@ def _run_until_exit(
         if tank.is_up and not tank.is_over:
             error = None if task.cancelled() else task.exception()
             reason = (
-                "it has come to its end" if error is None else f"{type(error).__name__}: {error}"
+                "its main coroutine returned"
+                if error is None
+                else f"{type(error).__name__}: {error}"
             )
             exit_reasons.append(reason)
-            tank.tell(f"the operator ends: {reason}")
+            tank.tell(f"the operator exits: {reason}")
             tank.kill(RESTART_DELAY_S)
 
     main.add_done_callback(end)
     try:
         loop.run_forever()
     except BusyLoopError:
-        exit_reasons.append("it does something again and again without ever waiting")
+        exit_reasons.append("it is stuck in a busy loop")
         tank.kill(RESTART_DELAY_S)
     finally:
         tank.is_up, tank.stop = False, lambda: None

@@ -180,7 +180,7 @@ class OperatorSimulation:
     ) -> MemoryTransport:
         """Open a connection for the operator. Raises ``ConnectionRefusedError`` if it is down."""
         if not self.is_up:
-            raise ConnectionRefusedError("the operator is dead")
+            raise ConnectionRefusedError("the operator has been killed")
         return MemoryTransport(loop, protocol, self.ask)
 
     def ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
@@ -239,7 +239,9 @@ class OperatorSimulation:
         try:
             answer = handle_request(self.session, request)
         except Exception as error:
-            return error_response(500, f"the model has failed: {type(error).__name__}: {error}")
+            return error_response(
+                500, f"internal error in the simulated API server: {type(error).__name__}: {error}"
+            )
         self._count(self.session.seen)
         if request.method != "GET":
             self._stir()
@@ -277,7 +279,9 @@ class OperatorSimulation:
         if description is not None:
             self.tell(f"the operator {description}")
         if fault is not None:
-            self.tell(f"  ! {fault.sentence() if description is None else f'it {fault.said}'}")
+            self.tell(
+                f"  ! {fault.sentence() if description is None else f'this request {fault.said}'}"
+            )
 
     # -- Watches ----------------------------------------------------------------------------------
 
@@ -347,7 +351,7 @@ class OperatorSimulation:
 
         def carry_out() -> None:
             if fault is not None and fault.what == "away":
-                self.tell(f"the operator is down, for {fault.seconds:g} s")
+                self.tell(f"the operator is down for {fault.seconds:g} s")
                 self.kill(fault.seconds)
             self.tell(f"a user {self.errands[number].words}")
             self._insist(number, MAX_ATTEMPTS)

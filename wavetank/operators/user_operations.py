@@ -44,8 +44,9 @@ def custom_resources_of(config: KubeConfig) -> tuple[CustomResource, ...]:
     resources = tuple(obj for obj in config.objects if isinstance(obj, CustomResource))
     if not resources:
         raise BadInput(
-            "--operator needs manifests with the operator's CustomResourceDefinition and at least "
-            "one resource of that kind: users create, change and delete it"
+            "--operator needs manifests with the operator's CustomResourceDefinition and at "
+            "least one resource of that kind, which user operations then create, update and "
+            "delete"
         )
     return resources
 

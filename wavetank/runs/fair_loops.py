@@ -65,7 +65,7 @@ def _find_loop_violations(
         for first, now in zip(initial, checker.reached(world, readings), strict=True):
             if now.missing or now.value != first.value:
                 evidence = now.missing or (
-                    f"it changes from {first.value} to {now.value}, and back",
+                    f"the value oscillates between {first.value} and {now.value}",
                 )
                 found.setdefault(now.invariant.name, Finding(now.invariant, evidence))
         readings, world = apply_action(checker, readings, world, action)

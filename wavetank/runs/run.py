@@ -228,7 +228,7 @@ def describe_unknown_value(layer: Layer[Any], world: Any, action: Action) -> str
         value = getattr(action, name)
         if value not in domain:
             known = ", ".join(repr(each) for each in domain)
-            return f"{name} {value!r} does not exist; there are: {known}"
+            return f"{name} {value!r} does not exist; choose from: {known}"
     return None
 
 

@@ -53,7 +53,7 @@ class InvariantRaised(Exception):
 def raise_invariant_error(error: BaseException) -> NoReturn:
     """Raise :class:`InvariantRaised` for an error that occurred while checking invariants."""
     if isinstance(error, StepHangs):
-        message = f"an invariant does not come to its end ({error})"
+        message = f"an invariant does not terminate ({error})"
         error = InvariantHangs(message).with_traceback(error.__traceback__)
     raise InvariantRaised(describe_error(error)) from error
 
@@ -80,9 +80,9 @@ def _implicit_invariant(name: str, doc: str) -> Invariant:
 
 
 EVERY_STEP_ENDS = _implicit_invariant(
-    "every_step_ends", "A step that is enabled leads to a world, and does not throw."
+    "every_step_ends", "An enabled step returns a state and does not raise an exception."
 )
-NO_STEP_HANGS = _implicit_invariant("no_step_hangs", "A step that is enabled comes to its end.")
+NO_STEP_HANGS = _implicit_invariant("no_step_hangs", "An enabled step terminates.")
 IMPLICIT_INVARIANTS = (EVERY_STEP_ENDS, NO_STEP_HANGS)
 """Invariants that are checked in every model, regardless of which others are selected."""
 
@@ -154,7 +154,8 @@ def finding_for_error(action: Action, error: BaseException) -> Finding:
         raise BadInput(str(error)) from None
     if isinstance(error, StepHangs):
         message = (
-            f"{action.sentence()}: the step does not end ({error}){_format_hang_location(error)}"
+            f"{action.sentence()}: the step does not terminate "
+            f"({error}){_format_hang_location(error)}"
         )
         return Finding(NO_STEP_HANGS, (message,))
     if isinstance(error, NeverEnds):
@@ -195,7 +196,7 @@ def _poll_step() -> None:
     _watchdog.looks += 1
     computed = time.process_time() - _watchdog.computed
     if computed > 0.9 * _watchdog.period or _watchdog.looks >= MAX_BLOCKED_PERIODS:
-        raise StepHangs(f"for more than {_watchdog.period:g} s")
+        raise StepHangs(f"still running after {_watchdog.period:g} s")
 
 
 @contextmanager

@@ -219,7 +219,7 @@ def serving(
             try:
                 number = asyncio.run_coroutine_threadsafe(door.start(port), loop).result()
             except OSError as error:
-                raise BadInput(f"port {port}: cannot be listened on: {error.strerror}") from None
+                raise BadInput(f"cannot listen on port {port}: {error.strerror}") from None
             try:
                 yield Cluster(door, loop, f"http://{HOST}:{number}", Path(folder))
             finally:

@@ -197,7 +197,7 @@ class Connection(asyncio.Protocol):
         elif self.is_held:
             self._end_after(IDLE_TIMEOUT_S, elapsed, self._transport.abort)
         elif self.stream is None and self._requests.is_begun:
-            slow = error_response(408, "the request came too slowly", "Timeout")
+            slow = error_response(408, "timed out while reading the request", "Timeout")
             self._end_after(READ_TIMEOUT_S, elapsed, lambda: self.refuse(slow))
         elif self.stream is None:
             self._end_after(IDLE_TIMEOUT_S, elapsed, self._transport.close)

@@ -63,7 +63,7 @@ class ReviewResource:
         return f"{self.group}/{self.version}"
 
 
-_ALLOWED_STATUS = {"allowed": True, "reason": "everybody may do everything here"}
+_ALLOWED_STATUS = {"allowed": True, "reason": "the simulated API server allows all requests"}
 _ALL = {"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]}
 _RULES = {
     "resourceRules": [_ALL],

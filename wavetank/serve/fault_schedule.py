@@ -38,57 +38,55 @@ class FaultType:
     is_drawn: bool = True
 
 
-LEADER_LOSS = FaultType("leader", "is not answered: etcd loses its leader meanwhile")
+LEADER_LOSS = FaultType("leader", "is interrupted by the loss of the etcd leader")
 """Loss of the etcd leader. Applies only when etcd is replicated."""
 
 _REJECTIONS = (
-    FaultType("unavailable", "is refused: the API server is unavailable"),
-    FaultType("throttled", "is refused: too many requests"),
+    FaultType("unavailable", "is rejected: the API server is unavailable"),
+    FaultType("throttled", "is rejected: too many requests"),
 )
 FAULT_TYPES: Mapping[str, tuple[FaultType, ...]] = {
     READS: (
         *_REJECTIONS,
-        FaultType("slow", "is answered {seconds:g} s late", (2, 20)),
-        FaultType(
-            "stale", "reaches an API server that has seen nothing for {seconds:g} s", (120, 600)
-        ),
-        FaultType("expired", "is refused: its resourceVersion is too old"),
-        FaultType("unstreamed", "is served as if it had no sendInitialEvents", is_drawn=False),
+        FaultType("slow", "gets its response {seconds:g} s late", (2, 20)),
+        FaultType("stale", "reaches an API server whose cache is {seconds:g} s stale", (120, 600)),
+        FaultType("expired", "is rejected: its resourceVersion is too old"),
+        FaultType("unstreamed", "is served with sendInitialEvents ignored", is_drawn=False),
         LEADER_LOSS,
     ),
     WRITES: (
         FaultType(
             "killed",
-            "takes effect; the operator is killed before it hears so, and is back after "
+            "takes effect, but the operator is killed before the response and restarts after "
             "{seconds:g} s",
             (1, 10, 60),
         ),
         FaultType(
             "elsewhere",
-            "takes effect; the operator is killed, and is back after 1 s at an API server that "
-            "has seen nothing for {seconds:g} s",
+            "takes effect, but the operator is killed and reconnects after 1 s to an API server "
+            "whose cache is {seconds:g} s stale",
             (120, 600),
         ),
         *_REJECTIONS,
-        FaultType("conflict", "is refused: the object has been modified"),
-        FaultType("lost", "takes effect, but the answer is a timeout"),
-        FaultType("slow", "takes effect, the answer is {seconds:g} s late", (2, 20)),
+        FaultType("conflict", "is rejected with a conflict: the object has been modified"),
+        FaultType("lost", "takes effect, but the client gets a timeout"),
+        FaultType("slow", "takes effect, but the response is delayed by {seconds:g} s", (2, 20)),
         LEADER_LOSS,
     ),
     WATCH: (
-        FaultType("late", "come {seconds:g} s late", (2, 20, 60)),
-        FaultType("dropped", "come, and then the watch breaks"),
-        FaultType("doubled", "come twice"),
+        FaultType("late", "are delayed by {seconds:g} s", (2, 20, 60)),
+        FaultType("dropped", "are delivered, then the watch disconnects"),
+        FaultType("doubled", "are delivered twice"),
     ),
     CONTROLLERS: (
-        FaultType("late", "work {seconds:g} s late", (5, 30)),
-        FaultType("node", "go on while a node loses power"),
-        FaultType("collector", "go on, but for the garbage collector, which crashes"),
-        FaultType("server", "go on while the API server restarts: all watches break"),
+        FaultType("late", "is delayed by {seconds:g} s", (5, 30)),
+        FaultType("node", "runs while a node loses power"),
+        FaultType("collector", "runs while the garbage collector crashes"),
+        FaultType("server", "runs while the API server restarts and all watches disconnect"),
     ),
     USER: (
-        FaultType("away", "does so while the operator is down, for {seconds:g} s", (10, 90)),
-        FaultType("soon", "does so after {seconds:g} s", (5, 1, 0.05)),
+        FaultType("away", "happens while the operator is down for {seconds:g} s", (10, 90)),
+        FaultType("soon", "follows after only {seconds:g} s", (5, 1, 0.05)),
     ),
 }
 """The fault types for reads, writes, watch events, controller runs and user operations."""
@@ -126,14 +124,14 @@ class InjectedFault:
     def sentence(self) -> str:
         """Describe the fault and its target in one clause."""
         said = self.said
-        which = "" if self.number == 1 else f" (number {self.number})"
+        which = "" if self.number == 1 else f" (occurrence {self.number})"
         match self.sort:
             case "watch":
-                return f"events of {self.where}{which} {said}"
+                return f"watch events for {self.where}{which} {said}"
             case "controllers":
-                return f"the controllers, in their turn number {self.number}, {said}"
+                return f"round {self.number} of the built-in controllers {said}"
             case "user":
-                return f"the user, at step {self.number}, {said}"
+                return f"user operation {self.number} {said}"
             case _:
                 return f"{self.where}{which} {said}"
 

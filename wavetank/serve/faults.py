@@ -188,7 +188,8 @@ class FaultOptions:
         if not is_replicated:
             if any(each.what == LEADER_LOSS.what for each in self.given):
                 raise BadInput(
-                    "--fault leader: etcd is one store here, and has none; add --world full"
+                    "--fault leader needs a replicated etcd, but this model has a single store; "
+                    "add --model full"
                 )
             without = (*without, LEADER_LOSS.what)
         return FaultSchedule(
@@ -222,7 +223,7 @@ def validate_fault_names(names: Iterable[str]) -> tuple[str, ...]:
 def _unknown_fault_message(option: str, name: str, known: Iterable[str]) -> str:
     name = truncate_name(name)
     choices = ", ".join(sorted(known))
-    return f"{option} {name}: unknown fault{did_you_mean(name, known)}; there are: {choices}"
+    return f"{option} {name}: unknown fault{did_you_mean(name, known)}; choose from: {choices}"
 
 
 def parse_fault(text: str) -> InjectedFault:
@@ -234,7 +235,7 @@ def parse_fault(text: str) -> InjectedFault:
     if name not in fault_types:
         raise BadInput(_unknown_fault_message("--fault", name, fault_types))
     if number and not (number.isdecimal() and 0 < int(number) < 10**9):
-        raise BadInput(f"--fault {truncate_name(text)}: expected a number from 1 on after the @")
+        raise BadInput(f"--fault {truncate_name(text)}: expected a positive integer after the @")
     sort, fault_type = fault_types[name]
     return InjectedFault(
         sort, f"*{shape}*" if shape else "*", int(number or 1), name, fault_type.seconds[0]

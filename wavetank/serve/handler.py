@@ -41,12 +41,12 @@ from wavetank.support.errors import BadInput
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
 HEALTH_PATHS = ("/healthz", "/livez", "/readyz")
 UNSUPPORTED_SUBRESOURCES = {
-    "log": "containers of the model write no logs",
-    "exec": "nothing can be run in a container of the model",
-    "attach": "nothing can be run in a container of the model",
-    "portforward": "containers of the model listen on no port",
-    "proxy": "nothing answers behind the model's API server",
-    "token": "there are no tokens, for everybody may do everything without one",
+    "log": "simulated containers have no logs",
+    "exec": "simulated containers cannot run commands",
+    "attach": "simulated containers cannot run commands",
+    "portforward": "simulated containers do not support port forwarding",
+    "proxy": "the simulated API server does not proxy requests",
+    "token": "the simulated API server issues no tokens; it allows all requests without one",
 }
 
 
@@ -137,15 +137,15 @@ def handle_request(session: Session, request: IncomingRequest) -> ServerResponse
     """Handle one request and return a response or a watch stream."""
     path, _, query = request.target.partition("?")
     if not request.target.isascii() or not request.target.isprintable():
-        return error_response(400, "the address has characters that no address has")
+        return error_response(400, "the request URL contains non-ASCII or control characters")
     if request.method not in METHODS:
-        return error_response(405, f"the server does not know the method {request.method[:20]!r}")
+        return error_response(405, f"unsupported HTTP method {request.method[:20]!r}")
     accept = request.headers.get("accept", "")
     form = negotiate_format(accept)
     if path == "/openapi/v2" and openapi.PROTOBUF_V2 in accept.replace("@", "."):
         return ServerResponse(200, openapi.protobuf_v2(), openapi.PROTOBUF_V2)
     if form is None:
-        return error_response(406, f"only the following media types are served: {JSON}")
+        return error_response(406, f"only the following media types are accepted: {JSON}")
     if path in HEALTH_PATHS or path.startswith(tuple(f"{each}/" for each in HEALTH_PATHS)):
         return ServerResponse(200, b"ok", "text/plain; charset=utf-8")
     parts = [unquote(part) for part in path.split("/") if part]
@@ -292,13 +292,13 @@ def _decode_body(request: IncomingRequest) -> str | ServerResponse:
         except ProtobufDecodeError as error:
             return error_response(
                 415,
-                f"{error}; have your client send JSON instead (in client-go "
+                f"{error}; configure the client to send JSON instead (in client-go, set "
                 'rest.Config.ContentType = "application/json")',
             )
     try:
         text = request.body.decode()
     except UnicodeDecodeError:
-        return error_response(400, "the body is no text in UTF-8")
+        return error_response(400, "the request body is not valid UTF-8")
     if "yaml" in request.headers.get("content-type", "") and text and json_object(text) is None:
         from wavetank.serve.yaml_bodies import yaml_to_json  # rarely needed, slow to import
 
@@ -308,7 +308,9 @@ def _decode_body(request: IncomingRequest) -> str | ServerResponse:
             return error_response(400, str(error))
     text = text.replace("\r", " ")  # whitespace between JSON values, and invalid inside them
     if CONTROL_CHARACTERS.search(text):
-        return error_response(400, "the body has control characters in it, so it is no JSON")
+        return error_response(
+            400, "the request body is not valid JSON: it contains control characters"
+        )
     return _replace_lone_surrogates(text) if SURROGATE_ESCAPE.search(text) else text
 
 

@@ -75,7 +75,7 @@ def _read_varint(data: bytes, at: int) -> tuple[int, int]:
         value, shift, at = value | (byte & 127) << shift, shift + 7, at + 1
         if byte < 128:
             return value, at
-    raise ProtobufDecodeError("the protobuf ends within a number")
+    raise ProtobufDecodeError("invalid protobuf: truncated varint")
 
 
 def _iter_wire_fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
@@ -92,29 +92,31 @@ def _iter_wire_fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
         if kind == 2:
             size, at = _read_varint(data, at)
         if size is None or at + size > len(data):
-            raise ProtobufDecodeError("the protobuf is damaged: a field ends behind its message")
+            raise ProtobufDecodeError(
+                "invalid protobuf: a field extends past the end of its message"
+            )
         yield tag >> 3, data[at : at + size]
         at += size
 
 
 def _as_string(data: int | bytes) -> str:
     if isinstance(data, int):
-        raise ProtobufDecodeError("the protobuf has a number where a text is expected")
+        raise ProtobufDecodeError("invalid protobuf: expected a string, found a number")
     try:
         return data.decode()
     except UnicodeDecodeError:
-        raise ProtobufDecodeError("the protobuf has a text that is not UTF-8") from None
+        raise ProtobufDecodeError("invalid protobuf: a string is not valid UTF-8") from None
 
 
 def _as_bytes(data: int | bytes) -> bytes:
     if isinstance(data, int):
-        raise ProtobufDecodeError("the protobuf has a number where a message is expected")
+        raise ProtobufDecodeError("invalid protobuf: expected a message, found a number")
     return data
 
 
 def _as_signed(value: int | bytes) -> int:
     if not isinstance(value, int):
-        raise ProtobufDecodeError("the protobuf has a message where a number is expected")
+        raise ProtobufDecodeError("invalid protobuf: expected a number, found a message")
     return value - 2**64 if value >= 2**63 else value
 
 
@@ -155,7 +157,7 @@ def _decode_embedded_json(data: int | bytes) -> Any:
     try:
         return json.loads(_as_string(data) or "null")
     except (ValueError, RecursionError):
-        raise ProtobufDecodeError("the protobuf has JSON in it that is none") from None
+        raise ProtobufDecodeError("invalid protobuf: embedded JSON is malformed") from None
 
 
 def _decode_value(type: str, data: int | bytes, depth: int) -> Any:
@@ -173,7 +175,7 @@ def _decode_value(type: str, data: int | bytes, depth: int) -> Any:
 def _decode_struct(name: str, data: bytes, depth: int = 0) -> dict[str, Any]:
     """Decode a struct to JSON data."""
     if depth > MAX_DEPTH:
-        raise ProtobufDecodeError("the protobuf is nested too deeply")
+        raise ProtobufDecodeError("invalid protobuf: messages are nested too deeply")
     fields = _fields_by_number(name)
     decoded: dict[str, Any] = {}
     for number, part in _iter_wire_fields(data):
@@ -202,7 +204,9 @@ def decode_protobuf(body: bytes) -> dict[str, Any]:
     unknown kind.
     """
     if not body.startswith(MAGIC):
-        raise ProtobufDecodeError("the body does not begin as Kubernetes' protobuf does")
+        raise ProtobufDecodeError(
+            "invalid protobuf: the body does not start with the Kubernetes magic number"
+        )
     envelope = dict(_iter_wire_fields(body[len(MAGIC) :]))
     type_meta = dict(_iter_wire_fields(_as_bytes(envelope.get(1, b""))))
     api_version, kind = _as_string(type_meta.get(1, b"")), _as_string(type_meta.get(2, b""))
@@ -211,7 +215,9 @@ def decode_protobuf(body: bytes) -> dict[str, Any]:
     if name not in _struct_table():
         name = f"meta/v1/{kind}"
     if name not in _struct_table():
-        raise ProtobufDecodeError(f"there is no protobuf of {kind[:60]!r} in {api_version[:60]!r}")
+        raise ProtobufDecodeError(
+            f"protobuf is not supported for kind {kind[:60]!r} in version {api_version[:60]!r}"
+        )
     try:
         decoded = _decode_struct(name, _as_bytes(envelope.get(2, b"")))
     except (NotAQuantity, RecursionError) as error:

@@ -45,13 +45,16 @@ def read_session(path: Path) -> RecordedSession:
     trace = read_trace(path)
     world = SERVED_MODELS.get(trace.layer)
     if world is None:
-        raise BadInput(f"{path}: a trace of the layer {trace.layer}; expected a recorded session")
+        raise BadInput(
+            f"{path}: expected a recorded session, found a trace of the {trace.layer} model; "
+            "record one with `wavetank serve --record`"
+        )
     config = trace.config.kube if world == "full" else trace.config
     try:
         faults: Any = json_value(trace.made_by.get("faults", "[]"))
         oddities = tuple(InjectedFault(**each) for each in faults)
     except (TypeError, ValueError):
-        raise BadInput(f"{path}: made_by.faults: expected a list of what went wrong") from None
+        raise BadInput(f"{path}: made_by.faults: expected a list of injected faults") from None
     return RecordedSession(config, world, oddities, requests_of(trace.actions))
 
 
@@ -66,8 +69,8 @@ def describe_divergence(before: Sequence[Call], now: Sequence[Call]) -> str:
         if _comparison_key(old) != _comparison_key(new):
             labels = [f"{each.method} {each.path}" if each else "nothing" for each in (old, new)]
             if labels[0] == labels[1]:
-                return f"at request {number}, {labels[0]}, it sends another body"
-            return f"at request {number} it sends {labels[1]}, there it was {labels[0]}"
+                return f"request {number} ({labels[0]}) has a different body than in the recording"
+            return f"request {number} is {labels[1]}, but the recording has {labels[0]}"
     return ""
 
 

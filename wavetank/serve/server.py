@@ -222,7 +222,7 @@ class SessionServer:
         try:
             answer = handle_request(self.session, request)
         except Exception as error:
-            message = f"the model has failed on this request: {type(error).__name__}: {error}"
+            message = f"internal error in the simulated API server: {type(error).__name__}: {error}"
             return error_response(500, message[:500], "InternalError")
         if self.faults is not None and self.faults.late and isinstance(answer, ServerResponse):
             return evolve(answer, late=self.faults.late)

@@ -210,7 +210,7 @@ class Session:
                 return seen.response
             if isinstance(seen, WatchOpened):
                 return seen.watch
-        return failure(500, "the model has failed on this request", "InternalError")
+        return failure(500, "internal error in the simulated API server", "InternalError")
 
     def answered(self, call: Call) -> Iterable[Observation]:
         """Run a request to completion and return the observations."""
@@ -378,9 +378,9 @@ class Session:
         trace = build_trace(run, None, "serve", None, digested=False)  # clients are waiting
         trace = self._signed(trace)
         evidence = "; ".join(trace.evidence)
-        message = f"{trace.invariant} is broken: {evidence}"
+        message = f"{trace.invariant} is violated: {evidence}"
         if run.calm is not None:
-            message = f"in the end {trace.invariant} is not reached: {evidence}"
+            message = f"{trace.invariant} is not satisfied after the recovery phase: {evidence}"
         broken = SessionViolation(message, save_traces((trace,), self._folder).paths[0], trace)
         self.broken.append(broken)
         self._on_broken(broken)

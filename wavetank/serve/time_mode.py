@@ -45,9 +45,8 @@ class TimeMode:
             rate = 0.0
         if not 0 < rate <= MAX_RATE:
             raise BadInput(
-                f"--time {truncate_name(text)!r}: expected quiet, "
-                "manual, or how many modelled seconds "
-                f"pass in a real one (1 for real time, at most {MAX_RATE})"
+                f"--time {truncate_name(text)!r}: expected quiet, manual, or a number of "
+                f"simulated seconds per real second (1 for real time, at most {MAX_RATE})"
             )
         return cls(rate)
 

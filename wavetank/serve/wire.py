@@ -58,7 +58,7 @@ class RequestParser:
                 event = self._http.next_event()
             except h11.RemoteProtocolError as error:
                 raise BadRequestError(
-                    error_response(error.error_status_hint, f"no HTTP: {error}")
+                    error_response(error.error_status_hint, f"malformed HTTP request: {error}")
                 ) from None
             match event:
                 case h11.Request():
@@ -66,7 +66,7 @@ class RequestParser:
                 case h11.Data():
                     self._body += event.data
                     if len(self._body) > MAX_BODY_BYTES:
-                        message = f"the body is longer than {MAX_BODY_BYTES} bytes"
+                        message = f"Request entity too large: limit is {MAX_BODY_BYTES}"
                         raise BadRequestError(error_response(413, message, "RequestEntityTooLarge"))
                 case h11.EndOfMessage():
                     return self._whole()

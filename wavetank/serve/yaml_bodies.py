@@ -23,11 +23,13 @@ def yaml_to_json(text: str) -> str:
             depth += isinstance(event, yaml.CollectionStartEvent)
             depth -= isinstance(event, yaml.CollectionEndEvent)
             if depth > DEPTH_LIMIT:
-                raise BadInput(f"the body: nested more than {DEPTH_LIMIT} levels deep")
+                raise BadInput(f"request body: nested more than {DEPTH_LIMIT} levels deep")
     except yaml.YAMLError as error:
-        raise BadInput(f"the body is no YAML: {' '.join(str(error).split())[:200]}") from None
-    for _, found in parse_documents(text, "the body"):
+        raise BadInput(
+            f"request body: invalid YAML: {' '.join(str(error).split())[:200]}"
+        ) from None
+    for _, found in parse_documents(text, "request body"):
         for path, number in found.not_json():
-            raise BadInput(f"the body: {path}: JSON has no such number as {number.text[:20]}")
+            raise BadInput(f"request body: {path}: {number.text[:20]} is not a valid JSON number")
         return json.dumps(found.plain())
     return "null"

@@ -51,7 +51,7 @@ def test_a_bad_trace(bad: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(bad) == 1
     lines = capsys.readouterr().out.splitlines()
     assert lines[0].startswith(f"{bad}:")
-    assert lines[0].endswith("not explained: no possible state writes this")
+    assert lines[0].endswith("not explained: no candidate state logs this event")
     assert any("logged; possible:" in line for line in lines)
     assert lines[-1].startswith(f"{bad}: not explained: ")
 
@@ -94,7 +94,7 @@ def test_events_of_other_names_are_refused_or_counted(
     first, *rest = Path(good).read_text().splitlines()
     other = first.replace("InitState", "DiskFull")
     Path(good).write_text("\n".join((first, other, other, *rest)))
-    with pytest.raises(BadInput, match=r":2: event.name: unknown 'DiskFull'"):
+    with pytest.raises(BadInput, match=r":2: event.name: unknown value 'DiskFull'"):
         run(good)
     assert run(good, "--pass-over-unknown") == 0
     assert capsys.readouterr().err == "passed over, of other names: DiskFull 2\n"

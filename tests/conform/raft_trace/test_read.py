@@ -91,24 +91,24 @@ def test_a_change_is_read() -> None:
 @pytest.mark.parametrize(
     ("bad", "said"),
     [
-        ("{", "t:1: not JSON"),
+        ("{", "t:1: invalid JSON"),
         ("[1]", "t:1: expected an object, found a list"),
         (
             line(name="BecomeLeder"),
-            "event.name: unknown 'BecomeLeder'; did you mean 'BecomeLeader'",
+            "event.name: unknown value 'BecomeLeder'; did you mean 'BecomeLeader'",
         ),
-        (line(nid=2), 'event.nid: expected an id in quotes, like "1", found the number 2'),
-        (line(nid="two"), "event.nid: expected an id in quotes"),
-        (line(log=-1), "event.log: expected a number of at least 0, found the number -1"),
-        (line(log=True), "event.log: expected a number of at least 0, found true"),
-        (line(role="Leader"), "event.role: unknown 'Leader'; did you mean 'StateLeader'"),
-        (line(conf=[["1"]]), "event.conf: expected two lists of ids"),
+        (line(nid=2), 'event.nid: expected a quoted ID such as "1", found the number 2'),
+        (line(nid="two"), "event.nid: expected a quoted ID"),
+        (line(log=-1), "event.log: expected a non-negative integer, found the number -1"),
+        (line(log=True), "event.log: expected a non-negative integer, found true"),
+        (line(role="Leader"), "event.role: unknown value 'Leader'; did you mean 'StateLeader'"),
+        (line(conf=[["1"]]), "event.conf: expected two lists of IDs"),
         (line(state={"term": 1, "vote": "0"}), "event.state has no field 'commit'"),
-        (line(msg=None), "event.msg: a SendAppendEntriesRequest needs a field 'msg'"),
-        (line(name="Ready"), "event.msg: a Ready must have no field 'msg'"),
-        (line(msg={**EVENT["msg"], "type": "MsgApq"}), "event.msg.type: unknown 'MsgApq'"),
+        (line(msg=None), "event.msg: a SendAppendEntriesRequest event must have a 'msg' field"),
+        (line(name="Ready"), "event.msg: a Ready event must not have a 'msg' field"),
+        (line(msg={**EVENT["msg"], "type": "MsgApq"}), "event.msg.type: unknown value 'MsgApq'"),
         (line(msg={**EVENT["msg"], "reject": 0}), "event.msg.reject: expected true or false"),
-        (line(prop={"match": "3"}), "event.prop.match: expected a number"),
+        (line(prop={"match": "3"}), "event.prop.match: expected a non-negative integer"),
     ],
 )
 def test_bad_lines_name_the_place_and_the_field(bad: str, said: str) -> None:
@@ -121,7 +121,7 @@ def test_bad_lines_name_the_place_and_the_field(bad: str, said: str) -> None:
 def test_a_file_without_events_is_bad_input(tmp_path: Path) -> None:
     empty = tmp_path / "empty.ndjson"
     empty.write_text('{"level":"info"}\n')
-    with pytest.raises(BadInput, match="no event of a state trace"):
+    with pytest.raises(BadInput, match="no state trace events"):
         read_trace(str(empty))
     with pytest.raises(BadInput, match="cannot be read"):
         read_trace(str(tmp_path / "missing.ndjson"))

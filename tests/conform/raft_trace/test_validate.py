@@ -223,7 +223,7 @@ def test_without_its_ready_a_message_cannot_arrive() -> None:
     # The candidate counts its own vote, or somebody hears of it, before it was let out.
     assert verdict.event.message is not None
     assert verdict.event.message.source == events[asked].node
-    assert "no such message was sent" in verdict.why or "nothing that writes" in verdict.why
+    assert "no such message was sent" in verdict.why or "no enabled step that logs" in verdict.why
 
 
 def test_swapped_events_of_a_node_are_refused_at_the_first() -> None:
@@ -245,7 +245,7 @@ def test_the_other_state_is_told() -> None:
     events[position] = evolve(event, commit=event.commit + 2)
     verdict = validate(events, "t")
     text = list(describe_result(verdict))
-    assert text[0] == f"t:{position + 1}: not explained: no possible state writes this"
+    assert text[0] == f"t:{position + 1}: not explained: no candidate state logs this event"
     assert f"commit {event.commit + 2} logged; possible: {event.commit}" in "\n".join(text)
     assert format_summary(verdict).startswith(
         f"t: not explained: {position} of {len(events)} events explained, 3 nodes, at most "
@@ -255,7 +255,7 @@ def test_the_other_state_is_told() -> None:
 def test_a_bound_on_the_states_makes_it_undecided() -> None:
     verdict = validate(trace(Plan(seed=2)), "t", Assumptions(states=2))
     assert verdict.outcome is TraceStatus.UNDECIDED
-    assert "more than 2" in verdict.why
+    assert "exceed the limit of 2" in verdict.why
 
 
 def test_a_trace_that_begins_in_the_middle_is_refused_only_where_it_is_known() -> None:
@@ -267,7 +267,7 @@ def test_a_trace_that_begins_in_the_middle_is_refused_only_where_it_is_known() -
     assert verdict.outcome is TraceStatus.EXPLAINED
     verdict = validate([event for event in whole[at:] if event.node == node], "t")
     assert verdict.outcome is TraceStatus.UNDECIDED
-    assert "begins with a log" in verdict.why
+    assert "starts with a non-empty log" in verdict.why
 
 
 def test_a_node_that_never_started_does_nothing() -> None:
@@ -397,5 +397,5 @@ def test_a_message_of_an_undone_write_is_told_as_such() -> None:
     late = list(islice(found, 2))
     assert late
     assert {verdict.why for verdict in late} == {
-        "a crash has undone what the sender of this message had to write first"
+        "a crash lost data that the sender had to persist before sending this message"
     }

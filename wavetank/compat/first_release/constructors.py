@@ -54,7 +54,9 @@ def _accepting_old_fields(cls: type[Any]) -> Callable[..., None]:
         is_old = any(isinstance(arg, old_types.get(at, ())) for at, arg in enumerate(args))
         order = shape.order.split() if shape and is_old else present
         if len(args) > len(order) or values.keys() & order[: len(args)]:
-            raise TypeError(f"{cls.__name__}() got too many arguments, or one of them twice")
+            raise TypeError(
+                f"{cls.__name__}() got too many arguments, or multiple values for one argument"
+            )
         values = dict(zip(order, args, strict=False)) | values
         if shape and (removed := [name for name in values if name in shape.removed]):
             warn_deprecated(f"{cls.__name__}({', '.join(removed)})", shape.replacement)

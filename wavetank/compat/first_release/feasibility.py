@@ -53,8 +53,8 @@ def skipped_words(manifests: Manifests) -> list[str]:
     """Return a line on the kinds that were skipped and one on the fields that were ignored."""
     kinds = ", ".join(f"{kind} ({count})" for kind, count in sorted(manifests.skipped.items()))
     lines = {
-        "skipped, the model does not know these kinds": kinds,
-        "ignored, the model does not look at these fields": ", ".join(sorted(manifests.ignored)),
+        "skipped kinds (not modelled)": kinds,
+        "ignored fields (not modelled)": ", ".join(sorted(manifests.ignored)),
     }
     return [f"{what}: {names}" for what, names in lines.items() if names]
 

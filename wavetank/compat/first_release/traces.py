@@ -109,7 +109,7 @@ def _take_position(action: Fields, place: str) -> _Resolver | None:
     position = action.pop(field, 0)
     if type(position) is not int or position < 0:
         raise BadInput(
-            f"{place}.{field}: expected a number from 0 up, found {short_repr(position)}"
+            f"{place}.{field}: expected a non-negative integer, found {short_repr(position)}"
         )
     subject, node = "key" if name == "reconcile" else "pod", ""
     if subject in action or (name == "reconcile" and position == 0):

@@ -22,7 +22,7 @@ from wavetank.support.errors import BadInput
 
 def read_scenarios(path: Path) -> Iterator[Any]:
     """Yield the scenarios of a file. Raises :class:`BadInput` with the file and line."""
-    for number, story in read_json_lines(path, "one recorded story"):
+    for number, story in read_json_lines(path, "one recorded scenario"):
         match story:
             case {"name": str(), "release": str(), "begins": int(), "kinds": [*_], "rounds": [*_]}:
                 why = _validate_scenario(story)
@@ -37,12 +37,15 @@ def _validate_scenario(story: Any) -> str:
     if story["release"] not in RELEASES:
         return f"release: expected one of {', '.join(RELEASES)}"
     if not all(str(kind) in KINDS for kind in story["kinds"]):
-        return "kinds: expected built-in ones, like Pod"
+        return "kinds: expected built-in kinds such as Pod"
     besides = story.get("besides", [])
     if not isinstance(besides, list) or not all(
         str(each) in OPTIONAL_CONTROLLERS for each in besides
     ):
-        return f"besides: expected some of {', '.join(OPTIONAL_CONTROLLERS)}"
+        return (
+            "besides: expected a list of controllers; choose from: "
+            f"{', '.join(OPTIONAL_CONTROLLERS)}"
+        )
     indexes = range(0)
     for number, each in enumerate(story["rounds"]):
         match each:
@@ -51,7 +54,10 @@ def _validate_scenario(story: Any) -> str:
             ) and all(_is_move(move, indexes) for move in moves):
                 indexes = range(len(seen))
             case _:
-                return f"rounds[{number}]: expected moves and seen, about objects that were seen"
+                return (
+                    f"rounds[{number}]: expected the fields moves and seen, referring only to "
+                    "recorded objects"
+                )
     return ""
 
 

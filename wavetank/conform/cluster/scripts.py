@@ -34,19 +34,21 @@ def read_script(path: Path) -> list[ScenarioSpec]:
         case {"kinds": [*_], "words": dict(words), "stories": {**stories}}:
             plots = []
         case _:
-            raise BadInput(f"{path}: expected kinds (a list), words and stories (mappings)")
+            raise BadInput(
+                f"{path}: expected the fields kinds (a list), words and stories (mappings)"
+            )
     if "uses" in script:
         match _load_yaml(path.parent / str(script["uses"])):
             case {**common}:
                 words = common | words
             case _:
-                raise BadInput(f"{path}: uses: expected a file with a mapping of words")
+                raise BadInput(f"{path}: uses: expected a file with a mapping of macros")
     for name, story in stories.items():
         settings = script | (story if isinstance(story, dict) else {"rounds": story})
         try:
             plots.append(_parse_scenario(f"{path.stem}-{name}", settings, words))
         except (ValueError, TypeError, yaml.YAMLError) as error:
-            raise BadInput(f"{path}: story {name}: {error}") from error
+            raise BadInput(f"{path}: scenario {name}: {error}") from error
     return plots
 
 
@@ -59,9 +61,9 @@ def _load_yaml(path: Path) -> Any:
 
 def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
     if not re.fullmatch(r"[a-z0-9-]{,54}", name):
-        raise ValueError(f"expected at most 54 of a-z, 0-9 and - in {name}")
+        raise ValueError(f"invalid name {name}: expected at most 54 characters from a-z, 0-9 and -")
     if not isinstance(settings.get("rounds"), str) or not set(settings["kinds"]) <= set(KINDS):
-        raise ValueError("expected rounds as text, and built-in kinds")
+        raise ValueError("expected a string in rounds and only built-in kinds in kinds")
     text = " ".join(_expand_macros(settings["rounds"], words, MAX_MACRO_DEPTH))
     rounds = [
         [_parse_move(move) for move in _split(each, ";") if move.strip()]
@@ -72,7 +74,10 @@ def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
         list(map(str, settings.get(each, []))) for each in ("counts", "also", "besides")
     ]
     if not set(besides) <= set(OPTIONAL_CONTROLLERS):
-        raise ValueError(f"besides: expected some of {', '.join(OPTIONAL_CONTROLLERS)}")
+        raise ValueError(
+            "besides: expected a list of controllers; choose from: "
+            f"{', '.join(OPTIONAL_CONTROLLERS)}"
+        )
     return ScenarioSpec(
         name,
         settings["kinds"],
@@ -105,7 +110,7 @@ def _split(text: str, at: str) -> list[str]:
 def _expand_macros(text: str, words: Any, depth: int) -> Iterator[str]:
     """Yield the tokens of the text with all macros expanded."""
     if not depth:
-        raise ValueError(f"a word stands for itself in {truncate_name(text)}")
+        raise ValueError(f"recursive macro in {truncate_name(text)}")
     for mark in ";|":
         text = f" {mark} ".join(_split(text, mark))
     for piece in filter(None, _split(text, " \n")):
@@ -142,7 +147,7 @@ def _parse_move(move: str) -> list[Any]:
         ):
             pass
         case _:
-            raise ValueError(f"expected METHOD Kind WHICH [STATE...], not {' '.join(head)!r}")
+            raise ValueError(f"expected METHOD Kind WHICH [STATE...], found {' '.join(head)!r}")
     return [" ".join(head), body]
 
 

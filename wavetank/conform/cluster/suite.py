@@ -19,7 +19,8 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
     """A case is a scenario, which ends at its first difference."""
 
     fields = frozenset({"rounds", "kinds"})
-    case_noun = result_noun = ("story", "stories")
+    case_noun = result_noun = ("scenario", "scenarios")
+    case_key = "stories"
 
     def read(self, path: Path) -> Iterator[Any]:
         return read_scenarios(path)
@@ -41,7 +42,7 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
         return [
             {
                 "theme": theme,
-                "stories": n["stories"],
+                "scenarios": n["stories"],
                 "rounds that agree": n["agree"],
                 "differ": n["differ"],
             }

@@ -1,7 +1,8 @@
-# What stories are about. A move is [METHOD Kind[/part] WHICH [STATE...], body]; WHICH is a name, or
-# `one` or `all` of those in these states. STORY is the story's name, NOW and SOON (3 s later) are
-# times, ROUND is the number of the round, PLACE that of the object. A list of moves is made at once.
-# Timers end between two rounds.
+# Themes from which cluster scenarios are generated. A move is [METHOD Kind[/subresource] WHICH
+# [STATE...], body]. WHICH is an object name, or `one` or `all` of the objects in the given states.
+# Placeholders: STORY is the scenario's name, NOW and SOON (3 s later) are timestamps, ROUND is the
+# round number and PLACE is the object's number, from 1. The moves in a list are made together.
+# Timers expire between rounds.
 
 parts:
   - &web {matchLabels: {app: web}}
@@ -154,7 +155,7 @@ indexes:
       labels: {batch.kubernetes.io/controller-uid: uid of Job work}, ownerReferences: [{apiVersion: batch/v1, kind: Job, name: work, uid: uid of Job work, controller: true}]}}],
     [PATCH Job work, {spec: !or [{completions: 2, parallelism: 2}, {completions: 4, parallelism: 4}]}]]]
 
-schedules:  # the name of a Job tells which time was the last that has been missed
+schedules:  # a Job's name shows the most recent missed schedule time
   kinds: [CronJob, Job]
   first:
     - &cron
@@ -295,7 +296,7 @@ volumes:
     - *delete
     - !or [*ends, [DELETE PersistentVolumeClaim one, {}], [DELETE PersistentVolume one, {}]]
 
-places:  # pods that wait, and what wakes them
+places:  # pending pods, and the events that requeue them
   kinds: [Pod, Node]
   first: [*node-a, *node-b, *open-a]
   moves:

@@ -85,7 +85,7 @@ class DecisionResult(Result):
         where = f"{self.case.at}: {self.location}"
         given = f"{where}\n  given {json.dumps(self.case.given, sort_keys=True)}\n"
         if self.crash:
-            return f"{given}  the model fails: {self.crash}\n"
+            return f"{given}  the model raised an error: {self.crash}\n"
         return given + diff_json(self.expected, self.decided)
 
     @property

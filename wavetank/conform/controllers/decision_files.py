@@ -36,7 +36,9 @@ def find_recordings(path: Path) -> tuple[Path, ...]:
         return (path,)
     found = tuple(sorted(each for each in path.iterdir() if each.name.endswith(SUFFIXES)))
     if not found:
-        raise BadInput(f"{path}: no recordings in it; expected files *{' or *'.join(SUFFIXES)}")
+        raise BadInput(
+            f"{path}: no recordings in this directory; expected files *{' or *'.join(SUFFIXES)}"
+        )
     return found
 
 
@@ -59,10 +61,10 @@ def parse_case(
         if recording.fields <= given.keys():
             name = str(data.get("id", number))
             return DecisionCase(recording, name, at, given, data["expected"])
-    known = "; ".join(f"{each.name} has {', '.join(sorted(each.fields))}" for each in recordings)
+    known = "; ".join(f"{each.name} needs {', '.join(sorted(each.fields))}" for each in recordings)
     fields = ", ".join(sorted(given)) or "nothing"
     raise BadInput(
-        f"{at}: an unknown kind of decision, its input has {short_repr(fields)}; {known}"
+        f"{at}: unknown kind of decision with input fields {short_repr(fields)}; {known}"
     )
 
 
@@ -82,4 +84,4 @@ def run_decision(case: DecisionCase) -> DecisionResult:
         raise BadInput(f"{case.at}: {error}") from None
     except (LookupError, TypeError, ValueError, AttributeError) as error:
         what = f"{type(error).__name__}: {error}"
-        raise BadInput(f"{case.at}: no case of {case.recording.name} ({what})") from error
+        raise BadInput(f"{case.at}: not a valid {case.recording.name} case ({what})") from error

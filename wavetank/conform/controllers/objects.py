@@ -15,4 +15,4 @@ def decode_recorded(kind: type[T], data: Any) -> T:
     try:
         return decode(kind, data)
     except Undecodable as error:
-        raise BadInput(f"no {kind.__name__}: {error}") from None
+        raise BadInput(f"invalid {kind.__name__}: {error}") from None

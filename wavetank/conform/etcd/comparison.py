@@ -179,7 +179,7 @@ class SequenceComparison:
         reply = self.model.ask(request, self.user)
         if reply is None:
             return ResponseDifference(
-                request, words=f"{reply_sentence(real.reply)}; the model is silent"
+                request, words=f"{reply_sentence(real.reply)}; the model does not respond"
             )
         model = EtcdResponse(reply, "OK")
         if isinstance(reply, Refused):

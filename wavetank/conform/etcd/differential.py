@@ -100,7 +100,9 @@ class _Campaign:
                 difference = both.run(steps)
             except ServerUnavailable as gone:
                 self.is_gone = True
-                difference = ResponseDifference(both.asked, words=f"the server is gone: {gone}")
+                difference = ResponseDifference(
+                    both.asked, words=f"the etcd server is unavailable: {gone}"
+                )
                 break
             if self.found is None and not tried:
                 self.asked += both.compared
@@ -153,7 +155,9 @@ def run_scripted_sequences(
                 try:
                     difference = both.run(steps)
                 except ServerUnavailable as gone:
-                    difference = ResponseDifference(both.asked, words=f"the server is gone: {gone}")
+                    difference = ResponseDifference(
+                        both.asked, words=f"the etcd server is unavailable: {gone}"
+                    )
             if difference is None:
                 keep(both)
                 break

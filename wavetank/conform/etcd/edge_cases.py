@@ -125,14 +125,14 @@ def _past_revisions() -> Iterator[Step]:
 
 
 EDGE_CASES: Mapping[str, tuple[Step, ...]] = {
-    "a transaction has 128 operations at most": tuple(_limits()),
-    "a transaction writes no key twice": tuple(_duplicate_writes()),
-    "ranges in every order": tuple(_sort_orders()),
-    "permissions are changed, and tokens end": tuple(_sessions()),
-    "hashes after compactions": tuple(_hashes()),
-    "a user may do a part": tuple(_permissions()),
-    "a user who is deleted is gone, and a range has two ends": tuple(_deleted_users()),
-    "the first revision, the last, and those around a compaction": tuple(_past_revisions()),
-    "watches are numbered, refused and compacted": tuple(_watches()),
+    "limit of 128 operations per transaction": tuple(_limits()),
+    "duplicate keys in a transaction": tuple(_duplicate_writes()),
+    "range requests in every sort order": tuple(_sort_orders()),
+    "permission changes and token invalidation": tuple(_sessions()),
+    "HashKV after compaction": tuple(_hashes()),
+    "users with partial permissions": tuple(_permissions()),
+    "deleted users and permission range boundaries": tuple(_deleted_users()),
+    "first revision, last revision and revisions around a compaction": tuple(_past_revisions()),
+    "watch IDs, rejected watches and compacted watches": tuple(_watches()),
 }
 """The sequences, by a description of what each shows."""

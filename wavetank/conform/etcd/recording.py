@@ -72,7 +72,7 @@ def encode_watch_output(watches: Mapping[int, Sequence[WatchOutput]]) -> dict[st
 
 def read_sequences(path: Path) -> Iterator[RecordedSequence]:
     """Yield the sequences of a file. Raises ``BadInput`` with the file and line."""
-    for number, data in read_json_lines(path, "one sequence of requests to etcd"):
+    for number, data in read_json_lines(path, "one sequence of etcd requests"):
         at = f"{path}:{number}"
         try:
             exchanges = tuple(
@@ -86,7 +86,9 @@ def read_sequences(path: Path) -> Iterator[RecordedSequence]:
             beginning = from_json_data(InitialState, data["beginning"], at, "beginning")
             yield RecordedSequence(at, str(data["etcd"]), beginning, exchanges, data["watches"])
         except (LookupError, TypeError):
-            raise BadInput(f"{at}: expected a line of `wavetank conform etcd --record`") from None
+            raise BadInput(
+                f"{at}: expected a line written by `wavetank conform etcd --record`"
+            ) from None
 
 
 def first_difference(recorded: RecordedSequence) -> str:
@@ -96,10 +98,11 @@ def first_difference(recorded: RecordedSequence) -> str:
         for number, (step, user, real) in enumerate(recorded.exchanges, 1):
             if (modelled := _run_step(model, watches, step, user, recorded.version)) != real:
                 where = f"{recorded.at}, step {number}, {step.sentence():.200}"
-                return f"{where}: etcd {real!s:.400}; the model {modelled!s:.400}"
+                return f"{where}: etcd returned {real!s:.400}; the model returned {modelled!s:.400}"
     if (modelled := encode_watch_output(watches.told)) != recorded.watches:
         return (
-            f"{recorded.at}, watches: etcd {recorded.watches!s:.400}; the model {modelled!s:.400}"
+            f"{recorded.at}, watches: etcd sent {recorded.watches!s:.400}; the model sent "
+            f"{modelled!s:.400}"
         )
     return ""
 

@@ -96,19 +96,19 @@ def _without_nested_txns(operations: tuple[Operation, ...]) -> tuple[Operation, 
 
 DIFFERENCES = (
     ReleaseDifference(
-        "A watch from the revision of the last compaction is not told what was deleted then.",
+        "A watch that starts at the compaction revision misses the delete events of that revision.",
         "etcd issue 19179; CHANGELOG-3.5, v3.5.18",
         {(3, 4): 36, (3, 5): 18, (3, 6): 0},
         E13.replaces,
     ),
     ReleaseDifference(
-        "A watch from a negative revision begins, and is cancelled for a compaction.",
+        "A watch with a negative start revision is created, then cancelled as compacted.",
         "etcd pull request 20709; CHANGELOG-3.5, v3.5.24",
         {(3, 5): 24, (3, 6): 6},
         _replace(refuses_to_start, lambda start_revision: False),
     ),
     ReleaseDifference(
-        "Who asks how far the watches are is told also where one has yet to begin.",
+        "A progress request gets a response even if a watch starts at a future revision.",
         "etcd pull request 20290; CHANGELOG-3.5, v3.5.22",
         {(3, 5): 22, (3, 6): 1},
         _replace(
@@ -117,44 +117,45 @@ DIFFERENCES = (
         ),
     ),
     ReleaseDifference(
-        "Who asks how far the watches are is told at once, whatever they still have to say.",
+        "A progress request gets a response at once, even if watches still have events to send.",
         "etcd issue 15220; CHANGELOG-3.5, v3.5.8",
         {(3, 4): 25, (3, 5): 8, (3, 6): 0},
         _replace(is_told_of_progress, lambda watches, revision: True),
     ),
     ReleaseDifference(
-        "Of the role root only those permissions are told that it was given.",
+        "RoleGet for the root role returns only the permissions that were explicitly granted.",
         "etcd server/auth/store.go (RoleGet) of 3.5 and of 3.6",
         {(3, 6): 0},
         _replace(told_of_role, lambda name, held: held),
     ),
     ReleaseDifference(
-        "Of a transaction all puts are looked at before the first range, and of a put that stands "
-        "alone the lease before the key.",
+        "A transaction validates all puts before any range, and a standalone put validates its "
+        "lease before its key.",
         "etcd server/etcdserver/apply.go of release 3.5; server/etcdserver/txn of 3.6",
         {(3, 6): 0},
         _replace(first_refusal, _puts_first),
     ),
     ReleaseDifference(
-        "There is no hash up to the very revision of the last compaction.",
+        "HashKV fails at exactly the compaction revision.",
         "etcd server/storage/mvcc/kvstore.go (hashByRev) of 3.5 and of 3.6",
         {(3, 6): 0},
         _replace(is_too_old_to_hash, lambda revision, compacted: revision <= compacted),
     ),
     ReleaseDifference(
-        "A put in a transaction needs no leave for its lease, nor to tell what was there.",
+        "A put in a transaction skips the permission checks for its lease and for prev_kv.",
         "etcd pull request 21677; CHANGELOG-3.5, v3.5.30",
         {(3, 4): 44, (3, 5): 30, (3, 6): 11},
         _replace(checked_operations, _with_bare_puts),
     ),
     ReleaseDifference(
-        "A nested transaction needs no leave at all.",
+        "A nested transaction skips all permission checks.",
         "CVE-2026-33343; CHANGELOG-3.5, v3.5.28",
         {(3, 4): 42, (3, 5): 28, (3, 6): 9},
         _replace(checked_operations, lambda txn: _without_nested_txns(_with_bare_puts(txn))),
     ),
     ReleaseDifference(
-        "A nested transaction is not charged against the quota, and writes under NOSPACE.",
+        "A nested transaction does not count against the quota, and can write during a NOSPACE "
+        "alarm.",
         "etcd pull request 22167; CHANGELOG-3.5, v3.5.33",
         {(3, 5): 33, (3, 6): 14},
         _replace(
@@ -162,27 +163,27 @@ DIFFERENCES = (
         ),
     ),
     ReleaseDifference(
-        "Who may read a key may watch all that follow it.",
+        "Read permission on one key allows a watch on all keys from that key onwards.",
         "GHSA-xg4h-6gfc-h4m8; CHANGELOG-3.5, v3.5.33",
         {(3, 5): 33, (3, 6): 14},
         _replace(watched_range, lambda key, end: Range(key, "" if end == TO_THE_END else end)),
     ),
     ReleaseDifference(
-        "A watch that is denied is told so under the number that it has asked for, and never "
-        "that its token is to blame.",
+        "A denied watch is cancelled with the requested watch ID, and the reason is always "
+        "permission denied, even for an invalid token.",
         "etcd server/etcdserver/api/v3rpc/watch.go (InvalidWatchID)",
         {(3, 4): 22, (3, 5): 6},
         _replace(id_when_denied, lambda asked_for: asked_for)
         + _replace(reason_when_denied, lambda error: reason_when_denied(PERMISSION_DENIED)),
     ),
     ReleaseDifference(
-        "A learner that is given other addresses is listed as a voter from then on.",
+        "A learner is listed as a voter after its peer URLs are updated.",
         "etcd pull request 21737; CHANGELOG-3.5, v3.5.31",
         {(3, 5): 31, (3, 6): 12},
         _replace(updated, lambda peer, urls: Peer(peer.id, urls)),
     ),
     ReleaseDifference(
-        "An answer about alarms tells no revision.",
+        "An alarm response has no revision in its header.",
         "etcd server/etcdserver/api/v3rpc/maintenance.go (Alarm) of 3.4 and of 3.5",
         {(3, 5): 0},
         _replace(alarm_reply, lambda revision, told: AlarmReply(0, told)),
@@ -241,7 +242,7 @@ def parse_version(text: str) -> Version:
     """
     numbers = text.split("-")[0].split(".")
     if len(numbers) != 3 or not all(each.isdecimal() for each in numbers):
-        raise BadInput(f"etcd says that it is version {text!r}; expected one like 3.5.1")
+        raise BadInput(f"etcd reports version {text!r}; expected a version such as 3.5.1")
     major, minor, patch = map(int, numbers)
     return major, minor, patch
 

@@ -32,7 +32,7 @@ SERVER_FLAGS = ("--experimental-watch-progress-notify-interval=1s",)
 """The flags with which the server for a scripted sequence is started."""
 
 SCRIPTED_SEQUENCES: Mapping[str, tuple[Step, ...]] = {
-    "a lease expires, later for a keepalive; an idle watch is told how far it is": (
+    "lease expiry and keepalive; progress notifications on an idle watch": (
         WatchCreate("a", "c", prev_kv=True),
         LeaseGrant(4, 1),
         Put("b", "1", lease=1),
@@ -49,14 +49,14 @@ SCRIPTED_SEQUENCES: Mapping[str, tuple[Step, ...]] = {
         LeaseKeepAlive(1),
         LeaseLeases(),
     ),
-    "a large response comes in fragments, a large request is refused": (
+    "fragmented watch responses; oversized requests": (
         *(Put(key, _LARGE) for key in "abcde"),
         WatchCreate("a", "f", prev_kv=True, fragment=True),
         WatchCreate("a", "d", prev_kv=True),
         DeleteRange("a", "f"),
         Put("a", 2 * _LARGE),
     ),
-    "a learner joins, is promoted, comes to lead, and is left alone": (
+    "a learner joins, is promoted, becomes leader and ends as the only member": (
         Put("a", "1"),
         MemberAdd(Peer(_SECOND, (FREE_URL,), is_learner=True)),
         MemberPromote(_SECOND),

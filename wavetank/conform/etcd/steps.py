@@ -28,7 +28,7 @@ class TurnTo:
 
     def sentence(self) -> str:
         """Return a description such as ``turn to member 2``."""
-        return f"turn to member {self.member}"
+        return f"switch to member {self.member}"
 
 
 Step = Request | WatchRequest | Wait | TurnTo

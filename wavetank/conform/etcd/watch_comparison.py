@@ -157,7 +157,7 @@ def _format_difference(number: int, heard: list[WatchOutput], expected: list[Wat
         (n for n, pair in enumerate(zip(heard, expected, strict=False)) if pair[0] != pair[1]),
         min(len(heard), len(expected)),
     )
-    real = heard[index] if index < len(heard) else "nothing more"
-    modelled = expected[index] if index < len(expected) else "nothing more"
-    where = f"watch {number}, number {index + 1} of what it says"
+    real = heard[index] if index < len(heard) else "no further response"
+    modelled = expected[index] if index < len(expected) else "no further response"
+    where = f"watch {number}, response {index + 1}"
     return f"{where}: {real!s:.400}; the model: {modelled!s:.400}"

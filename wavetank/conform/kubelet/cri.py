@@ -30,7 +30,7 @@ def read_service_descriptors(kubelet: Path) -> tuple[Any, ...]:
     """Return the descriptors of the runtime service and the image service. Raises ``BadInput``."""
     _, found, rest = kubelet.read_bytes().partition(_DESCRIPTOR_START)
     if not found:
-        raise BadInput(f"{kubelet}: expected a kubelet of 1.34 or later")
+        raise BadInput(f"{kubelet}: expected kubelet 1.34 or later")
     described = DescriptorPool().AddSerializedFile(
         _DESCRIPTOR_START + rest.partition(_DESCRIPTOR_END)[0] + _DESCRIPTOR_END
     )

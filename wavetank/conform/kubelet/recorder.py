@@ -57,7 +57,7 @@ def record_scenarios(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
     require_programs(folder, "kube-apiserver", "kubelet")
     read_service_descriptors(folder / "kubelet")
     if not all(map(shutil.which, ("unshare", "ip"))) or not Path("/sys/fs/cgroup/memory").is_dir():
-        raise BadInput("--record needs Linux with cgroups v1, and the programs unshare and ip")
+        raise BadInput("--record needs Linux with cgroups v1, and the unshare and ip commands")
     for attempt in range(1, ATTEMPTS + 1):
         disturbed = set()
         for story in _record_in_child(folder, stories) if stories else ():

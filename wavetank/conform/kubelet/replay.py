@@ -135,7 +135,7 @@ class KubeletReplay:
     def work(self) -> None:
         """Run the kubelet until it has no more work."""
         if all(self.take(CatchUp(self.kubelet)) for _ in range(MAX_PASSES)):
-            self.broken.append(f"{self.kubelet} does not come to rest")
+            self.broken.append(f"{self.kubelet} does not converge")
 
     def _move(self, move: list[Any]) -> None:
         if len(move) == 1:

@@ -134,18 +134,26 @@ def read_scenarios(path: Path) -> Iterator[Any]:
     """Yield the recorded scenarios of a file. Raises :class:`BadInput` with the file and line."""
     fields = {"name": str, "node": str, "begins": int, "seconds": int, "images": dict}
     fields |= {"static": list, "moves": list, "seen": list}
-    for number, story in read_json_lines(path, "one recorded story"):
+    for number, story in read_json_lines(path, "one recorded scenario"):
         for name, type in fields.items():
             if not isinstance(story, dict) or not isinstance(story.get(name), type):
-                raise BadInput(f"{path}:{number}: expected an object with {name} ({type.__name__})")
+                raise BadInput(
+                    f"{path}:{number}: expected an object with the field {name} ({type.__name__})"
+                )
         try:
             behaviours_in(story)
         except (AttributeError, TypeError, ValueError) as error:
             raise BadInput(f"{path}:{number}: images: {error}") from None
         if not all(map(_is_move, story["moves"])):
-            raise BadInput(f"{path}:{number}: moves: expected second, method, kind, name and body")
+            raise BadInput(
+                f"{path}:{number}: moves: expected entries of the form [second, method, kind, "
+                "name, body]"
+            )
         if not all(map(_is_observation, story["seen"])):
-            raise BadInput(f"{path}:{number}: seen: expected second, what, and an object or null")
+            raise BadInput(
+                f"{path}:{number}: seen: expected entries of the form [second, name, object or "
+                "null]"
+            )
         yield story
 
 

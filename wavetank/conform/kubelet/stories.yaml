@@ -1,15 +1,17 @@
-# What is done to a real kubelet and to the model's; what comes of it is recorded, not written here.
+# Scenarios that run against both a real kubelet and the model. Expected results are in the
+# recordings, not in this file.
 #
-# A story lasts so many `seconds`. Under each second are its moves:
-#   one: {...}                 the pod `one` is made, with this spec; containers are told by name,
-#                              `main:` is short for a pod of one; `does` is a Behaviour (bytes in MiB)
-#   DELETE Pod one: {...}      a request with its body; without a name it is about the story's node
-#   crash, start, lose_power   of the kubelet
-# With `pods` it has a node of its own, with room for so many, 1 core, 1000Mi and a disk of 100Mi.
-# A `driven` story is also lived through by a model that is not told what containers do.
-# `slack` and `drift` (courses.py) are larger where a real kubelet acts at a tick with jitter.
-# `differs`: why the model is known to; the story counts as one that differs, and only the fields
-# with none of the words of `in` judge mutants.
+# `seconds` is a scenario's duration. Each integer key lists the moves made at that second:
+#   one: {...}                 create pod `one` with this spec; containers are keyed by name,
+#                              `main:` is shorthand for a single container, and `does` is its
+#                              Behaviour (sizes in MiB)
+#   DELETE Pod one: {...}      send a request with this body; without a name it targets the node
+#   crash, start, lose_power   crash or start the kubelet, or cut its node's power
+# `pods`: use a dedicated node with this pod capacity, 1 core, 1000Mi of memory and 100Mi of disk.
+# `driven`: also replay the scenario on a model that is not given the containers' Behaviours.
+# `slack`, `drift`: timing tolerances (timelines.py), raised where a real kubelet's timers jitter.
+# `differs`: a known difference. The scenario is reported as differing, with `why` as the reason.
+# Mutation tests ignore the fields whose names contain any entry of `in`.
 
 parts:
   - &tick {in: [one], why: "the first probe falls anywhere within its period; in the model, at its start"}
@@ -284,7 +286,7 @@ room-labels:
   5: {c: *picky, d: *affine}
   9: {PATCH Node: *unlabel}
 
-# A kubelet that starts again
+# Kubelet restarts
 again-nothing-changes: {differs: *anew, pods: 9, seconds: 30, driven: true, 0: {a: {}, b: {main: {readinessProbe: *tcp}}, c: {main: {does: {opens_after: 99}, readinessProbe: *tcp}}}, 8: {crash}, 14: {start}}
 again-meanwhile:
   pods: 9
@@ -337,7 +339,7 @@ static-power: {pods: 9, seconds: 44, slack: 12, static: {one: {}}, 4: {lose_powe
 static-ends: {pods: 9, seconds: 40, slack: 6, static: {one: {<<: *never, main: *later}}}
 static-crashes: {pods: 9, seconds: 55, slack: 10, static: {one: {main: {does: {ends_after: 32, exit_code: 1}}}}}
 
-# A node that runs short
+# Node pressure
 short-just-not: {pods: 9, seconds: 26, 0: {one: {main: {does: {stops_in: null, memory: 900, disk: 84.5}}}}}
 short-of-memory:
   pods: 9
@@ -366,7 +368,7 @@ short-by-a-leak: {slack: 12, pods: 9, seconds: 44, 0: {a: {containers: {a: {does
 short-and-disturbed: {pods: 9, seconds: 30, slack: 8, 0: {a: {main: {does: {stops_in: null, memory: 950}}}}, 2: {PATCH Pod/status a: {status: {conditions: [{type: DisruptionTarget, status: "False"}]}}}}
 short-and-ends-well: {differs: {in: [Pod one], why: "1.34 tells an evicted pod as Succeeded whose containers heed SIGTERM"}, pods: 9, seconds: 24, 0: {one: {main: {does: {memory: 950}}}}}
 
-# Claims
+# PersistentVolumeClaims
 claims-missing: {seconds: 12, 0: {one: *claims}}
 claims-not-bound: {seconds: 12, 0: {POST PersistentVolumeClaim c: {spec: *claim}, one: *claims}}
 claims-attached:

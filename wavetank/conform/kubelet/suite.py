@@ -22,7 +22,8 @@ class KubeletSuite(Suite[Any, ScenarioResult]):
     """A case is a scenario on one node. Only those whose name starts with ``prefix`` are read."""
 
     fields = frozenset({"images", "moves", "seen"})
-    case_noun = result_noun = ("story", "stories")
+    case_noun = result_noun = ("scenario", "scenarios")
+    case_key = "stories"
 
     def __init__(self, prefix: str = "") -> None:
         self.prefix = prefix
@@ -33,7 +34,8 @@ class KubeletSuite(Suite[Any, ScenarioResult]):
         if not selected:
             themes = ", ".join(sorted({each["name"].partition("-")[0] for each in stories}))
             raise BadInput(
-                f"--story {truncate_name(self.prefix)}: no name starts with that; expected {themes}"
+                f"--story {truncate_name(self.prefix)}: no scenario name has this prefix; choose "
+                f"from: {themes}"
             )
         return selected
 

@@ -34,7 +34,7 @@ def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
     def second(time: str | None) -> float | None:
         return datetime.fromisoformat(time).timestamp() - begins if time else None
 
-    yield "is there", True
+    yield "exists", True
     if what.startswith(("Container", "Lease")):
         yield from ((key, values or None) for key, values in obj.items())
         return
@@ -54,7 +54,7 @@ def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
     has_ended = status["phase"] in ("Succeeded", "Failed")
     yield "has an address", "podIP" in status or has_ended
     yield "message", status.get("message", "").partition(":")[0] or None
-    yield "conditions told twice", len(status.get("conditions", ())) - len(conditions) or None
+    yield "duplicate conditions", len(status.get("conditions", ())) - len(conditions) or None
     yield "startTime", second(status.get("startTime"))
     for name, each in conditions.items():
         yield name, f"{each['status']} {each.get('reason', '')}".strip()

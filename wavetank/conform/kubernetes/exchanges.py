@@ -82,8 +82,8 @@ def _read_session(path: Path) -> tuple[Exchange, ...]:
     trace = read_trace(path)
     if trace.layer != SESSION_MODEL:
         raise BadInput(
-            f"{path}: a trace of the layer {trace.layer}, in which no client sends requests; "
-            f"expected a session of `wavetank serve`, or recorded requests"
+            f"{path}: a trace of the {trace.layer} model has no client requests; expected a "
+            "session recorded by `wavetank serve`, or recorded requests"
         )
     layer = layer_named(trace.layer)
     found: list[Exchange | None] = []

@@ -59,7 +59,9 @@ class ServedApiServer:
 
     def forget(self) -> None:
         """Raise ``BadInput``, because a client cannot compact etcd."""
-        raise BadInput("a recording with compactions of etcd cannot be asked over HTTP")
+        raise BadInput(
+            "a recording with etcd compactions cannot be replayed over HTTP; remove --http"
+        )
 
     def close(self) -> None:
         """Close the connection."""

@@ -225,7 +225,10 @@ def _replay(
 def _require_in_process(server: Server) -> StandaloneApiServer:
     """Return the in-process server, for operations that no HTTP client can request."""
     if not isinstance(server, StandaloneApiServer):
-        raise BadInput("a recording with races, lags or open watches cannot be asked over HTTP")
+        raise BadInput(
+            "a recording with races, cache lag or open watches cannot be replayed over HTTP; "
+            "remove --http"
+        )
     return server
 
 

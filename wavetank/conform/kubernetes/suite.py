@@ -45,9 +45,7 @@ class ApiServerSuite(Suite[RequestSequence, RequestResult]):
         except ModuleNotFoundError as error:
             if error.name != "h11":
                 raise
-            raise BadInput(
-                "--http needs h11, which is not installed: pip install 'wavetank[serve]'"
-            ) from None
+            raise BadInput("--http needs h11, which is not installed: pip install h11") from None
         with serve_api_server(release) as server:
             return replay_sequence(case, release, server)
 
@@ -77,6 +75,7 @@ def _release_named(name: str) -> Release:
     if name not in RELEASES:
         name, known = truncate_name(name), ", ".join(sorted(RELEASES))
         raise BadInput(
-            f"unknown release {name!r}{did_you_mean(name, RELEASES)}; --release takes {known}"
+            f"unknown release {name!r}{did_you_mean(name, RELEASES)}; choose --release from: "
+            f"{known}"
         )
     return RELEASES[name]

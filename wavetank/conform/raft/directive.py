@@ -24,7 +24,7 @@ def parse_directive(line: str) -> tuple[str, tuple[Argument, ...]]:
         end = min((rest.index(mark) for mark in " =" if mark in rest), default=len(rest))
         key, rest = rest[:end], rest[end:]
         if not key:
-            raise ParseError(f"cannot read the arguments from {rest!r} on")
+            raise ParseError(f"cannot parse the arguments at {rest!r}")
         values: tuple[str, ...] = ()
         if rest.startswith("=("):
             values, rest = _parse_value_list(rest[2:])

@@ -40,7 +40,9 @@ class Group:
     def machine(self, number: MemberId) -> ScriptedNode:
         """Return the node with this number. Raises :class:`NoSuchNode`."""
         if not 0 < number <= len(self.machines):
-            raise NoSuchNode(f"there is no node {number}; added so far: {len(self.machines)}")
+            raise NoSuchNode(
+                f"node {number} does not exist; nodes added so far: {len(self.machines)}"
+            )
         return self.machines[number - 1]
 
     def add(self, machine: ScriptedNode) -> None:
@@ -196,7 +198,7 @@ class Group:
         for _ in range(ROUNDS_MAX):
             if not self._round(numbers):
                 return
-        raise AssertionError(f"the nodes do not come to rest within {ROUNDS_MAX:,} rounds")
+        raise AssertionError(f"the nodes do not stabilize within {ROUNDS_MAX:,} rounds")
 
     def _round(self, numbers: Sequence[MemberId]) -> bool:
         """Do all current work of each node, one kind of work at a time. Return whether there was

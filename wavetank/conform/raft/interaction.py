@@ -154,7 +154,7 @@ class Interaction:
 
     def do_read_index(self, block: Block) -> None:
         if len(block.arguments) != 2 or block.arguments[1].values:
-            raise block.bad("expected a node and one word to know the read by")
+            raise block.bad("expected a node and one word as the read's request context")
         with self.group.changing(block.first()) as machine:
             machine.node = read_index(machine.node, block.arguments[1].key)
 

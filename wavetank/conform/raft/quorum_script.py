@@ -66,7 +66,7 @@ def _with_value(case: QuorumCase, key: str, value: str) -> QuorumCase:
     if key == "idx":
         index = 0 if value == "_" else parse_uint(value)
         if index == 0 and value != "_":
-            raise ParseError("0 cannot be an idx; expected _ or a number from 1 on")
+            raise ParseError("idx cannot be 0; expected _ or a positive integer")
         return evolve(case, indexes=(*case.indexes, Index(index)))
     if key == "votes":
         if value not in VOTES:
@@ -79,7 +79,9 @@ def _parse_case(block: Block) -> QuorumCase:
     case = QuorumCase()
     for argument in block.arguments:
         if argument.key == "cfgj" and "zero" in argument.values and len(argument.values) > 1:
-            raise block.bad("'zero' stands alone, for a second majority of nobody")
+            raise block.bad(
+                "cfgj=zero denotes an empty second majority and cannot be combined with voter IDs"
+            )
         for value in argument.values:
             try:
                 case = _with_value(case, argument.key, value)

@@ -103,7 +103,7 @@ def find_scripts(path: Path) -> list[Path]:
     if not found:
         raise BadInput(
             f"{path}: no scripts; expected .txt files, or a checkout of etcd-io/raft with "
-            "directories testdata"
+            "testdata directories"
         )
     return checkout or found
 
@@ -133,7 +133,7 @@ def run_script(path: Path) -> ScriptResult:
     blocks = read_script(path)
     if not blocks:
         raise BadInput(
-            f"{path}: no blocks; expected commands, a line '----' and the output that they have"
+            f"{path}: no blocks; expected commands, each followed by a '----' line and its output"
         )
     suite = script_kind(blocks)
     run = _interpreter(suite)
@@ -141,7 +141,7 @@ def run_script(path: Path) -> ScriptResult:
     crash = ""
     for block in blocks:
         if crash:
-            outcomes.append(BlockResult(block, f"not run, for {crash}\n", crash))
+            outcomes.append(BlockResult(block, f"not run, because {crash}\n", crash))
             continue
         try:
             outcomes.append(BlockResult(block, run(block)))

@@ -111,7 +111,7 @@ class _Reader:
         while self.position < len(self.lines) and self.lines[self.position] != SEPARATOR:
             self.position += 1
         if self.position == len(self.lines):
-            raise BadInput(f"{where}: {directive!r} has no line {SEPARATOR!r} before its output")
+            raise BadInput(f"{where}: {directive!r} has no {SEPARATOR!r} line before its output")
         text = "\n".join(self.lines[given : self.position]).strip()
         self.position += 1
         expected = self._expected(where)
@@ -134,7 +134,7 @@ class _Reader:
         if name != "end":
             self.subtests.append(name)
         elif not self.subtests:
-            raise BadInput(f"{where}: 'subtest end' without a subtest that has begun")
+            raise BadInput(f"{where}: 'subtest end' without a matching 'subtest NAME'")
         else:
             began = self.subtests.pop()
             if len(arguments) > 1 and arguments[1].key != began:
@@ -156,5 +156,5 @@ class _Reader:
                 self.position = end + 2
                 return "".join(f"{line}\n" for line in self.lines[begin:end])
         raise BadInput(
-            f"{where}: the output begins with two lines {SEPARATOR!r}, and so it must end"
+            f"{where}: output that starts with two {SEPARATOR!r} lines must also end with two"
         )

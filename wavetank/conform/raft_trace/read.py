@@ -62,8 +62,8 @@ def parse_trace(
         events.append(_Reader(place).event(found))
     if not events:
         raise BadInput(
-            f"{file}: no event of a state trace; expected lines like "
-            '{"event":{"name":"InitState","nid":"1","state":{...},...}}'
+            f"{file}: no state trace events; expected lines like "
+            f'{{"event":{{"name":"InitState","nid":"1","state":{{...}},...}}}}'
         )
     return tuple(events)
 
@@ -73,9 +73,9 @@ def _event_of(line: str, place: SourceLocation) -> Any:
     try:
         value = json.loads(line)
     except ValueError as error:
-        raise BadInput(f"{place.sentence()}: not JSON ({error}); expected one object a line") from (
-            None
-        )
+        raise BadInput(
+            f"{place.sentence()}: invalid JSON ({error}); expected one object per line"
+        ) from (None)
     except RecursionError:
         raise BadInput(f"{place.sentence()}: nested too deeply; expected an event") from None
     if not isinstance(value, dict):
@@ -89,7 +89,7 @@ def _describe_value(value: object) -> str:
     kinds: dict[type, str] = {
         dict: "an object",
         list: "a list",
-        str: f"the text {value!r}",
+        str: f"the string {value!r}",
         bool: f"{str(value).lower()}",
         type(None): "null",
     }
@@ -120,27 +120,27 @@ class _Reader:
     def number(self, value: dict[str, Any], name: str, where: str) -> int:
         found = self.get(value, name, where)
         if type(found) is not int or found < 0:
-            raise self.wrong(f"{where}.{name}", "a number of at least 0", found)
+            raise self.wrong(f"{where}.{name}", "a non-negative integer", found)
         return found
 
     def id(self, found: Any, where: str) -> MemberId:
         """Parse a member ID, which is a decimal number in quotes."""
         if isinstance(found, str) and found.isascii() and found.isdigit():
             return MemberId(int(found))
-        raise self.wrong(where, 'an id in quotes, like "1"', found)
+        raise self.wrong(where, 'a quoted ID such as "1"', found)
 
     def ids(self, found: Any, where: str) -> tuple[MemberId, ...]:
         if not isinstance(found, list):
-            raise self.wrong(where, "a list of ids", found)
+            raise self.wrong(where, "a list of IDs", found)
         return tuple(sorted(self.id(each, where) for each in found))
 
     def word(self, found: Any, where: str, known: tuple[str, ...]) -> str:
         if not isinstance(found, str):
-            raise self.wrong(where, "a text", found)
+            raise self.wrong(where, "a string", found)
         if found not in known:
             raise BadInput(
-                f"{self.place.sentence()}: {where}: unknown {found!r}{did_you_mean(found, known)}; "
-                f"there are: {', '.join(known)}"
+                f"{self.place.sentence()}: {where}: unknown value "
+                f"{found!r}{did_you_mean(found, known)}; choose from: {', '.join(known)}"
             )
         return found
 
@@ -151,11 +151,11 @@ class _Reader:
         state = self.object(self.get(value, "state", "event"), "event.state")
         conf = self.get(value, "conf", "event")
         if not isinstance(conf, list) or len(conf) != 2:
-            raise self.wrong("event.conf", "two lists of ids", conf)
+            raise self.wrong("event.conf", "two lists of IDs", conf)
         message = value.get("msg")
         if (message is not None) != (name in WITH_MESSAGE):
-            words = "needs a field 'msg'" if message is None else "must have no field 'msg'"
-            raise BadInput(f"{self.place.sentence()}: event.msg: a {name} {words}")
+            words = "must have a 'msg' field" if message is None else "must not have a 'msg' field"
+            raise BadInput(f"{self.place.sentence()}: event.msg: a {name} event {words}")
         properties = self.object(value.get("prop") or {}, "event.prop")
         change = value.get("cc") or properties.get("cc") or {}
         applied = "applied" if "applied" in value else "Applied"

@@ -31,7 +31,7 @@ class TraceSuite(Suite[TraceFile, TraceResult]):
     def find_files(self, path: Path) -> list[Path]:
         files = sorted(path.glob("*.ndjson")) if path.is_dir() else [path]
         if not files:
-            raise BadInput(f"{path}: no file in it ends in .ndjson; expected state traces")
+            raise BadInput(f"{path}: no .ndjson files in this directory; expected state traces")
         return files
 
     def read(self, path: Path) -> list[TraceFile]:

@@ -116,7 +116,8 @@ def _search(
             if event.node in in_the_middle and seen[event.node] > len(START_EVENTS):
                 outcome = TraceStatus.UNDECIDED
                 why += (
-                    f"; but node {event.node} begins with a log, whose terms were taken to be equal"
+                    f"; however, node {event.node} starts with a non-empty log whose terms were "
+                    "assumed to be equal"
                 )
             seconds = perf_counter() - started
             return TraceResult(
@@ -125,7 +126,7 @@ def _search(
         size = search.size
         most = max(most, size)
         if size > assumptions.states:
-            why = f"{size:,} states are possible here, more than {assumptions.states:,}"
+            why = f"{size:,} candidate states exceed the limit of {assumptions.states:,}"
             seconds = perf_counter() - started
             return TraceResult(
                 TraceStatus.UNDECIDED,
@@ -170,12 +171,15 @@ def _explain_failure(
     if not found:
         return f"node {event.node} has not started", ()
     if any(each.event is not None for each in found):
-        return "no possible state writes this", found
+        return "no candidate state logs this event", found
     if event.name.startswith("Receive") and event.message is not None:
         if any(world.network.matching(event.message) for world in search.worlds):
-            return "a crash has undone what the sender of this message had to write first", found
+            return (
+                "a crash lost data that the sender had to persist before sending this message",
+                found,
+            )
         return "no such message was sent", found
-    return f"node {event.node} can do nothing that writes {event.name}", found
+    return f"node {event.node} has no enabled step that logs {event.name}", found
 
 
 def _nearest_alternative(

@@ -93,11 +93,11 @@ def describe_result(verdict: TraceResult) -> Iterator[str]:
     for possible in verdict.possible[:STATES_SHOWN]:
         yield f"  possible: {possible.state}"
         if possible.event is not None:
-            yield f"            which writes {possible.event.sentence()}"
+            yield f"            which logs {possible.event.sentence()}"
             yield from (f"            {line}" for line in differences(event, possible.event))
     hidden = len(verdict.possible) - STATES_SHOWN
     if hidden > 0:
-        yield f"  ... and {hidden} more (--json has all)"
+        yield f"  ... and {hidden} more (use --json to list all)"
 
 
 def format_summary(verdict: TraceResult) -> str:
@@ -107,8 +107,8 @@ def format_summary(verdict: TraceResult) -> str:
         done = f"{verdict.explained:,} of {done} explained"
     rate = f", {verdict.explained / verdict.seconds:,.0f} events/s" if verdict.seconds > 0 else ""
     return (
-        f"{verdict.file}: {verdict.outcome.value}: {done}, {verdict.nodes} nodes, "
-        f"at most {verdict.most} states at once, {verdict.seconds:.1f} s{rate}"
+        f"{verdict.file}: {verdict.outcome.value}: {done}, {verdict.nodes} nodes, at most "
+        f"{verdict.most} candidate states, {verdict.seconds:.1f} s{rate}"
     )
 
 

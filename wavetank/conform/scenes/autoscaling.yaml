@@ -1,4 +1,4 @@
-# Autoscalers, a look every 15 seconds. In a line T+15 is the time of its look.
+# HorizontalPodAutoscalers, reconciled every 15 seconds. T+15 in a line is the time of its reconcile.
 autoscaler:
   twice as many at most: |
     Deployment web replicas=1; Scaler h queueeach=1 between=1:20 load=queue:50; look

@@ -1,4 +1,4 @@
-# Where a pod goes, with how many points, and who has to make room. See script.py and words.yaml.
+# Scheduler filtering, scoring and preemption. See script.py and words.yaml.
 queues:
   plugins skip what is not theirs: |
     nodes; Volume v1 csi=disks; Claim c bound=v1; Volume v2 zone=a csi=disks; Claim d bound=v2; Pod r on=n1 app=db

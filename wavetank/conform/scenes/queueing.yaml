@@ -1,4 +1,4 @@
-# When a pod is tried, and tried again: events, failed and slow requests, caches that lag.
+# Scheduling queue and retries: cluster events, failed and slow requests, stale caches.
 queues:
   one of each: |
     config backoff=60:60

@@ -98,7 +98,7 @@ class _SceneReplay:
                 if why_not_reconcile(self.controller, self.process):
                     return
                 self._reconcile()
-        self.store.done.append("it never comes to rest")
+        self.store.done.append("the component does not converge")
 
     def queues(self) -> dict[str, int]:
         """Return the number of pods in each of a scheduler's queues."""

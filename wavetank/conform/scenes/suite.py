@@ -28,7 +28,8 @@ class ScenesSuite(Suite[Any, ScenarioResult]):
         selected = [each for each in scenes if self.only in each["name"]]
         if not selected:
             raise BadInput(
-                f"--only {truncate_name(self.only)}: no scene has it in its name; try 'scheduler'"
+                f"--only {truncate_name(self.only)}: no scene name contains this text; try "
+                "'scheduler'"
             )
         return selected
 

@@ -1,4 +1,5 @@
-# Claims and volumes, for all who deal with them. See script.py and words.yaml.
+# PersistentVolumeClaims and PersistentVolumes, for every component that handles them.
+# See script.py and words.yaml.
 scheduler:
   claims that are of no use: |
     Node n{1..2} cpu=#; Class now immediate; Claim going deleting; Claim open class=now; Claim plain;

@@ -1,5 +1,5 @@
-# The words of scenes, by kind. `word=a:b` sets these fields, with a for $1 and b for $2; $0 is the
-# name of the object. An object that is not there yet begins with the word `new`.
+# Macros for scenes, by kind. `word=a:b` sets the macro's fields, with a as $1 and b as $2; $0 is the
+# object's name. An object that does not exist yet starts from the macro `new`.
 kinds: {Claim: PersistentVolumeClaim, Volume: PersistentVolume, Class: StorageClass, Budget: PodDisruptionBudget, Scaler: HorizontalPodAutoscaler}
 short:
   OLDZONE: failure-domain.beta.kubernetes.io/zone

@@ -97,8 +97,8 @@ def _validate_decision(expected: Any) -> Any:
     except (LookupError, TypeError, AttributeError):
         pass
     raise BadInput(
-        'expected: no decision of a scheduler; it should be like {"nodes": {"n1": {"fits": true}}, '
-        '"scores": {"n1": {"ImageLocality": 0}}, "total": {"n1": 0}}'
+        'expected: not a scheduling decision; use the form {"nodes": {"n1": {"fits": '
+        'true}}, "scores": {"n1": {"ImageLocality": 0}}, "total": {"n1": 0}}'
     )
 
 

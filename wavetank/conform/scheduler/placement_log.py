@@ -57,16 +57,19 @@ def _compare(real: Any, pod: Any, profile: Any, snapshot: Any) -> Iterator[str]:
     refusals = decide(pod, snapshot, (), profile).refusals
     fitting = [info for info in snapshot.nodes if not profile.refuses(pod, info, snapshot)]
     if {info.name for info in fitting} != {*real["scores"], real["node"]} - {""}:
-        yield f"{name}: {list(real['scores'])} fit; {explain(refusals)}"
+        yield f"{name}: recorded feasible nodes: {list(real['scores'])}; model: {explain(refusals)}"
     elif not fitting and not real["message"].startswith(explain(refusals)):
-        yield f"{name}: {real['message']}\n  not {explain(refusals)}"
+        yield f"{name}: recorded: {real['message']}\n  model: {explain(refusals)}"
     elif not fitting:
         hopeless = re.findall(r"(\d+) Preemption is not helpful", real["message"])
         if sum(map(int, hopeless)) != sum(each.unresolvable for each in refusals.values()):
-            yield f"{name}: other status codes: {real['message']}"
+            yield (
+                f"{name}: the model's filter status codes differ from the recorded ones: "
+                f"{real['message']}"
+            )
     elif real["scores"]:
         yield from [
-            f"{name}: {plugin} gives {node} {expected}, not {actual}"
+            f"{name}: {plugin} score for {node}: recorded {expected}, model {actual}"
             for node, points in profile.weighed(pod, fitting, snapshot).items()
             for plugin, actual in points.items()
             if actual != (expected := real["scores"][node].get(plugin, 0))

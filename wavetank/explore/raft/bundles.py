@@ -94,7 +94,7 @@ class Bundles:
                     stack.append(successor)
             if len(reachable) > MAX_BUNDLE_SIZE:
                 raise ReductionFailed(
-                    "confluence", f"the silent steps of member {member} do not end"
+                    "confluence", f"the silent steps of member {member} do not terminate"
                 )
         return self.places.bundle(frozenset(reachable))
 

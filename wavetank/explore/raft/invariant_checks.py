@@ -111,7 +111,9 @@ class InvariantChecks:
                 count_before = self.asked
                 singles = set(self.places.with_single_queues(place))
                 if len(singles) != prod(map(len, self.places.backlogs(place))):
-                    raise ReductionFailed("confluence", "a queue that it passes over was not asked")
+                    raise ReductionFailed(
+                        "confluence", "invariants were not checked on a skipped message queue"
+                    )
                 needs = [
                     self.readers[inv].learning(self._ask_whole, inv, single)
                     for single in singles
@@ -257,4 +259,6 @@ class InvariantChecks:
         try:
             reader.learning(self._ask_each, reader, bundles, id(asked), check)
         except PlaceholderAccessed:
-            raise ReductionFailed("tables", f"{asked.invariant.name} reads the links") from None
+            raise ReductionFailed(
+                "tables", f"{asked.invariant.name} reads the network links"
+            ) from None

@@ -125,7 +125,7 @@ class MoveTable:
             ]
         except PlaceholderAccessed:
             raise ReductionFailed(
-                "tables", "it depends on members which actions there are"
+                "tables", "the action domains depend on the state of a member"
             ) from None
 
     def _alone(self, key: tuple[MemberId, int, int]) -> tuple[list[Move], list[DependentAction]]:
@@ -138,7 +138,7 @@ class MoveTable:
                     moves.append(self._move(rule, action, group, member, rest))
             except PlaceholderAccessed as looks:
                 if looks.part not in self.places.members | self.places.links:
-                    raise ReductionFailed("tables", f"{rule.name} looks at {looks.part}") from None
+                    raise ReductionFailed("tables", f"{rule.name} reads {looks.part}") from None
                 dependent.append(DependentAction(rule, action, looks.part))
         return moves, dependent
 
@@ -166,7 +166,7 @@ class MoveTable:
             except PlaceholderAccessed as looks:
                 if looks.part == QUEUE_TAIL:
                     raise
-                raise ReductionFailed("tables", f"{rule.name} looks at several members") from None
+                raise ReductionFailed("tables", f"{rule.name} reads several members") from None
         return moves
 
     def shown(self, rest: int, members: dict[Any, Any], links: dict[Link, Queue]) -> RaftGroup:
@@ -198,9 +198,9 @@ class MoveTable:
         if not isinstance(wire, RecordingNetwork) or not is_placeholder(wire.queues):
             raise ReductionFailed("tables", f"{rule.name} replaces the network")
         if wire.capacity != places.start.network.capacity:
-            raise ReductionFailed("tables", "the room on the links changes")
+            raise ReductionFailed("tables", "the link capacity changes")
         if any(after.members[each] is not group.members[each] for each in others):
-            raise ReductionFailed("tables", f"{rule.name} changes another member")
+            raise ReductionFailed("tables", f"{rule.name} modifies another member")
         links = [
             (at, self.done(done))
             for link, at in (places.links.items() if wire.done else ())

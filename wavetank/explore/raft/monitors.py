@@ -96,5 +96,5 @@ class Monitors:
         if len(states) > 1:
             one, other = (self.places.monitors.values[states.pop()] for _ in range(2))
             name = next(name for name in one if one[name] != other[name])
-            raise ReductionFailed("confluence", f"{name} can tell when a silent step is taken")
+            raise ReductionFailed("confluence", f"{name} depends on when a silent step is taken")
         return states.pop()

@@ -69,7 +69,7 @@ class RaftSpace(StateSpace):
         super().__init__()
         for inv in question.of_kind(*SAFETY_KINDS):
             if inv.ghosts:
-                raise ReductionFailed("tables", f"{inv.name} reads ghosts")
+                raise ReductionFailed("tables", f"{inv.name} reads ghost variables")
         self.plain = DirectSpace(question)
         self.places = places = GroupEncoding(question.layer.start(question.config), renamings)
         self.moves = MoveTable(places, question, self)
@@ -169,7 +169,7 @@ class RaftSpace(StateSpace):
                 check_symmetry(self, place, twins[1:])
                 if len({self._looks_further(twin) for twin in twins}) > 1:
                     raise ReductionFailed(
-                        "symmetry", "other members are read under some names only"
+                        "symmetry", "whether a step reads other members depends on member IDs"
                     )
                 evaluations = self._news()
 
@@ -212,16 +212,20 @@ class RaftSpace(StateSpace):
             ]
         except ViolationFound:
             self.ask(after)
-            raise ReductionFailed("tables", "an invariant breaks in whole worlds only") from None
+            raise ReductionFailed(
+                "tables", "an invariant is violated in the full state, but not in the cached parts"
+            ) from None
         if not self.bundles.silent:
             if set(map(self.number, expected)) != set(after):
-                raise ReductionFailed("tables", "they lead elsewhere than the rules")
+                raise ReductionFailed(
+                    "tables", "cached successors differ from those that the rules compute"
+                )
         elif not all(self._is_among(successor, [place, *after]) for successor in expected):
             raise ReductionFailed(
-                "confluence", "a step of the rules leads to a world that it lacks"
+                "confluence", "a rule leads to a state that the reduced search misses"
             )
         elif self.questions.has_left_out(place, list(map(self.number, self.worlds(place, 16)))):
-            raise ReductionFailed("confluence", "a world that it passes over was not asked")
+            raise ReductionFailed("confluence", "invariants were not checked on a skipped state")
         if self.places.renamings is not None and expected:
             self._look_at_names(expected[place % len(expected)])
 
@@ -233,7 +237,9 @@ class RaftSpace(StateSpace):
         with suppress(ViolationFound):  # the search reports it when it gets there
             one, other = self.plain.after([state, tidied])
             if set(map(self.number, one)) != set(map(self.number, other)):
-                raise ReductionFailed("symmetry", "what is taken off a member makes a difference")
+                raise ReductionFailed(
+                    "symmetry", "member data that the reduction discards affects the successors"
+                )
 
     def _is_among(self, state: SearchState, numbers: list[int]) -> bool:
         places, encoded = self.places, self.number(state)
@@ -279,7 +285,7 @@ class RaftSpace(StateSpace):
                         paths[successor, next_done] = (*paths[place, done], action)
                         queue.append((successor, next_done))
         raise ReductionFailed(
-            "confluence", "a monitor breaks only when it is told in another order"
+            "confluence", "a monitor's violation depends on the order of silent steps"
         )
 
     def _is_silent(self, action: Action, changed: int) -> bool:
@@ -311,7 +317,7 @@ class RaftSpace(StateSpace):
         dependent = [f for v, _ in places.bundle.values[bundle] for f in alone[member, v, rest][1]]
         for rule, _, part in dependent:
             if part in places.links and not (self._senders_look and part[0] == member):
-                raise ReductionFailed("tables", f"{rule.name} looks at a link")
+                raise ReductionFailed("tables", f"{rule.name} reads a network link")
         others = sorted({each.part for each in dependent if each.part in places.members})
         return self._rows(*key, lambda value: alone[member, value, rest][0]), others
 
@@ -336,7 +342,9 @@ class RaftSpace(StateSpace):
         member, bundle, rest, other, row = key
         outline, *more = self._others.rows.values[row]
         if more:
-            raise ReductionFailed("confluence", "a member can tell whether another has stepped")
+            raise ReductionFailed(
+                "confluence", "a member can observe another member's silent steps"
+            )
         shown = self._others.members.values[outline]
         return self._rows(member, bundle, rest, partial(self._further, member, rest, other, shown))
 

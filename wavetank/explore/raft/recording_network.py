@@ -23,7 +23,7 @@ NetworkOperation = tuple[str, tuple[Any, ...]]
 """A recorded network operation: the method name and its arguments."""
 
 
-QUEUE_TAIL = "the messages behind the oldest"
+QUEUE_TAIL = "messages behind the head of a queue"
 
 
 class QueueHead(Placeholder):
@@ -59,14 +59,14 @@ class RecordingNetwork(Network[Any, Any]):
     def of(cls, network: Network[Any, Any], known: dict[Link, Queue]) -> RecordingNetwork:
         """Return a recording copy of ``network`` in which only the ``known`` links can be read."""
         return cls(
-            placeholder_for("all that is in flight"),
+            placeholder_for("all in-flight messages"),
             network.cut,
             network.capacity,
             FrozenMap(known),
         )
 
     def _noted(self, method: str, *arguments: Any) -> RecordingNetwork:
-        queues = placeholder_for("all that is in flight afterwards")
+        queues = placeholder_for("all in-flight messages after the step")
         return evolve(self, queues=queues, done=(*self.done, (method, arguments)))
 
     def send(self, source: Any, target: Any, message: Any) -> RecordingNetwork:

@@ -51,7 +51,7 @@ class Checkpoint:
         self.begin_again({})
         folder.mkdir(parents=True, exist_ok=True)
         if not (folder / f"{CHECKPOINT_FILE}.lock").exists() and any(folder.iterdir()):
-            raise self._bad("there are other files in it; expected a new or empty folder")
+            raise self._bad("the directory contains other files; use a new or empty directory")
         self._lock = (folder / f"{CHECKPOINT_FILE}.lock").open("ab")
         try:
             self._read()
@@ -76,13 +76,13 @@ class Checkpoint:
         return BadInput(f"--checkpoint {self.folder}: {why}")
 
     def _damaged(self, name: str) -> BadInput:
-        return self._bad(f"{name} is damaged; begin again in another folder")
+        return self._bad(f"{name} is corrupt; restart the search in a new directory")
 
     def _read(self) -> None:
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise self._bad("another search is using it") from None
+            raise self._bad("the directory is in use by another search") from None
         if not (self.folder / CHECKPOINT_FILE).exists():
             return
         content = (self.folder / CHECKPOINT_FILE).read_bytes()
@@ -91,7 +91,9 @@ class Checkpoint:
         line, _, rest = content[:-4].partition(b"\n")
         head, numbers = json.loads(line), array("Q", rest)
         if head.get("version", 1) > CHECKPOINT_VERSION:
-            raise self._bad("it was made by a newer wavetank; upgrade, or name a new folder")
+            raise self._bad(
+                "the checkpoint was written by a newer wavetank; upgrade, or use a new directory"
+            )
         self.inherited, self.inherited_from = head.get("inherited", (0, ""))
         release = head.get("wavetank", "0.1.0")
         other = _differences(head["about"], self.about)
@@ -106,7 +108,8 @@ class Checkpoint:
             other.remove("code")  # which includes their order
         if other:
             raise self._bad(
-                f"it is of a search with other {' and '.join(other)}; name a new folder"
+                f"the checkpoint belongs to a search with different {' and '.join(other)}; use a "
+                "new directory"
             )
         self.method, self.saved, self._trails = head["method"], head["figures"], head["trails"]
         at = 0

@@ -114,4 +114,4 @@ def find_violating_actions(space: StateSpace, place: Any) -> tuple[Action, ...] 
 
 
 def _path_lost_error() -> ReductionFailed:
-    return ReductionFailed("symmetry", "a way that was found cannot be gone again")
+    return ReductionFailed("symmetry", "the path to a visited state cannot be reconstructed")

@@ -143,7 +143,9 @@ class Worker:
         for number, place in zip(numbers, places, strict=True):
             if find_violating_actions(self.space, place) is not None:
                 return int(number)
-        raise ReductionFailed("tables", "what has broken holds when it is asked again")
+        raise ReductionFailed(
+            "tables", "a violation does not reproduce when the state is checked again"
+        )
 
     def _look_again(self, places: Any) -> None:
         self._expanded += len(places)

@@ -85,11 +85,14 @@ def read_cases(path: Path) -> dict[str, list[list[Any]]]:
     except (OSError, ValueError, yaml.YAMLError) as error:
         raise BadInput(f"{path}: {' '.join(str(error).split())}") from None
     if not isinstance(data, dict):
-        raise BadInput(f"{path}: expected cases by name, each a list of requests")
+        raise BadInput(f"{path}: expected a mapping from case names to lists of requests")
     cases = {}
     for name, steps in data.items():
         if not _NAME.fullmatch(str(name)) or not isinstance(steps, list):
-            raise BadInput(f"{path}: {short_repr(name)}: expected a namespace's name, and a list")
+            raise BadInput(
+                f"{path}: {short_repr(name)}: expected a valid namespace name as the key and a "
+                "list of requests as the value"
+            )
         if name != "parts":
             every = (each for step in steps for each in _expand_each(step))
             cases[str(name)] = [_parse_step(each, f"{path}: {name}") for each in every]

@@ -1,5 +1,5 @@
-# What is sent to a real API server. NAMESPACE stands for that of the sequence. Times are of 2020,
-# addresses and node ports from the part of their ranges that is not drawn from.
+# Objects to send to a real API server. NAMESPACE is replaced by the sequence's namespace. Timestamps
+# are in 2020. Cluster IPs and node ports come from the static band of their ranges.
 
 parts:
   - &c {name: c, image: "nginx:1"}
@@ -24,7 +24,7 @@ parts:
   - &quota {apiVersion: v1, kind: ResourceQuota}
   - &rbac {apiVersion: rbac.authorization.k8s.io/v1}
 
-gag:  # the server's own repair of addresses writes Events, at any time
+gag:  # the API server's IP repair controller can write Events at any time
   - apiVersion: admissionregistration.k8s.io/v1
     kind: ValidatingWebhookConfiguration
     metadata: {name: no-events}
@@ -33,7 +33,7 @@ gag:  # the server's own repair of addresses writes Events, at any time
          rules: [{apiGroups: [events.k8s.io], apiVersions: ["*"], operations: ["*"], resources: [events]}],
          namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: default}}}
 
-small:  # pods and budgets first: they are also asked about together
+small:  # Pods and PodDisruptionBudgets first: some requests involve both
   - {<<: *pod, spec: {containers: [*c]}, status: {phase: Running}}
   - {<<: *pod, spec: {containers: [*c], nodeName: n1}, status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}
   - {<<: *pod, spec: {containers: [{name: c, image: "nginx:2"}], nodeName: n2, terminationGracePeriodSeconds: 10}, status: {phase: Succeeded}}
@@ -183,7 +183,7 @@ large:
          clientConfig: {service: {name: s, namespace: default, path: /p, port: 443}},
          rules: [{apiGroups: [nobody.example.com], apiVersions: [v1], operations: [CREATE], resources: [things]}]}
 
-custom:  # the definition first
+custom:  # the CustomResourceDefinition first
   - apiVersion: apiextensions.k8s.io/v1
     kind: CustomResourceDefinition
     metadata: {name: ships.NAMESPACE.example.com}
@@ -368,7 +368,7 @@ odd:  # method and target, body, content type
   - [DELETE /api/v1/namespaces/default]
   - ["DELETE /api/v1/namespaces/NAMESPACE?propagationPolicy=Foreground"]
 
-ruled:  # a field's schema with rules in CEL, and values for it
+ruled:  # a field schema with CEL validation rules, and values to try
   - [{type: integer, x-kubernetes-validations: [{rule: self >= oldSelf}, {rule: 10 / self > 1, reason: FieldValueForbidden}]}, 0, 1, 3, 7, a]
   - [{type: number, maximum: 5, x-kubernetes-validations: [{rule: self * 2.0 < 5}]}, 1, 2.25, 3, 6]
   - [{type: string, maxLength: 4, x-kubernetes-validations: [{rule: "self.matches('^[a-zä]+$') && self.size() < 3"}]}, a, ab, abc, A, abcde]

@@ -79,10 +79,10 @@ class RealApiServer:
 def release_of(binary: str) -> str:
     """Return the release that the binary reports, such as ``1.34``. Raises ``BadInput``."""
     if shutil.which(binary) is None:
-        raise BadInput(f"--record {truncate_name(binary)}: no program of that name can be run")
+        raise BadInput(f"--record {truncate_name(binary)}: not found or not executable")
     found = re.match(r"Kubernetes v(1\.\d+)", run_program(binary, "--version", check=False))
     if found is None:
-        raise BadInput(f"--record {truncate_name(binary)}: expected a kube-apiserver")
+        raise BadInput(f"--record {truncate_name(binary)}: expected a kube-apiserver binary")
     return found[1]
 
 
@@ -97,7 +97,9 @@ def run_api_server(
     """Start a new server, wait until it is ready, and stop it at the end of the block."""
     release = release_of(binary)
     if shutil.which("openssl") is None:
-        raise BadInput("--record needs the program openssl, for the key of service accounts")
+        raise BadInput(
+            "--record needs the openssl command to generate the service account signing key"
+        )
     with (
         tempfile.TemporaryDirectory(prefix="wavetank-apiserver-") as folder,
         etcd.run_etcd(etcd.find_binary(etcd_binary), "--unsafe-no-fsync") as store,
@@ -120,7 +122,9 @@ def _start_proxy(etcd_address: str) -> closing[Any]:
     try:
         from wavetank.conform.kubernetes.record.etcd_proxy import EtcdProxy
     except ImportError:
-        raise BadInput("these cases need gRPC: pip install 'wavetank[etcd]'") from None
+        raise BadInput(
+            "these cases need gRPC, which is not installed: pip install grpcio"
+        ) from None
     return closing(EtcdProxy(etcd_address))
 
 
@@ -159,4 +163,6 @@ def require_programs(folder: Path, *names: str) -> None:
     """Raise ``BadInput`` unless the folder given with ``--record`` contains these programs."""
     for name in names:
         if not (folder / name).is_file():
-            raise BadInput(f"--record {folder}: expected a folder with the program {name}")
+            raise BadInput(
+                f"--record {folder}: expected a directory that contains the {name} binary"
+            )

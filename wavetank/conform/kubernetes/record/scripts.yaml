@@ -1,6 +1,7 @@
-# Themes that are data: the `first` requests, `then` some of the others. A request is written as the
-# odd ones of objects.yaml are. VERSION is a resourceVersion that was told; HOOKS and BUNDLE say where
-# webhooks listen. `managed`: managed fields are compared. `cached`: admission has to see each write.
+# Themes defined as data: the `first` requests are sent, followed by a sample of those in `then`.
+# Requests have the same form as under `odd` in objects.yaml. VERSION is a resourceVersion from an
+# earlier response; HOOKS and BUNDLE are the webhook server's URL and CA bundle.
+# `managed`: compare managedFields. `cached`: wait until admission has observed each write.
 
 parts:
   - &c {name: c, image: "nginx:1"}
@@ -264,7 +265,7 @@ corners:
     - *namespace
     - *namespace
 
-conversions:  # by a webhook that is down
+conversions:  # the conversion webhook is unavailable
   first:
     - - POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions
       - metadata: {name: ships.NAMESPACE.e.com}
@@ -279,7 +280,7 @@ conversions:  # by a webhook that is down
     - [!or [GET /apis/NAMESPACE.e.com/v2/namespaces/NAMESPACE/ships/x, GET /apis/NAMESPACE.e.com/v1/namespaces/NAMESPACE/ships/x]]
     - [GET /apis/NAMESPACE.e.com/v2/namespaces/NAMESPACE/ships]
 
-spellings:  # of what is the default anyway
+spellings:  # alternative ways to write default values
   first:
     - &cron
       - POST /apis/batch/v1/namespaces/NAMESPACE/cronjobs
