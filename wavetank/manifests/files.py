@@ -25,7 +25,7 @@ def _read_stdin() -> str:
     if binary is None:
         return sys.stdin.read()
     try:
-        text: str = binary.read().decode()
+        text: str = binary.read().decode("utf-8-sig")
     except UnicodeDecodeError:
         raise BadInput("standard input: not UTF-8 text; expected YAML or JSON") from None
     return text

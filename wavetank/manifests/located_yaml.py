@@ -8,6 +8,7 @@ objects may be concatenated without a separator.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from math import isfinite
 from pathlib import Path
@@ -25,6 +26,10 @@ MAX_ALIAS_EXPANSION = 100_000
 """Maximum number of values that alias expansion may add. More is treated as an alias bomb."""
 
 _Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+
+_NON_SPACE = re.compile(r"\S")
+_JSON_TOKEN = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{}\n]|[^\s"\[\]{},:]+')
+_SURROGATE = re.compile(r"[\ud800-\udfff]")
 
 
 def _printable(text: str, limit: int = 80) -> str:
@@ -116,50 +121,95 @@ class Located:
 
 def parse_documents(text: str, file: str) -> Iterator[tuple[int, Located]]:
     """Yield the non-empty documents of a YAML or JSON text, with their numbers counted from 1."""
-    number = 0
-    for part, line in _split_json_stream(text):
-        loader = _Loader(part)
-        try:
-            while loader.check_node():
-                number += 1
-                found = _DocumentBuilder(file, number, line).document(loader.get_node())
-                if found.value is not None:
-                    yield number, found
-        except yaml.MarkedYAMLError as error:
-            mark = error.problem_mark
-            at = line + (mark.line + 1 if mark is not None else 1)
-            raise BadInput(f"{file}: line {at}: invalid YAML: {error.problem}") from None
-        except yaml.YAMLError as error:
-            raise BadInput(f"{file}: invalid YAML: {' '.join(str(error).split())[:200]}") from None
-        except RecursionError:
-            raise BadInput(f"{file}: nested too deeply") from None
-        finally:
-            loader.dispose()
+    parse = _JsonParser(text, file).documents() if _is_json(text) else _parse_yaml(text, file)
+    return ((number, found) for number, found in enumerate(parse, 1) if found.value is not None)
 
 
-def _split_json_stream(text: str) -> list[tuple[str, int]]:
-    """Split concatenated JSON objects into (text, line offset) pairs. Other text stays whole."""
-    if not text.lstrip().startswith("{"):
-        return [(text, 0)]
-    decoder = json.JSONDecoder()
-    found: list[tuple[str, int]] = []
-    at = 0
-    while True:
-        start = at + len(text[at:]) - len(text[at:].lstrip())
-        if start == len(text):
-            return [(part.replace("\t", " "), line) for part, line in found]
-        try:
-            _, at = decoder.raw_decode(text, start)
-        except (ValueError, RecursionError):
-            return [(text, 0)]
-        found.append((text[start:at], text.count("\n", 0, start)))
+def _parse_yaml(text: str, file: str) -> Iterator[Located]:
+    try:
+        for number, node in enumerate(yaml.compose_all(text, _Loader), 1):
+            yield _DocumentBuilder(file, number).document(node)
+    except yaml.MarkedYAMLError as error:
+        mark = error.problem_mark
+        line = mark.line + 1 if mark is not None else 1
+        raise BadInput(f"{file}: line {line}: invalid YAML: {error.problem}") from None
+    except yaml.YAMLError as error:
+        raise BadInput(f"{file}: invalid YAML: {' '.join(str(error).split())[:200]}") from None
+    except RecursionError:
+        raise BadInput(f"{file}: nested too deeply") from None
+
+
+def _is_json(text: str) -> bool:
+    """Return whether the text is a JSON object, optionally followed by more JSON values."""
+    decode, rest = json.JSONDecoder().raw_decode, _NON_SPACE.search(text)
+    if rest is None or rest[0] != "{":
+        return False
+    try:
+        while rest is not None:
+            rest = _NON_SPACE.search(text, decode(text, rest.start())[1])
+    except (ValueError, RecursionError):
+        return False
+    return True
+
+
+class _JsonParser:
+    """Converts a text that is known to be valid JSON to :class:`Located` values.
+
+    A YAML 1.1 parser cannot do this: it rejects surrogate-pair escapes and some characters that
+    JSON strings may contain, and reads ``1e3`` as a string.
+    """
+
+    def __init__(self, text: str, file: str) -> None:
+        self.file, self.number, self.line = file, 0, 1
+        self.tokens = self._tokenize(text)
+
+    def documents(self) -> Iterator[Located]:
+        for token in self.tokens:
+            self.number += 1
+            yield self._value(token, 0)
+
+    def _tokenize(self, text: str) -> Iterator[str]:
+        for match in _JSON_TOKEN.finditer(text):
+            if match[0] == "\n":
+                self.line += 1
+            else:
+                yield match[0]
+
+    def _error(self, message: str) -> BadInput:
+        return SourceLocation(self.file, self.number, self.line).error(message)
+
+    def _value(self, token: str, depth: int) -> Located:
+        line = self.line
+        if depth > MAX_DEPTH:
+            raise self._error(f"nested more than {MAX_DEPTH} levels deep")
+        if token == "[":
+            items = iter(self.tokens.__next__, "]")
+            return Located([self._value(item, depth + 1) for item in items], line)
+        if token != "{":
+            return Located(_parse_json_scalar(token), line)
+        fields: dict[str, Located] = {}
+        for key in map(_parse_json_scalar, iter(self.tokens.__next__, "}")):
+            if key in fields:
+                raise self._error(f"duplicate field {key!r}")
+            fields[key] = self._value(next(self.tokens), depth + 1)
+        return Located(fields, line)
+
+
+def _parse_json_scalar(token: str) -> Any:
+    """Parse a string, number or literal. As in Go, a lone surrogate becomes U+FFFD."""
+    if token[0] == '"':
+        return _SURROGATE.sub("\ufffd", json.loads(token)) if "\\" in token else token[1:-1]
+    value = json.loads(token)
+    if isinstance(value, float) and not isfinite(value):
+        return NonJsonNumber(token)
+    return _parse_integer(token) if type(value) is int else value
 
 
 class _DocumentBuilder:
     """Converts a document's YAML nodes to :class:`Located` values, limiting alias expansion."""
 
-    def __init__(self, file: str, document: int, lines: int) -> None:
-        self.file, self.number, self.lines = file, document, lines
+    def __init__(self, file: str, document: int) -> None:
+        self.file, self.number = file, document
         self.made: dict[int, tuple[Located, int]] = {}
         self.written = 0
 
@@ -175,7 +225,7 @@ class _DocumentBuilder:
         return SourceLocation(self.file, self.number, self._line(node))
 
     def _line(self, node: Any) -> int:
-        return self.lines + int(node.start_mark.line) + 1
+        return int(node.start_mark.line) + 1
 
     def _build(self, node: Any, depth: int, ancestors: tuple[int, ...]) -> tuple[Located, int]:
         """Return the node's value and its size, counted in values with all aliases expanded."""
