@@ -17,6 +17,7 @@ from attrs import asdict, evolve, field, frozen
 
 from wavetank.extensions import invariants_for, loaded_extensions
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Kind
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
@@ -101,21 +102,25 @@ def affected_processes(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
 class _ObservedRun(Run[ControlPlane]):
     """A run that keeps the observations of its last step in ``seen``.
 
-    It keeps processing a step after a violation, so that ghost variables miss nothing. ``cut`` is a
-    copy of the run at the violation.
+    It keeps processing a step after a violation, so that ghost variables miss nothing. ``cuts``
+    holds a copy of the run for each small step that violated an invariant for the first time.
     """
 
-    __slots__ = ("cut", "seen")
+    __slots__ = ("_violated", "cuts", "seen")
 
     def __init__(self, layer: Layer[ControlPlane], config: Any, checker: Checker[Any]) -> None:
         self.seen: tuple[Observation, ...] = ()
-        self.cut: Run[ControlPlane] | None = None
+        self.cuts: list[Run[ControlPlane]] = []
+        self._violated: set[str] = set()
         super().__init__(layer, config, checker)
 
     def _read(self, action: Action, transition: Transition[ControlPlane]) -> Any:
         self.seen = (*self.seen, *transition.observed)
-        if super()._read(action, transition) and self.cut is None:
-            self.cut = Run.resume(self)
+        if findings := super()._read(action, transition):
+            names = {each.invariant.name for each in findings}
+            if not names <= self._violated:
+                self._violated |= names
+                self.cuts.append(Run.resume(self))
         return ()
 
 
@@ -338,9 +343,10 @@ class Session:
         if type(action) not in API_ONLY_ACTIONS:
             self._told = -1
         run.seen = ()
-        if run.take(row, action) or run.cut is not None:
-            self._keep(run.cut or run)
-            run.cut, run.findings = None, ()
+        if run.take(row, action) or run.cuts:
+            for each in (*run.cuts, run):  # only the run itself has the finding for an exception
+                self._keep(each)
+            run.cuts, run.findings = [], ()
         seen = run.seen
         if self._spare and self.now > moment:
             self._past.append((moment, revision))
@@ -372,10 +378,15 @@ class Session:
             self._keep(resting)
 
     def _keep(self, run: Run[ControlPlane]) -> None:
-        """Save and report a run's violation, once per invariant."""
-        if any(each.trace.invariant == run.findings[0].invariant.name for each in self.broken):
-            return
-        trace = build_trace(run, None, "serve", None, digested=False)  # clients are waiting
+        """Save and report each of a run's violations, once per invariant."""
+        for finding in run.findings:
+            if all(each.trace.invariant != finding.invariant.name for each in self.broken):
+                self._report(run, finding)
+
+    def _report(self, run: Run[ControlPlane], finding: Finding) -> None:
+        alone = Run.resume(run)
+        alone.findings, alone.calm = (finding,), run.calm
+        trace = build_trace(alone, None, "serve", None, digested=False)  # clients are waiting
         trace = self._signed(trace)
         evidence = "; ".join(trace.evidence)
         message = f"{trace.invariant} is violated: {evidence}"
