@@ -86,7 +86,9 @@ def test_a_crash_between_two_writes_is_found_and_told_in_one_step() -> None:
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
     found = hunt(EXAMPLES / "forgetful.py").go(Budget(steps=8_000), 3).found
     assert found is not None
-    assert found.trace.evidence == ("Service default/home is missing",)
+    assert found.trace.evidence == (
+        "Service default/home is missing, but exists in a fault-free run",
+    )
     assert [errand.words for errand in found.plan.errands] == ["creates Website home"]
     assert [odd.what for odd in found.plan.oddities] == ["killed"]
 

@@ -145,8 +145,8 @@ class Sink(Action):
 BROKEN = {
     "a rule that does not say what to act on": (
         FAULT + "add_rule('raft', Rule(Sink, lambda world, action: Transition(world)))\n",
-        r"mine.py:9: the rule for Sink has 0 domains, but the action has 1 fields? \(member\): pass "
-        r"domains=lambda world: \(values, ...\)",
+        r"mine.py:9: the rule for Sink has 0 domains, but the action has 1 fields? \(member\): "
+        r"pass domains=lambda world: \(values, ...\)",
     ),
     "a rule for a world that there is none of": (
         FAULT + "add_rule('rafft', Rule(Sink, lambda world, action: Transition(world)))\n",

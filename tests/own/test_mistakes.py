@@ -191,7 +191,8 @@ SHOPS = {
     ),
     "a domain that shrinks": (
         "what['rules'], more = (Rule(Pay, pay, lambda shop: (range(5 - shop),)),), {}",
-        r"the domain of till changed from \(0, 1, 2, 3, 4\) to .* in one step; a domain may only grow",
+        r"the domain of till changed from \(0, 1, 2, 3, 4\) to .* in one step; "
+        r"a domain may only grow",
     ),
     "a scene of no module": ("more = {'scene': 'nope'}", r"module 'nope' raises ModuleNotFound"),
     "invariants of no module": ("more = {'invariants': ('nope',)}", r"module 'nope' raises Modul"),

@@ -73,7 +73,6 @@ class Suite(ABC, Generic[C, R]):
     - ``suffixes``: the endings of the names of this suite's files.
     - ``fields``: the fields that every line of a JSON Lines recording has.
     - ``case_noun``, ``result_noun``: the singular and plural for a case and for a result.
-    - ``case_key``: the ``--json`` key for the number of cases, if it is not the plural noun.
     - ``json_keys``: the standard figures that ``--json`` prints (see :meth:`as_json`).
     - ``skips_bad_cases``: whether the other cases still run when one is bad input.
     """
@@ -82,7 +81,6 @@ class Suite(ABC, Generic[C, R]):
     fields: ClassVar[frozenset[str]] = frozenset()
     case_noun: ClassVar[tuple[str, str]]
     result_noun: ClassVar[tuple[str, str]]
-    case_key: ClassVar[str] = ""
     json_keys: ClassVar[tuple[str, ...]] = ("differences",)
     skips_bad_cases: ClassVar[bool] = False
 
@@ -153,7 +151,7 @@ class Suite(ABC, Generic[C, R]):
     def as_json(self, report: Report[C, R]) -> Any:
         """Return the ``--json`` output: the standard figures that ``json_keys`` selects."""
         figures = {
-            self.case_key or self.case_noun[1]: len(report.runs),
+            self.case_noun[1]: len(report.runs),
             self.result_noun[1]: len(report.results),
             "agree": len(report.results) - len(report.differing),
             "differ": len(report.differing),

@@ -20,7 +20,6 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
 
     fields = frozenset({"rounds", "kinds"})
     case_noun = result_noun = ("scenario", "scenarios")
-    case_key = "stories"
 
     def read(self, path: Path) -> Iterator[Any]:
         return read_scenarios(path)

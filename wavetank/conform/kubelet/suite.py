@@ -23,7 +23,6 @@ class KubeletSuite(Suite[Any, ScenarioResult]):
 
     fields = frozenset({"images", "moves", "seen"})
     case_noun = result_noun = ("scenario", "scenarios")
-    case_key = "stories"
 
     def __init__(self, prefix: str = "") -> None:
         self.prefix = prefix
@@ -58,7 +57,10 @@ class KubeletSuite(Suite[Any, ScenarioResult]):
         return build_trials(path)
 
     def table(self, report: Report[Any, ScenarioResult]) -> list[dict[str, Any]]:
-        return [{"theme": theme, **n} for theme, n in sorted(_count_by_theme(report).items())]
+        return [
+            {"theme": theme, "scenarios": n["stories"], "agree": n["agree"]}
+            for theme, n in sorted(_count_by_theme(report).items())
+        ]
 
     def as_json(self, report: Report[Any, ScenarioResult]) -> Any:
         return {"by_theme": _count_by_theme(report)} | super().as_json(report)
