@@ -28,6 +28,7 @@ from wavetank.variants.restrictions import (
     Restrictions,
     cluster_config,
     fault_label,
+    fault_owner,
 )
 
 UNBOUNDED_ACTIONS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.pass_time")
@@ -357,6 +358,8 @@ def _has_effect(layer: Layer[Any], config: Any, path: tuple[str, ...]) -> bool:
     """Return False for a fault limit of a nested configuration that enables no rule."""
     if len(path) < 3 or path[-2] != "faults":
         return True
+    if layer.name == "full":
+        return fault_owner(layer, config, path[-1]) == path[0]
     _set_at_path(data := to_json_data(config), path, 1)
     start = layer.start(from_json_data(layer.config, data, "settings", "$"))
     return any(row.fault == path[-1] and row.allowed(start) for row in layer.rules)

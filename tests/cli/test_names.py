@@ -1,0 +1,136 @@
+"""Every name that a listing prints is accepted as input, and means what the listing says."""
+
+import json
+import re
+
+import pytest
+
+from wavetank.cli import _parse_arguments, main
+from wavetank.cli.hunt import _request_arguments
+from wavetank.explore.bounds import apply_settings, build_search_problem
+from wavetank.extensions import invariant_named
+from wavetank.hunts import DRIVER_ALIASES, DRIVER_NAMES
+from wavetank.hunts.request import HuntRequest
+from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
+from wavetank.worlds import layer_named, variants_of
+
+MODELS = ("raft", "etcd", "kube", "network", "full")
+
+
+@pytest.fixture
+def output(capsys):
+    def run(*arguments):
+        assert main(arguments) == 0
+        return capsys.readouterr().out
+
+    return run
+
+
+def fields_of(text):
+    """Parse an entry that is shown in full."""
+    lines = re.sub(r"\n {4}", " ", text).splitlines()[1:]
+    return dict(line.strip().split(": ", 1) for line in lines if ": " in line)
+
+
+def request(*arguments):
+    return HuntRequest.of(**_request_arguments(_parse_arguments(["hunt", *arguments])))
+
+
+def test_models(output):
+    names = re.findall(r"^  ([\w-]+)  ", output("models"), re.MULTILINE)
+    assert {*MODELS, "served", "operations"} <= set(names)
+    for name in names:
+        assert output("models", name).startswith(f"{name}\n")
+        assert output("invariants", "--model", name, "--quiet")
+        assert request("--model", name, "--plain").layer.name == name
+
+
+@pytest.mark.parametrize("model", MODELS)
+def test_faults(model, output):
+    listed = dict(
+        each.split("=") for each in fields_of(output("models", model))["faults"].split(", ")
+    )
+    assert fault_limits(layer_named(model).config()) == {
+        name: int(count) for name, count in listed.items() if count != "0"
+    }
+    overview = output("models")
+    for name in listed:
+        assert re.search(rf"\b{name}\b", overview)
+        only = request("--model", model, "--plain", "--faults", f"{name}=7")
+        assert fault_limits(only.config) == {name: 7}
+        assert name not in fault_limits(request(model, "--plain", "--without", name).config)
+        assert fault_limits(request(model, "--plain", f"{name}=7").config)[name] == 7
+        assert build_search_problem(only.layer, [], [], without=[name]).without
+
+
+@pytest.mark.parametrize("model", MODELS)
+def test_settings_actions_and_variants(model, output):
+    fields, layer = fields_of(output("models", model)), layer_named(model)
+    for setting in fields["settings"].split():
+        assert apply_settings(layer, [setting], layer.config()) == layer.config(), setting
+    actions = fields["actions"].split(", ")
+    assert len(build_search_problem(layer, [], [], without=actions).without) == len(actions)
+    for name in fields["variants"].split(", "):
+        for spelling in (name, name.replace(" ", "_")):
+            assert request(model, "--variant", spelling).config == variants_of(model)[name]
+
+
+@pytest.mark.parametrize("model", ["kube", "network", "full"])
+def test_user_operations(model, output):
+    fields = fields_of(output("models", model))
+    names = fields["user operations"].split(", ")
+    assert names == list(USER_OPERATIONS)
+    assert set(names) <= set(fields["actions"].split(", "))
+    for name in names:
+        config = request(model, "--plain", "--user-operations", name).config
+        assert cluster_config(config).user_operations == (USER_OPERATIONS[name],)
+
+
+def test_invariants_and_components(output):
+    listing = output("invariants")
+    names = re.findall(r"^  (\w+)", listing, re.MULTILINE)
+    assert names == output("invariants", "--quiet").split()
+    rows = json.loads(output("invariants", *names, "--format", "json"))
+    assert [row["name"] for row in rows] == names
+    for row in rows:
+        assert invariant_named(layer_named(row["models"][0]), row["name"]).doc == row["says"]
+    selected = set()
+    for component in re.findall(r"^(\S+):$", listing, re.MULTILINE):
+        selected.update(output("invariants", "--component", component, "--quiet").split())
+    assert selected == set(names)
+
+
+def test_defects(output):
+    rows = json.loads(output("defects", "--format", "json"))
+    ids = [line.split()[0] for line in output("defects").splitlines()[:-1]]
+    assert ids == [row["id"] for row in rows]
+    assert output("defects", "--quiet", *(row["name"] for row in rows)).split() == ids
+    violated = sorted({name for row in rows for name in row["breaks"]})
+    assert output("invariants", "--quiet", *violated).split() == violated
+    for row in rows:
+        assert request("--defect", row["id"], "--model", row["world"]).defect.name == row["name"]
+
+
+def test_one_entry_is_shown_with_its_source(output):
+    invariant = fields_of(output("invariants", "leader_completeness"))
+    assert invariant["component"] == "raft"
+    assert invariant["source"]
+    defect = fields_of(output("defects", "r3"))
+    assert (defect["model"], defect["find it"]) == ("raft", "wavetank hunt --defect R3")
+    assert defect["source"]
+
+
+@pytest.mark.parametrize("name", [*DRIVER_NAMES, *DRIVER_ALIASES])
+def test_drivers(name):
+    assert request("--plain", "--driver", name).driver == DRIVER_ALIASES.get(name, name)
+
+
+@pytest.mark.parametrize("model, bounds", [("raft", "crash=1"), ("kube", "lose_readiness=1")])
+def test_the_bounds_that_explore_prints(model, bounds, capsys):
+    def printed(*words):
+        assert main(["explore", "--model", model, *words, "--states", "1", "--no-save"]) == 3
+        return capsys.readouterr().out.splitlines()[0].removeprefix("bounds: ").split()
+
+    words = printed(bounds)
+    assert bounds in words
+    assert printed(*(word for word in words if "[" not in word)) == words
