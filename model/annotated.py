@@ -118,7 +118,10 @@ def structure(kind: type, hint: Hint = Any) -> Structure:
         return Leaf(str)
     if issubclass(kind, (frozenset, *_SCALARS)):
         return Leaf()
-    raise TypeError(f"a {kind.__qualname__} is no value of the model")
+    raise TypeError(
+        f"{kind.__qualname__} cannot be stored in a model state; use an immutable type such as a "
+        "frozen attrs class, a tuple or a FrozenMap"
+    )
 
 
 def made_from(sort: Hint) -> Hint | None:

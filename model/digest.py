@@ -200,4 +200,7 @@ def _writer_of_fields(kind: Any) -> Callable[[Any, _Kept], bytes]:
 
 
 def _refused(value: Any, kept: _Kept) -> bytes:
-    raise TypeError(f"a {type(value).__qualname__} has no canonical form: {value!r}")
+    raise TypeError(
+        f"cannot hash a {type(value).__qualname__} in a model state: {value!r}; use an immutable "
+        "type such as a frozen attrs class, a tuple or a FrozenMap"
+    )

@@ -60,7 +60,7 @@ def fault_rule(
 
     def refuse(world: W, chosen: Any) -> str | None:
         if world.faults.is_spent(fault):
-            return f"the budget of {fault!r} faults is spent"
+            return f"no {fault!r} faults are left in this run"
         return why_not(world, chosen)
 
     def strike(world: W, chosen: Any) -> Transition[W]:

@@ -34,7 +34,9 @@ Change: TypeAlias = tuple[K, V | None, V | None]
 
 
 def _refuse(self: Any, *_: Any) -> NoReturn:
-    raise TypeError("a FrozenMap is a value: use set(), discard() or update(), which give another")
+    raise TypeError(
+        "a FrozenMap is immutable; use set(), discard() or update(), which return a new map"
+    )
 
 
 class FrozenMap(Generic[K, V], _Table[K, V]):

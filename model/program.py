@@ -118,13 +118,13 @@ def program(function: Function) -> Function:
     at = f"{code.co_filename}:{code.co_firstlineno}"
     if "." in function.__qualname__:
         raise NoProgram(
-            f"{at}: {function.__qualname__} is inside another function or class; "
-            "a program stands at the top of its module, because values name it"
+            f"{at}: {function.__qualname__} is defined inside a function or class; move it to the "
+            "top level of its module, because states refer to it by name"
         )
     if not isgeneratorfunction(function):
         raise NoProgram(
-            f"{at}: {function.__name__} never asks; a program has a yield in it, "
-            "as in `answer = yield Get(...)`"
+            f"{at}: {function.__name__} is not a generator; it must yield its requests, as in "
+            "`response = yield Get(...)`"
         )
     return function
 
@@ -149,7 +149,10 @@ def resume(
     """
     if len(waiting.answers) >= ASKS_MOST:
         name = waiting.program.partition(":")[2]
-        raise NeverEnds(f"{place_of(waiting)}: {name} has asked {ASKS_MOST:,} times; does it end?")
+        raise NeverEnds(
+            f"{place_of(waiting)}: {name} has yielded {ASKS_MOST:,} requests without returning; "
+            "check for an infinite loop"
+        )
     running = _running.take(waiting)
     if running is None:
         running = _run_again(waiting)
@@ -212,8 +215,8 @@ def _function(name: str) -> Any:
     function = getattr(module, function_name, None)
     if function is None:
         raise NoProgram(
-            f"{getattr(module, '__file__', module_name)}: no program {function_name!r}; "
-            "a program stands at the top of its module, because values name it"
+            f"{getattr(module, '__file__', module_name)}: function {function_name!r} not found; "
+            "define it at the top level of its module, because states refer to it by name"
         )
     return function
 
@@ -223,8 +226,8 @@ def _started(name: str, arguments: tuple[Any, ...]) -> Generator[Any, Any, Any]:
     started = _function(name)(*arguments)
     if not isinstance(started, GeneratorType):
         raise NoProgram(
-            f"{place_of_start(name)}: {name.partition(':')[2]} never asks; a program has "
-            "a yield in it, as in `answer = yield Get(...)`"
+            f"{place_of_start(name)}: {name.partition(':')[2]} is not a generator; it must yield "
+            "its requests, as in `response = yield Get(...)`"
         )
     return started
 
@@ -237,12 +240,16 @@ def _run_again(waiting: Waiting[Any, Any, Any]) -> Generator[Any, Any, Any]:
         for answer in waiting.answers:
             asked = running.send(answer)
     except Exception as error:
-        raise NoProgram(f"{_blame(running, error)}, but only when it is run again") from error
-    if asked != waiting.asked:
         raise NoProgram(
-            f"{running.gi_code.co_filename}:{running.gi_code.co_firstlineno}: "  # type: ignore[attr-defined]
-            f"{waiting.program} run again asks {asked!r} where it has asked {waiting.asked!r}; "
-            "a program depends on its arguments and answers alone"
+            f"{_blame(running, error)}, but only when replayed with the same responses; it must "
+            "be deterministic"
+        ) from error
+    if asked != waiting.asked:
+        code = running.gi_code  # type: ignore[attr-defined]
+        raise NoProgram(
+            f"{code.co_filename}:{code.co_firstlineno}: {waiting.program} "
+            f"is not deterministic: it yielded {waiting.asked!r}, but yields {asked!r} when "
+            "replayed; it must depend only on its arguments and responses"
         )
     return running
 

@@ -54,7 +54,7 @@ class Transition(Generic[W]):
 Steps: TypeAlias = Generator[Action, W, None]
 """A schedule's small steps: a generator that yields an action and is sent the resulting state."""
 
-NOT_ALLOWED = "the configuration of this world does not allow it"
+NOT_ALLOWED = "this configuration does not allow the action"
 """The reason given for an action that its rule's ``allowed`` excludes."""
 
 
@@ -272,13 +272,13 @@ def _by_action(layer: Any) -> Mapping[type[Action], Row[Any]]:
     names: dict[str, type[Action]] = {}
     for row in layer.rules:
         if row.action in rows:
-            raise ValueError(f"the {layer.name} layer has two rows for {row.action.__name__}")
+            raise ValueError(f"the {layer.name} model has two rules for {row.action.__name__}")
         other = names.setdefault(row.name, row.action)
         if other is not row.action:
             raise ValueError(
-                f"the {layer.name} layer has two kinds of action called {row.name!r}, of "
-                f"{other.__module__} and of {row.action.__module__}: give one of the rows a name "
-                "of its own (Rule(..., name=...), or lift(..., prefix=...))"
+                f"the {layer.name} model has two action types named {row.name!r}, in "
+                f"{other.__module__} and in {row.action.__module__}; rename one with Rule(..., "
+                "name=...) or lift(..., prefix=...)"
             )
         rows[row.action] = row
     return rows
@@ -339,7 +339,7 @@ class Layer(Generic[W]):
         """Return None if ``action`` is enabled in ``world``, otherwise the reason."""
         rule = self._by_action.get(type(action))
         if rule is None:
-            return f"the {self.name} layer has no action {type(action).kind()!r}"
+            return f"the {self.name} model has no action {type(action).kind()!r}"
         return rule.why_not(world, action)
 
     def transitions(
@@ -373,7 +373,9 @@ class Layer(Generic[W]):
                     world = each[1].world
                     count += 1
             if count > SMALL_STEPS_MOST:
-                raise RuntimeError(f"{action.sentence()}: more than {SMALL_STEPS_MOST} small steps")
+                raise RuntimeError(
+                    f"{action.sentence()}: expands to more than {SMALL_STEPS_MOST} primitive steps"
+                )
             try:
                 small = steps.send(world)
             except StopIteration:

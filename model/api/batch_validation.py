@@ -104,7 +104,11 @@ def _successes(policy: Rest, spec: JobSpec, path: str) -> Causes:
                 f"{path}[{number}]", REQUIRED, "expected succeededCount or succeededIndexes"
             )
         elif not 0 <= rule.get("succeededCount", 0) <= (spec.completions or 0):
-            yield Cause(f"{path}[{number}].succeededCount", INVALID, "expected 0 to completions")
+            yield Cause(
+                f"{path}[{number}].succeededCount",
+                INVALID,
+                "must be between 0 and spec.completions",
+            )
 
 
 def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
@@ -132,7 +136,7 @@ def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
         if has_codes and not 1 <= len(values) <= 255:
             yield Cause(f"{at}.onExitCodes.values", INVALID, "must have between 1 and 255 values")
         if list(values) != sorted(values):
-            yield Cause(f"{at}.onExitCodes.values", INVALID, "expected them ascending")
+            yield Cause(f"{at}.onExitCodes.values", INVALID, "must be in ascending order")
         for place, value in enumerate(values):
             if value in values[:place]:
                 yield Cause(f"{at}.onExitCodes.values[{place}]", DUPLICATE, "is given twice")
@@ -160,7 +164,7 @@ def cron_job(obj: CronJob) -> Causes:
     if job_spec.selector is not None:
         yield Cause(f"{at}.selector", INVALID, "`selector` will be auto-generated")
     if job_spec.rest.get("manualSelector") is True:
-        yield Cause(f"{at}.manualSelector", NOT_SUPPORTED, "expected nothing or false")
+        yield Cause(f"{at}.manualSelector", NOT_SUPPORTED, "must be false or unset")
 
 
 # -- changes --------------------------------------------------------------------------------------

@@ -59,7 +59,7 @@ def _address(address: Rest, at: str) -> Iterator[Cause]:
     if why := not_an_address(ip):
         yield Cause(f"{at}.ip", INVALID, f"{ip!r}: {why}")
     if why := why or special_use(ip):
-        yield Cause(f"{at}.ip", INVALID, f"{ip!r} can be no endpoint: {why}")
+        yield Cause(f"{at}.ip", INVALID, f"{ip!r} is not a valid endpoint address: {why}")
     yield from named(address.get("hostname") or None, not_a_label, f"{at}.hostname")
     yield from named(address.get("nodeName"), not_a_subdomain, f"{at}.nodeName")
 

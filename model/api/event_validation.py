@@ -54,4 +54,4 @@ def strictly(old: Event | None, new: Event) -> Iterator[Cause]:
         yield Cause("type", INVALID, f"expected Normal or Warning, found {new.type!r}")
     for key in ("firstTimestamp", "lastTimestamp", "count", "source"):
         if data.get(key):
-            yield Cause(key, INVALID, "is deprecated, and has to be left out")
+            yield Cause(key, INVALID, "is deprecated and must not be set")

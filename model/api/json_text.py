@@ -21,7 +21,7 @@ def json_value(text: str) -> Any:
     try:
         return json.loads(text, parse_constant=_no_constant)
     except RecursionError:
-        raise ValueError("it is nested too deeply") from None
+        raise ValueError("nested too deeply") from None
 
 
 class _Pairs(tuple[tuple[str, Any], ...]):
@@ -48,7 +48,7 @@ def _repeated(value: Any, path: str) -> Iterator[str]:
 
 
 def _no_constant(text: str) -> Any:
-    raise ValueError(f"{text} is no JSON")
+    raise ValueError(f"{text} is not valid JSON")
 
 
 def json_object(text: str) -> dict[str, Any] | None:

@@ -128,7 +128,7 @@ def not_a_network(text: str) -> str | None:
     try:
         ip_network(text if "/" in text else "", strict=False)
     except ValueError:
-        return "expected a network like 10.0.0.0/8"
+        return "expected a CIDR like 10.0.0.0/8"
     return None
 
 

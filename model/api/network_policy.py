@@ -138,12 +138,12 @@ def _block(block: Rest, path: str) -> Causes:
         return
     whole = _network(text)
     if whole is None:
-        yield Cause(f"{path}.cidr", INVALID, f"{text!r}: expected one like 10.9.8.0/24")
+        yield Cause(f"{path}.cidr", INVALID, f"{text!r}: expected a CIDR like 10.9.8.0/24")
         return
     for number, each in enumerate(block.get("except") or ()):
         part = _network(str(each))
         if part is None:
-            what = f"{each!r}: expected one like 10.9.8.0/24"
+            what = f"{each!r}: expected a CIDR like 10.9.8.0/24"
             yield Cause(f"{path}.except[{number}]", INVALID, what)
         elif part.network_address not in whole or part.prefixlen <= whole.prefixlen:
             yield Cause(f"{path}.except[{number}]", INVALID, "must be a strict subset of `cidr`")

@@ -38,7 +38,7 @@ def row_of(data: Any, defined: Defined | None = None, *, undefined: bool = False
         value = data.get(key)
         if not isinstance(value, str) or not value:
             raise Undecodable(
-                key, REQUIRED, f"the field {key} is missing; expected one like {example}"
+                key, REQUIRED, f"the field {key} is missing; expected a value like {example}"
             )
         values.append(value)
     api_version, kind = values

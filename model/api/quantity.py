@@ -35,9 +35,13 @@ def parse_quantity(text: str, units: int = 1) -> int:
     found = _FORM.match(text)
     if found is None:
         text = text if len(text) <= _DIGITS else text[:_DIGITS] + "..."
-        raise NotAQuantity(f"{text!r} is no quantity; expected one like 500m, 2, 1.5Gi or 100M")
+        raise NotAQuantity(
+            f"{text!r} is not a valid quantity; expected a value like 500m, 2, 1.5Gi or 100M"
+        )
     if len(found["number"]) > _DIGITS:
-        raise NotAQuantity(f"a quantity of {len(text)} characters; expected one like 500m or 1Gi")
+        raise NotAQuantity(
+            f"the quantity is too long ({len(text)} characters); expected a value like 500m or 1Gi"
+        )
     suffix = found["suffix"] or ""
     if suffix in _BINARY:
         scale = Fraction(1024 ** _BINARY[suffix])

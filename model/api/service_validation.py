@@ -97,7 +97,7 @@ def _ports(ports: tuple[ServicePort, ...]) -> Causes:
     for number, port in enumerate(ports):
         at = f"spec.ports[{number}]"
         if len(ports) > 1 and not port.name:
-            yield Cause(f"{at}.name", REQUIRED, "each of several ports needs a name")
+            yield Cause(f"{at}.name", REQUIRED, "required when the Service has more than one port")
         if port.name and (why := not_a_label(port.name)) is not None:
             yield Cause(f"{at}.name", INVALID, f"{port.name!r}: {why}")
         if port.name and port.name in names:
@@ -165,7 +165,7 @@ def addresses_are_good(spec: ServiceSpec) -> Causes:
         number for number, each in enumerate(addresses) if not_an_address(each) is not None
     ]
     for number in malformed:
-        what = f"expected an IP address, 'None' or nothing, found {addresses[number]!r}"
+        what = f"expected an IP address, 'None' or an empty string, found {addresses[number]!r}"
         yield Cause(f"{at}[{number}]", INVALID, what)
     if len(addresses) > 2:
         yield Cause(at, INVALID, "may only hold up to 2 values")
@@ -226,7 +226,9 @@ def service_change(old: Service, new: Service) -> Causes:
     if types == ("LoadBalancer", "LoadBalancer") and classes[0] != classes[1]:
         yield Cause("spec.loadBalancerClass", INVALID, "may not change once set")
     if types[1] != "LoadBalancer" and classes[1] is not None:
-        yield Cause("spec.loadBalancerClass", FORBIDDEN, "is for the type LoadBalancer")
+        yield Cause(
+            "spec.loadBalancerClass", FORBIDDEN, "may only be used when `type` is 'LoadBalancer'"
+        )
     health_ports = [each.spec.rest.get("healthCheckNodePort") for each in (old, new)]
     if types[1] == "LoadBalancer" and all(health_ports) and health_ports[0] != health_ports[1]:
         yield Cause("spec.healthCheckNodePort", FORBIDDEN, "field is immutable")
@@ -248,6 +250,10 @@ def service_change(old: Service, new: Service) -> Causes:
     families, new_families = (each.spec.rest.get("ipFamilies") or () for each in (old, new))
     is_single = new.spec.rest.get("ipFamilyPolicy") == "SingleStack"
     if len(families) > len(new_families) == 1 < len(new_ips) and not is_single:
-        yield Cause("spec.ipFamilyPolicy", INVALID, "expected SingleStack to give up a family")
+        yield Cause(
+            "spec.ipFamilyPolicy",
+            INVALID,
+            "must be 'SingleStack' when removing the secondary IP family",
+        )
     if families and new_families and families[0] != new_families[0]:
         yield Cause("spec.ipFamilies[0]", INVALID, "may not change once set")

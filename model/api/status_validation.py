@@ -69,7 +69,7 @@ def _job(old: Status, new: Status, obj: Any) -> Causes:
 def _balanced(old: Status, new: Status, obj: Any) -> Causes:
     at, points = "status.loadBalancer.ingress", new.get("loadBalancer", {}).get("ingress", ())
     if points and obj.kind == "Service" and obj.spec.type != "LoadBalancer":
-        yield Cause(at, FORBIDDEN, "only a Service of type LoadBalancer has one")
+        yield Cause(at, FORBIDDEN, "may only be set for a Service of type LoadBalancer")
         return
     for number, point in enumerate(points):
         yield from named(point.get("ip"), not_an_address, f"{at}[{number}].ip")

@@ -46,9 +46,9 @@ def volume(obj: PersistentVolume) -> Causes:
     spec = obj.spec
     yield from _access_modes(spec.rest)
     if not spec.capacity:
-        yield Cause("spec.capacity", REQUIRED, "expected the size, as storage")
+        yield Cause("spec.capacity", REQUIRED, "must specify a size under the key 'storage'")
     if list(spec.capacity) != ["storage"]:
-        yield Cause("spec.capacity", NOT_SUPPORTED, "expected the size, as storage")
+        yield Cause("spec.capacity", NOT_SUPPORTED, "must specify a size under the key 'storage'")
     elif spec.capacity["storage"] <= 0:
         yield Cause("spec.capacity[storage]", INVALID, "must be greater than zero")
     yield from carried_is_good(spec.rest, "core/v1/PersistentVolumeSpec", "spec")
@@ -60,11 +60,15 @@ def volume(obj: PersistentVolume) -> Causes:
     yield from _class_name(spec.storage_class_name)
     affinity = spec.rest.get("nodeAffinity")
     if affinity is None and "local" in given:
-        yield Cause("spec.nodeAffinity", REQUIRED, "a local volume says on which node it is")
+        yield Cause("spec.nodeAffinity", REQUIRED, "a local volume requires node affinity")
     elif affinity is not None and affinity.get("required") is None:
         yield Cause("spec.nodeAffinity.required", REQUIRED, "the field is missing")
     elif affinity is not None and not affinity["required"].get("nodeSelectorTerms"):
-        yield Cause("spec.nodeAffinity.required.nodeSelectorTerms", REQUIRED, "expected a term")
+        yield Cause(
+            "spec.nodeAffinity.required.nodeSelectorTerms",
+            REQUIRED,
+            "must have at least one node selector term",
+        )
 
 
 def _sources() -> Iterator[str]:

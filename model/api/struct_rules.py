@@ -192,7 +192,11 @@ def _amount(selector: Rest, path: str) -> Causes:
     kind, _, name = resource.partition(".")
     is_known = kind in ("limits", "requests") and (name in _AMOUNTS or name[:10] == "hugepages-")
     if resource and not is_known:
-        yield Cause(f"{path}.resource", NOT_SUPPORTED, f"expected one like limits.cpu: {resource}")
+        yield Cause(
+            f"{path}.resource",
+            NOT_SUPPORTED,
+            f"expected a resource like limits.cpu, found {resource}",
+        )
 
 
 def _variable(value: Rest, path: str) -> Causes:
@@ -303,7 +307,7 @@ def _projected(value: Rest, path: str) -> Causes:
     for _, source in items_of(value, "sources"):
         token = source.get("serviceAccountToken")
         if token is not None and not token.get("path"):
-            yield Cause(join(path, "path"), REQUIRED, "a serviceAccountToken has no path")
+            yield Cause(join(path, "path"), REQUIRED, "a serviceAccountToken requires a path")
 
 
 _MODE = _between(0, 0o777, "defaultMode")

@@ -146,7 +146,7 @@ service_name: NameRule = not_a_1035_label
 def path_segment_name(text: str) -> str | None:
     """Check that a name is a valid URL path segment, the only requirement for some kinds."""
     if text in (".", "..") or "/" in text or "%" in text:
-        return "must be a part of an address: not '.' or '..', and without '/' and '%'"
+        return "must be a valid URL path segment: not '.' or '..', and without '/' or '%'"
     return None
 
 
@@ -206,7 +206,7 @@ def node(obj: Node) -> Causes:
     for number, network in enumerate(networks):
         yield from named(network, not_a_network, f"spec.podCIDRs[{number}]")
     if len({":" in network for network in networks}) < len(networks):
-        yield Cause("spec.podCIDRs", INVALID, "expected at most one network of each family")
+        yield Cause("spec.podCIDRs", INVALID, "expected at most one CIDR for each IP family")
     for name, amount in obj.status.allocatable.items():
         if amount < 0:
             what = f"expected at least 0, found {amount}"
@@ -270,16 +270,20 @@ def secret(obj: Secret) -> Causes:
     yield from config(obj)
     for key in KEYS_OF_TYPE.get(obj.type, ()):
         if key not in obj.data:
-            yield Cause(f"data[{key}]", REQUIRED, f"a Secret of type {obj.type} has it")
+            yield Cause(f"data[{key}]", REQUIRED, f"required for a Secret of type {obj.type}")
         elif key.startswith(".docker") and not _is_json_object(obj.data[key]):
-            yield Cause(f"data[{key}]", INVALID, "expected an object in JSON")
+            yield Cause(f"data[{key}]", INVALID, "expected a JSON object")
     account = "kubernetes.io/service-account.name"
     is_token = obj.type == "kubernetes.io/service-account-token"
     if is_token and not obj.metadata.annotations.get(account):
         yield Cause(f"metadata.annotations[{account}]", REQUIRED, "the field is missing")
     if obj.type == "kubernetes.io/basic-auth" and not {"username", "password"} & set(obj.data):
         for key in ("username", "password"):
-            yield Cause(f"data[{key}]", REQUIRED, f"a Secret of type {obj.type} has one of them")
+            yield Cause(
+                f"data[{key}]",
+                REQUIRED,
+                f"a Secret of type {obj.type} requires a username or a password",
+            )
 
 
 def _is_json_object(encoded: str) -> bool:

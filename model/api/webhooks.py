@@ -94,15 +94,15 @@ def _service(service: Rest, path: str) -> Iterator[Cause]:
             yield Cause(f"{path}.{reported}", REQUIRED, f"the service's {key} is missing")
     yield from port_is_good(service.get("port", 443), f"{path}.port")
     if text_of(service, "path")[:1] not in ("", "/"):
-        yield Cause(f"{path}.path", INVALID, "expected one that begins with /")
+        yield Cause(f"{path}.path", INVALID, "must start with '/'")
 
 
 def _reviews(versions: tuple[str, ...], path: str) -> Iterator[Cause]:
     for number, version in enumerate(versions):
         if version in versions[:number] or not version.isalnum():
-            yield Cause(f"{path}[{number}]", INVALID, f"{version!r}: expected each version once")
+            yield Cause(f"{path}[{number}]", INVALID, f"duplicate version {version!r}")
     if versions and "v1" not in versions and "v1beta1" not in versions:
-        yield Cause(path, INVALID, "expected v1 or v1beta1 among them")
+        yield Cause(path, INVALID, "must include v1 or v1beta1")
 
 
 def _rule(rule: Rest, path: str) -> Iterator[Cause]:

@@ -42,9 +42,9 @@ def _selects_its_template(obj: Workload) -> Causes:
     yield from causes
     if causes:
         if not isinstance(obj, DaemonSet):
-            yield Cause(at, INVALID, "is no selector, so nobody knows what it selects")
+            yield Cause(at, INVALID, "is not a valid label selector")
     elif not spec.selector.match_labels and not spec.selector.match_expressions:
-        yield Cause(at, INVALID, "expected at least one label to select")
+        yield Cause(at, INVALID, "must select at least one label")
     elif not matches(spec.selector, spec.template.labels):
         yield Cause("spec.template.metadata.labels", INVALID, _apart(spec.selector, spec.template))
 
@@ -70,7 +70,7 @@ def _runs_for_ever(obj: Workload | ReplicationController) -> Causes:
     yield from template_is_good(template, "spec.template", whole=not claims)
     policy = template.spec.restart_policy
     if policy != "Always":
-        what = f"expected Always, found {policy!r}: these pods never end"
+        what = f"expected Always, found {policy!r}; use a Job for pods that run to completion"
         yield Cause("spec.template.spec.restartPolicy", NOT_SUPPORTED, what)
     if template.spec.rest.get("activeDeadlineSeconds") is not None:
         what = f"activeDeadlineSeconds in {obj.kind} is not supported"
@@ -90,7 +90,7 @@ def replication_controller(obj: ReplicationController) -> Causes:
     yield from not_negative(spec.replicas, "spec.replicas")
     yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     if not spec.labels:
-        yield Cause("spec.selector", REQUIRED, "expected at least one label to select")
+        yield Cause("spec.selector", REQUIRED, "must select at least one label")
     if spec.rest.get("template") is ABSENT or obj.rest.get("spec") is ABSENT:
         yield Cause("spec.template", REQUIRED, "the field is missing")
         return
@@ -163,7 +163,7 @@ def stateful_set(obj: StatefulSet) -> Causes:
 def new_stateful_set(obj: StatefulSet) -> Causes:
     """Apply the checks for new StatefulSets only; existing objects may predate them."""
     if "." in obj.metadata.name:
-        yield Cause("metadata.name", INVALID, "expected one without dots")
+        yield Cause("metadata.name", INVALID, "must not contain dots")
     yield from named(obj.spec.service_name or None, not_a_label, "spec.serviceName")
     for number, each in enumerate(obj.spec.volume_claim_templates):
         yield from claim_template(each, f"spec.volumeClaimTemplates[{number}]")

@@ -103,7 +103,7 @@ def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> 
         *parents, name = schema.scale[key].removeprefix(".").split(".")
         count = within(freeze(data), *parents).get(name, 0)
         if type(count) is not int or count < 0:
-            causes = (*causes, Cause(schema.scale[key], INVALID, "expected a number, at least 0"))
+            causes = (*causes, Cause(schema.scale[key], INVALID, "expected a non-negative number"))
     if not schema.has_rules:
         return causes
     if any(cause.reason in BLOCKING for cause in causes):
@@ -125,4 +125,4 @@ def not_looked_at(schema: Schema | None, terms: Terms) -> tuple[str, ...]:
     if schema is None or not schema.has_rules:
         return ()
     rules = dict.fromkeys(unlooked(schema.root, terms.admission.rules))
-    return tuple(f"x-kubernetes-validations: not looked at: {rule}" for rule in rules)
+    return tuple(f"x-kubernetes-validations: rule not evaluated: {rule}" for rule in rules)

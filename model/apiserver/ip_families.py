@@ -41,12 +41,16 @@ def with_families(spec: ServiceSpec, was: ServiceSpec) -> ServiceSpec | tuple[Ca
         if policy != _SINGLE:
             if 0 < len(requested) < len(before):
                 causes.append(
-                    Cause(f"spec.{POLICY}", INVALID, f"only {_SINGLE} gives up one of {key}")
+                    Cause(
+                        f"spec.{POLICY}",
+                        INVALID,
+                        f"must be {_SINGLE} when removing the second entry of {key}",
+                    )
                 )
         elif requested == before:
             spec = saying(spec, key, requested[:1])
         elif len(requested) > 1:
-            message = f"must be RequireDualStack or PreferDualStack where there are two {key}"
+            message = f"must be RequireDualStack or PreferDualStack when {key} has two entries"
             causes.append(Cause(f"spec.{POLICY}", INVALID, message))
     named = (*spec.rest.get(FAMILIES_AT, ()), *map(family_of, addresses_of(spec)), *FAMILIES)
     families = tuple(dict.fromkeys(named))[: 1 if policy == _SINGLE else None]

@@ -43,7 +43,7 @@ def json_patch(data: dict[str, Json], operations: Json) -> dict[str, Json]:
     try:
         _operate(patched, operations)
     except RecursionError:
-        raise inapplicable("it nests too deeply on its way") from None
+        raise inapplicable("the patch nests the object too deeply") from None
     check_depth(patched)
     return patched
 
@@ -55,7 +55,7 @@ def _decoded(operation: Json) -> dict[str, Json]:
     fields = {key: value for key, value in (operation or {}).items() if value is not None}
     for key in ("op", "path", "from"):
         if not isinstance(fields.setdefault(key, ""), str):
-            raise malformed(f"expected a text as {key}, found {words(fields[key])}")
+            raise malformed(f"expected a string for {key}, found {words(fields[key])}")
     return fields
 
 
@@ -69,11 +69,13 @@ def _operate(document: dict[str, Json], operations: list[dict[str, Json]]) -> No
             continue
         act = _OPERATIONS.get(name)
         if act is None:
-            raise inapplicable(f"no operation is called {words(name)}")
+            raise inapplicable(f"unknown patch operation {words(name)}")
         added = act(document, operation)
         copies += added or 0
         if copies > COPIED_LIMIT:
-            raise inapplicable(f"its copies add {copies} bytes, more than {COPIED_LIMIT}")
+            raise inapplicable(
+                f"copy operations add {copies} bytes; the limit is {COPIED_LIMIT} bytes"
+            )
 
 
 def copied(value: Json) -> Json:
@@ -96,7 +98,7 @@ def check_depth(value: Json) -> None:
             for item in (each.values() if isinstance(each, dict) else each)
         ]
     if inside:
-        raise malformed(f"it nests more than {DEPTH_LIMIT} levels deep")
+        raise malformed(f"the value is nested more than {DEPTH_LIMIT} levels deep")
 
 
 # -- operations, which modify a private copy of the document --------------------------------------

@@ -131,7 +131,7 @@ def _refuse(kind: str, checks: Mapping[Cause, object]) -> None:
 
 
 _MATCH, _INITIAL = "resourceVersionMatch", "sendInitialEvents"
-_WITH_TOKEN = Cause(_MATCH, FORBIDDEN, "is forbidden together with continue")
+_WITH_TOKEN = Cause(_MATCH, FORBIDDEN, "may not be set together with continue")
 
 
 def list_options(query: Mapping[str, str], route: Route) -> ListOptions:
@@ -143,12 +143,15 @@ def list_options(query: Mapping[str, str], route: Route) -> ListOptions:
     )
     checks = {
         _WITH_TOKEN: match and token,
-        Cause(_MATCH, FORBIDDEN, "is forbidden unless resourceVersion is"): match
+        Cause(_MATCH, FORBIDDEN, "may not be set without resourceVersion"): match
         and not version_text,
         Cause(_MATCH, NOT_SUPPORTED, f"expected {EXACT} or {NOT_OLDER}"): match not in _MATCHES,
-        Cause(_MATCH, FORBIDDEN, "Exact is forbidden for version 0"): (match, version_text)
+        Cause(_MATCH, FORBIDDEN, "may not be Exact when resourceVersion is 0"): (
+            match,
+            version_text,
+        )
         == (EXACT, "0"),
-        Cause(_INITIAL, FORBIDDEN, "is for watches"): _INITIAL in query,
+        Cause(_INITIAL, FORBIDDEN, "may only be set for a watch"): _INITIAL in query,
     }
     _refuse("ListOptions", checks)
     version = version_of(version_text, "resourceVersion") if version_text else None
@@ -169,9 +172,10 @@ def wants_initial_events(query: Mapping[str, str]) -> bool | None:
     """
     match, is_set = query.get(_MATCH, ""), _INITIAL in query
     checks = {
-        Cause(_MATCH, FORBIDDEN, f"is forbidden for a watch without {_INITIAL}"): match
+        Cause(_MATCH, FORBIDDEN, f"may not be set for a watch without {_INITIAL}"): match
         and not is_set,
-        Cause(_MATCH, FORBIDDEN, f"{_INITIAL} needs {NOT_OLDER}"): is_set and match != NOT_OLDER,
+        Cause(_MATCH, FORBIDDEN, f"must be {NOT_OLDER} when {_INITIAL} is set"): is_set
+        and match != NOT_OLDER,
         Cause(_MATCH, NOT_SUPPORTED, f"expected {NOT_OLDER}"): match not in ("", NOT_OLDER),
         _WITH_TOKEN: match and query.get("continue"),
     }
@@ -266,7 +270,8 @@ def delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
     uid, version = _field(preconditions, "uid", str), _field(preconditions, "resourceVersion", str)
     at, known = "propagationPolicy", ", ".join(_POLICIES)
     checks = {
-        Cause(at, INVALID, "cannot be set beside orphanDependents"): None not in (orphan, policy),
+        Cause(at, INVALID, "may not be set together with orphanDependents"): None
+        not in (orphan, policy),
         Cause(at, NOT_SUPPORTED, f"expected one of {known}"): policy not in (None, *_POLICIES),
         _NO_DRY_RUN: any(each != "All" for each in dry_run),
     }

@@ -44,7 +44,7 @@ def parse(text: str) -> Any:
     try:
         return json_value(text)
     except ValueError as error:
-        raise Unreadable(f"the body is no JSON: {error}") from None
+        raise Unreadable(f"the request body is not valid JSON: {error}") from None
 
 
 def read_object(

@@ -192,5 +192,7 @@ def describe(request: Any) -> str:
     )
     if isinstance(request, Create) and key.endswith("/"):
         key += request.obj.metadata.generate_name + "*"
-    bound = f" to {request.node_name}" if isinstance(request, Bind) else ""
+    if isinstance(request, List) and key.endswith("/"):
+        key = f"in namespace {key[:-1]}"
+    bound = f" to node {request.node_name}" if isinstance(request, Bind) else ""
     return f"{verb} {kind} {key}{bound}".rstrip()

@@ -35,7 +35,7 @@ def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
         is_new = old is None or old.spec.scale_target_ref != target
         has_group = "/" in encode(target).get("apiVersion", "")
         if is_new and not has_group and target.kind != "ReplicationController":
-            message = "expected one with its group, like apps/v1"
+            message = "must include the API group, as in apps/v1"
             yield Cause("spec.scaleTargetRef.apiVersion", INVALID, message)
     if new.kind == "StatefulSet" and old is None:
         yield from new_stateful_set(new)
@@ -45,12 +45,12 @@ def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
         names = [each.name for each in new.spec.versions]
         for number, name in enumerate(old.status.rest.get("storedVersions", ())):
             if name not in names:
-                message = f"objects were stored as {name}, which has to stay in spec.versions"
+                message = f"{name} was a storage version and must remain in spec.versions"
                 yield Cause(f"status.storedVersions[{number}]", INVALID, message)
     for number, owner in enumerate(new.metadata.owner_references):
         if owner.api_version.count("/") > 1 or owner.api_version.endswith("/"):
             at = f"metadata.ownerReferences[{number}].apiVersion"
-            yield Cause(at, INVALID, "expected one like v1 or apps/v1")
+            yield Cause(at, INVALID, "expected an API version like v1 or apps/v1")
 
 
 def _of_spec(new: Any) -> Iterator[Cause]:

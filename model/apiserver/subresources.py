@@ -184,7 +184,7 @@ def path_of_binding(path: str, body: str) -> str:
     data = parse(body)
     name = part(data, "metadata").get("name") if isinstance(data, dict) else None
     if not isinstance(name, str) or not name or "/" in name:
-        raise Unreadable("expected a Binding with the name of its pod")
+        raise Unreadable("expected a Binding whose metadata.name is the pod's name")
     return f"{path.removesuffix('bindings')}pods/{name}/binding"
 
 

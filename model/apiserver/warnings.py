@@ -29,7 +29,7 @@ def warnings_on_create(obj: Rest) -> Iterator[str]:
     if path is None:
         return
     if obj["kind"] != "DaemonSet" and (why := not_a_label(obj["metadata"]["name"])):
-        yield f"metadata.name: hostnames are made of it, so it should be a DNS label: {why}"
+        yield f"metadata.name: is used in pod hostnames, so it should be a DNS label: {why}"
     yield from _of_template(obj, path)
 
 
@@ -44,13 +44,13 @@ _OLD_LABELS = (
     *("failure-domain.beta.kubernetes.io/region", "failure-domain.beta.kubernetes.io/zone"),
     "node-role.kubernetes.io/master",
 )
-_NONE = "without one no pod is matched"
+_NONE = "a missing labelSelector matches no pods"
 
 
 def _of_template(obj: Rest, path: tuple[str, ...]) -> Iterator[str]:
     spec, at = within(obj, *path, "spec"), ".".join((*path, "spec"))
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
-        yield f"{at}.terminationGracePeriodSeconds: must be >= 0; a negative one counts as 1"
+        yield f"{at}.terminationGracePeriodSeconds: must be >= 0; a negative value is treated as 1"
     for label in within(spec, "nodeSelector"):
         if label in _OLD_LABELS:
             yield f"{at}.nodeSelector[{label}]: the label is deprecated"

@@ -71,5 +71,8 @@ def not_shown(written: Written, key: Hashable, kinds: Sequence[str], synced: Seq
         for kind, has_seen in zip(kinds, synced, strict=True):
             wrote = versions.get(kind, 0)
             if has_seen < wrote:
-                return f"its own write of {wrote}, its cache of {kind} is at {has_seen}"
+                return (
+                    f"its {kind} cache is at resourceVersion {has_seen}, behind its own write at "
+                    f"{wrote}"
+                )
     return ""

@@ -25,6 +25,8 @@ def are_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:
     """Validate a field of flags. Raises ``ValueError`` for an unknown or non-positive flag."""
     for name, value in flags.items():
         if name not in FLAGS:
-            raise ValueError(f"{attribute.name}: no flag {name!r}; there are: {', '.join(FLAGS)}")
+            raise ValueError(
+                f"{attribute.name}: unknown flag {name!r}; choose from: {', '.join(FLAGS)}"
+            )
         if value < 1:
-            raise ValueError(f"{attribute.name}: {name} is {value}; it is at least 1")
+            raise ValueError(f"{attribute.name}: {name} must be at least 1, found {value}")

@@ -40,8 +40,9 @@ def campaign(candidacy: Candidacy) -> Reconciling:
     now: int = yield Elapsed()
     yield Stand(evolve(candidacy, again=now + RETRY_PERIOD))
     if candidacy.leads:
-        return Reconciled(note="it leads")
-    return Reconciled(note=f"{candidacy.record.holder_identity or 'nobody'} leads")
+        return Reconciled(note="holds the Lease")
+    holder = candidacy.record.holder_identity
+    return Reconciled(note=f"the Lease is held by {holder}" if holder else "no leader is known")
 
 
 def try_acquire_or_renew(candidacy: Candidacy) -> Program[Ask, Any, Candidacy]:
@@ -97,6 +98,4 @@ def release(candidacy: Candidacy) -> Reconciling:
     """Release the Lease by clearing its holder; the last request of a leader that shuts down."""
     view: View = yield Look()
     response: Response = yield change(candidacy, released(candidacy.record, view.now))
-    return Reconciled(
-        note="its lease is given back" if response.ok else "its lease stays as it was"
-    )
+    return Reconciled(note="released the Lease" if response.ok else "did not release the Lease")

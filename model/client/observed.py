@@ -28,8 +28,8 @@ class Notified(Observation):
     events: tuple[WatchEvent, ...]
 
     def sentence(self) -> str:
-        events = ", ".join(f"{each.type} {each.key}" for each in self.events) or "nothing"
-        return f"{self.process} is told of its {self.stream.partition('@')[0]} objects: {events}"
+        events = ", ".join(f"{each.type} {each.key}" for each in self.events) or "none"
+        return f"{self.process} receives {self.stream.partition('@')[0]} events: {events}"
 
 
 @frozen(slots=False)
@@ -42,7 +42,14 @@ class ReconcileBegan(Observation):
     memory: Any = field(eq=False, repr=False)
 
     def sentence(self) -> str:
-        return f"{self.process} looks at {self.key}"
+        return f"{self.process} reconciles {self._subject()}"
+
+    def _subject(self) -> str:
+        """Return the key, preceded by the first watched kind if it names a cached object of it."""
+        kinds, key = self.view.kinds, self.key
+        if kinds and isinstance(key, str) and key in self.view.cache(kinds[0]).objects:
+            return f"{kinds[0]} {key}"
+        return str(key)
 
 
 @frozen(slots=False)
@@ -64,7 +71,7 @@ class Asked(Observation):
     memory: Any = field(eq=False, repr=False)
 
     def sentence(self) -> str:
-        return f"{self.process} wants to {describe(self.request)}"
+        return f"{self.process} requests: {describe(self.request)}"
 
 
 @frozen(slots=False)
@@ -76,8 +83,8 @@ class Answered(Observation):
     response: Response
 
     def sentence(self) -> str:
-        outcome = "done" if self.response.ok else f"{self.response.code} {self.response.reason}"
-        return f"{self.process}: {describe(self.request)}: {outcome}"
+        outcome = "OK" if self.response.ok else f"{self.response.code} {self.response.reason}"
+        return f"{self.process} receives {outcome} for: {describe(self.request)}"
 
 
 @frozen(slots=False)
@@ -95,8 +102,9 @@ class ReconcileRan(Observation):
     requeue_after: int | None = None
 
     def sentence(self) -> str:
-        done = f"{self.process} is done with {self.key}"
-        return f"{done}: {self.note}" if self.note else done
+        if self.note:
+            return f"{self.process} result for {self.key}: {self.note}"
+        return f"{self.process} finishes reconciling {self.key}"
 
 
 @frozen(slots=False)
@@ -129,8 +137,8 @@ class MakesRoom(Observation):
     memory: Any = field(eq=False, repr=False)
 
     def sentence(self) -> str:
-        victims = ", ".join(self.victims) or "nobody"
-        return f"the scheduler makes room for {self.pod} on {self.node}: {victims} must go"
+        victims = ", ".join(self.victims) or "no pods"
+        return f"the scheduler nominates node {self.node} for pod {self.pod} and preempts {victims}"
 
 
 @frozen(slots=False)
@@ -147,4 +155,4 @@ class Reserves(Observation):
     memory: Any = field(eq=False, repr=False)
 
     def sentence(self) -> str:
-        return f"the scheduler reserves room for {self.pod} on {self.node}"
+        return f"the scheduler reserves node {self.node} for pod {self.pod}"

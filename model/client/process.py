@@ -183,20 +183,24 @@ def why_not_reconcile(controller: Controller, process: Process, name: str = "") 
     """
     queue = process.queue
     if not queue:
-        return "its queue is empty"
+        return "the work queue is empty"
     if name and name not in map(str, queue):
-        return f"{name!r} is not in its queue"
+        return f"{name!r} is not in the work queue"
     if process.candidacy is not None and not process.candidacy.leads:
-        return "it does not lead"
+        return "the process is not the leader"
     if not process.running:
         return None
     busy = sum(not each.beside for each in process.running.values())
     if busy >= controller.workers:
-        return "it waits for an answer"
+        return "all workers are waiting for API responses"
     free = free_keys(process)
     if name:
-        return None if any(str(key) == name for key in free) else "it works on that key"
-    return None if free else "it works on that key"
+        return (
+            None
+            if any(str(key) == name for key in free)
+            else "that key is already being reconciled"
+        )
+    return None if free else "that key is already being reconciled"
 
 
 def reconcile(controller: Controller, process: Process, around: Around, name: str = "") -> Stepped:
@@ -214,7 +218,7 @@ def reconcile(controller: Controller, process: Process, around: Around, name: st
     if around.synced is not None and key in process.written:
         missing = not_shown(process.written, key, around.view.kinds, around.synced)
         if missing:
-            late = Reconciled(SKIPPED_FOR, f"left alone, it does not see {missing}")
+            late = Reconciled(SKIPPED_FOR, f"skipped because {missing}")
             process, ran = _finish(process, key, late, around.view.now)
             return Stepped(process, around.machine, (ran,))
         process = evolve(process, written=process.written.discard(key))
@@ -290,8 +294,8 @@ def _run(
         if type(ask) in REQUESTS:
             if isinstance(ask, _ABOUT_AN_OBJECT) and not hasattr(ask.obj, "metadata"):
                 raise NoProgram(
-                    f"{place_of(step)}: yields {ask!r:.80}, which is about no API object; "
-                    "write Create(ConfigMap(ObjectMeta(name=...))), say"
+                    f"{place_of(step)}: yields {ask!r:.80}, whose argument is not an API object; "
+                    "write, for example, Create(ConfigMap(ObjectMeta(name=...)))"
                 )
             looked = _looked_at(step, view)
             first = number is None
@@ -306,8 +310,8 @@ def _run(
             case Remember(memory):
                 if not step.program.startswith(_OURS) and not is_value(memory):
                     raise NoProgram(
-                        f"{place_of(step)}: remembers {memory!r:.60}; a memory is a frozen value, "
-                        "a tuple or a FrozenMap, say"
+                        f"{place_of(step)}: cannot store {memory!r:.60} with Remember; use an "
+                        "immutable value such as a tuple or a FrozenMap"
                     )
                 process = evolve(process, memory=memory)
             case Look():
@@ -324,18 +328,24 @@ def _run(
                 spawned.append(ask)
             case _ if isinstance(ask, MachineCommand):
                 if machine is None:
-                    raise NoProgram(f"{place_of(step)}: {process.name} runs on no machine")
+                    raise NoProgram(
+                        f"{place_of(step)}: yields a machine command, but {process.name} does not "
+                        "run on a node"
+                    )
                 machine, happened = perform(machine, ask)
                 events.extend(happened)
                 reply = machine if isinstance(ask, Inspect) else None
             case _:
                 raise NoProgram(
-                    f"{place_of(step)}: yields {ask!r}, which is no request; "
-                    "a reconcile yields Create(...), Update(...), Delete(...), Get(...)"
+                    f"{place_of(step)}: yields {ask!r}, which is not a request; a reconcile must "
+                    "yield Create(...), Update(...), Delete(...) or Get(...)"
                 )
         count += 1
         if count > ASKED_MOST:
-            raise NoProgram(f"{place_of(step)}: asks its own process for ever")
+            raise NoProgram(
+                f"{place_of(step)}: yields more than {ASKED_MOST:,} times without an API request; "
+                "check for an infinite loop"
+            )
         step = resume(step, reply)
     else:
         result = step.result
@@ -343,8 +353,9 @@ def _run(
             result = try_again(f"{response.reason}: {response.message}")
         elif result is not None and not is_result(result):
             raise NoProgram(
-                f"{place_of_start(name)}: {name.partition(':')[2]} returns {result!r}; "
-                "it returns a Reconciled, or nothing; requeue_after: whole seconds, note: a text"
+                f"{place_of_start(name)}: {name.partition(':')[2]} returns {result!r}; expected "
+                "None or a Reconciled whose requeue_after is an int (seconds) and whose note is "
+                "a str"
             )
         process, ran = _finish(process, key, result, view.now)
         events.append(ran)

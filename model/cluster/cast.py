@@ -49,7 +49,9 @@ class Cast:
         self.controllers = (*controllers, *self.on_request)
         self._by_name = {each.name: each for each in (*self.controllers, kubectl())}
         if len(self._by_name) != len(self.controllers) + 1:
-            raise ValueError(f"two controllers have one name: {sorted(self._by_name)}")
+            raise ValueError(
+                f"two controllers have the same name; names must be unique: {sorted(self._by_name)}"
+            )
 
     def __getitem__(self, name: ProcessName) -> Controller:
         """Return the controller that runs as the process ``name``."""
@@ -60,7 +62,7 @@ class Cast:
         if found is None:
             prefix = next((each for each in self._on_nodes if name.startswith(each)), None)
             if prefix is None:
-                raise KeyError(f"no process {name!r}; there are: {', '.join(self._by_name)}")
+                raise KeyError(f"unknown process {name!r}; choose from: {', '.join(self._by_name)}")
             found = self._by_name[name] = self._on_nodes[prefix](name.removeprefix(prefix))
         return found
 
@@ -85,7 +87,7 @@ class Cast:
         known = [each.name for each in self.controllers]
         for name in names:
             if name not in known:
-                raise KeyError(f"no controller {name!r}; there are: {', '.join(known)}")
+                raise KeyError(f"unknown controller {name!r}; choose from: {', '.join(known)}")
         stock = self.controllers[: len(known) - len(self.on_request)]
         if not names:
             present = {*kinds}

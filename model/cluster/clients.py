@@ -85,8 +85,8 @@ class Call(Action):
 
     def sentence(self) -> str:
         to = f" to {self.server}" if self.server else ""
-        wrong = f", which fails: {self.fault}" if self.fault in FAULTS else ""
-        late = ", and waits for the answer" if self.fault == SLOW else ""
+        wrong = f" (injected fault: {self.fault})" if self.fault in FAULTS else ""
+        late = " (response delayed)" if self.fault == SLOW else ""
         return f"{self.client} sends {self.method} {self.path}{to}{wrong}{late}"
 
     @property
@@ -122,7 +122,7 @@ class Deliver(OfWatch):
     twice: bool = False
 
     def sentence(self) -> str:
-        return f"{self.watch} receives what its watch has{', twice' if self.twice else ''}"
+        return f"watch {self.watch} delivers its pending events{' twice' if self.twice else ''}"
 
 
 @frozen
@@ -130,7 +130,7 @@ class Bookmark(OfWatch):
     """A client that allows bookmarks receives one, with its watch's resourceVersion."""
 
     def sentence(self) -> str:
-        return f"the watch {self.watch} receives a bookmark"
+        return f"watch {self.watch} delivers a bookmark"
 
 
 @frozen
@@ -138,7 +138,7 @@ class HangUp(OfWatch):
     """A watch ends because its client disconnected or it timed out."""
 
     def sentence(self) -> str:
-        return f"the watch {self.watch} ends"
+        return f"watch {self.watch} closes"
 
 
 @frozen
@@ -162,7 +162,7 @@ class WatchOpened(Observation):
     watch: str
 
     def sentence(self) -> str:
-        return f"the watch {self.watch} is open"
+        return f"watch {self.watch} opens"
 
 
 @frozen
@@ -174,7 +174,8 @@ class Delivered(Observation):
 
     def sentence(self) -> str:
         return (
-            f"{self.watch} receives {', '.join(event.type for event in self.events) or 'nothing'}"
+            f"watch {self.watch} delivers "
+            f"{', '.join(event.type for event in self.events) or 'no events'}"
         )
 
 
@@ -297,21 +298,21 @@ def _opened(plane: ControlPlane, action: Call, watch: Watch | HttpResponse) -> M
 
 def _why_not_call(plane: ControlPlane, action: Call) -> str | None:
     if action.fault not in ("", SLOW, UNSTREAMED, *FAULTS):
-        return f"there is no such fault; there are: {', '.join((*FAULTS, SLOW, UNSTREAMED))}"
+        return f"unknown fault; choose from: {', '.join((*FAULTS, SLOW, UNSTREAMED))}"
     if action.server not in ("", *plane.servers):
-        return f"there is no such API server; there are: {', '.join(plane.servers)}"
+        return f"unknown API server; choose from: {', '.join(plane.servers)}"
     return None
 
 
 def _why_not(plane: ControlPlane, action: OfWatch) -> str | None:
-    return None if action.watch in watches_of(plane) else "there is no such watch"
+    return None if action.watch in watches_of(plane) else "the watch does not exist"
 
 
 def _why_not_deliver(plane: ControlPlane, action: Deliver) -> str | None:
     why = _why_not(plane, action)
     if why is not None:
         return why
-    return None if has_events(plane, action.watch) else "nothing is there for it"
+    return None if has_events(plane, action.watch) else "the watch has no pending events"
 
 
 def _deliver(plane: ControlPlane, action: Deliver) -> Moved:
@@ -338,8 +339,10 @@ def _why_not_bookmark(plane: ControlPlane, action: Bookmark) -> str | None:
     opened = watches_of(plane)[action.watch]
     watch = opened.watch
     if not watch.bookmarks or watch.is_over or _cache(plane, opened.server) is None:
-        return "it takes no bookmarks"
-    return "events are there for it" if has_events(plane, action.watch) else None
+        return "the watch does not allow bookmarks or has ended"
+    return (
+        "the watch has pending events to deliver first" if has_events(plane, action.watch) else None
+    )
 
 
 def _bookmark(plane: ControlPlane, action: Bookmark) -> Moved:

@@ -54,7 +54,7 @@ class PassUntilDue(Action):
 
     def sentence(self) -> str:
         which = ("next", "second", "third")[self.step] if self.step < 3 else f"{self.step + 1}th"
-        return f"time passes until the {which} thing is due"
+        return f"time advances until the {which} timer fires"
 
 
 def due_in(plane: ControlPlane) -> tuple[int, ...]:
@@ -92,14 +92,14 @@ def _passing(plane: ControlPlane) -> tuple[tuple[int, ...]]:
 def _why_not_pass(plane: ControlPlane, action: PassTime) -> str | None:
     if plane.config.controller_replicas == 1 or action.seconds <= max(PASSING_WITH_LEADERS):
         return None
-    return "every leader would lose its lease: time passes in smaller steps"
+    return "every leader would lose its Lease; with leader election, time advances in smaller steps"
 
 
 def _why_not_until_due(plane: ControlPlane, action: PassUntilDue) -> str | None:
     timers = len(due_in(plane))
     if action.step < timers:
         return None
-    return "nothing more is due" if timers else "nothing is due"
+    return "not enough timers are pending" if timers else "no timer is pending"
 
 
 def clock_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:

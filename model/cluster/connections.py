@@ -55,7 +55,7 @@ class Continue(Action):
     to: str
 
     def sentence(self) -> str:
-        return f"{who(self.node)} goes on with its connection to {self.to}"
+        return f"{who(self.node)} reuses its connection to {self.to}"
 
 
 def _names(plane: ControlPlane) -> tuple[str, ...]:
@@ -69,7 +69,7 @@ def _may_connect(plane: ControlPlane) -> bool:
 
 def _why_not_connect(plane: ControlPlane, action: Connect) -> str | None:
     if action.to in plane.machines[action.node].forwarding.connections:
-        return "it has a connection"
+        return "the client already has a connection"
     return why_not_ask(plane, Ask(action.node, action.to, action.nth))
 
 
@@ -107,7 +107,7 @@ def _restarts(sandbox: Sandbox) -> int:
 
 def _why_not_continue(plane: ControlPlane, action: Continue) -> str | None:
     has_one = action.to in plane.machines[action.node].forwarding.connections
-    return None if has_one else "it has no connection"
+    return None if has_one else "the client has no connection"
 
 
 def _continue(plane: ControlPlane, action: Continue) -> Moved:
@@ -131,9 +131,11 @@ def outcome_of(plane: ControlPlane, connection: Connection) -> Outcome:
         if sandbox is None:
             continue
         if sandbox.state == "stopped" or _restarts(sandbox) != connection.restarts:
-            return Outcome(LOST, f"what had taken it in pod {sandbox.key} has ended")
+            return Outcome(
+                LOST, f"the container that accepted the connection in pod {sandbox.key} has exited"
+            )
         return Outcome(ANSWERED, "", sandbox.key, sandbox.uid, node, pod_ip(sandbox.uid))
-    return Outcome(LOST, f"nobody has the address {connection.backend.address} any more")
+    return Outcome(LOST, f"pod IP {connection.backend.address} no longer exists")
 
 
 def _domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:

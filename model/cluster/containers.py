@@ -53,7 +53,7 @@ class StopContainer(OfPod):
     """A terminating pod's containers finish stopping."""
 
     def sentence(self) -> str:
-        return f"pod {self.pod}, told to stop, stops"
+        return f"the containers of terminating pod {self.pod} exit"
 
 
 @frozen
@@ -77,7 +77,7 @@ class FinishContainer(OfPod):
     """A container that runs to completion exits, with the exit code that its pod declares."""
 
     def sentence(self) -> str:
-        return f"a container of pod {self.pod} runs to its end"
+        return f"a container of pod {self.pod} runs to completion"
 
 
 @frozen
@@ -85,7 +85,7 @@ class Overload(OfPod):
     """A pod is overloaded because too few others are ready, and its liveness probe kills it."""
 
     def sentence(self) -> str:
-        return f"pod {self.pod} has the load of others too, fails its liveness probe and is killed"
+        return f"pod {self.pod} is overloaded, fails its liveness probe and is killed"
 
 
 PODS_NEEDED = "wavetank.dev/pods-needed"
@@ -102,13 +102,13 @@ def _why_not_overloaded(plane: ControlPlane, action: Overload) -> str | None:
     pod = plane.object("Pod", action.pod)
     needed = "" if pod is None else pod.metadata.annotations.get(PODS_NEEDED, "")
     if not needed.isdecimal() or pod.spec.containers[0].liveness_probe is None:
-        return "it has no load, or no liveness probe"
+        return "the pod has no simulated load or no liveness probe"
     ready = [
         each
         for each in plane.objects("Pod")
         if controller_of(each) == controller_of(pod) and any(_found(plane, key_of(each), _is_ready))
     ]
-    return None if pod in ready and len(ready) < int(needed) else "it has not too much to do"
+    return None if pod in ready and len(ready) < int(needed) else "the pod is not overloaded"
 
 
 def _pods(plane: ControlPlane) -> tuple[Sequence[object], ...]:
@@ -159,7 +159,7 @@ def _why_not(
     wanted: Callable[[Sandbox], bool], why: str
 ) -> Callable[[ControlPlane, OfPod], str | None]:
     def refuse(plane: ControlPlane, action: OfPod) -> str | None:
-        reason = "it runs nowhere"
+        reason = "the pod is not running on any node"
         for _, sandbox in _named(plane, action.pod):
             if wanted(sandbox):
                 return None
@@ -294,7 +294,9 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             BecomeReady,
             _changes(_can_get_ready, lambda sandbox, now: _with_readiness(sandbox, True, now)),
             _pods,
-            _why_not(_can_get_ready, "it is not running, cannot become ready, or is ready"),
+            _why_not(
+                _can_get_ready, "the pod is not running, cannot become ready, or is already ready"
+            ),
             weight=10,
             candidates=_there(BecomeReady),
         ),
@@ -302,7 +304,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             StopContainer,
             _changes(_is_stopping, lambda s, now: evolve(s, state="stopped", ready=False)),
             _pods,
-            _why_not(_is_stopping, "it was not told to stop"),
+            _why_not(_is_stopping, "the pod is not terminating"),
             weight=6,
             candidates=_there(StopContainer),
         ),
@@ -310,7 +312,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             FinishContainer,
             _changes(_can_finish, _finished),
             _pods,
-            _why_not(_can_finish, "none of its containers runs to its end now"),
+            _why_not(_can_finish, "no container of the pod can complete now"),
             weight=6,
             candidates=_there(FinishContainer),
             allowed=containers_may_end,
@@ -329,7 +331,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             LoseReadiness,
             _changes(_is_ready, lambda sandbox, now: _with_readiness(sandbox, False, now)),
             _pods,
-            _why_not(_is_ready, "it is not ready"),
+            _why_not(_is_ready, "the pod is not ready"),
             candidates=_there(LoseReadiness),
         ),
         fault_rule(
@@ -337,7 +339,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             ContainerCrashes,
             _changes(_is_running, _crashed),
             _pods,
-            _why_not(_is_running, "it is not running"),
+            _why_not(_is_running, "the pod is not running"),
             candidates=_there(ContainerCrashes),
         ),
     )

@@ -100,8 +100,8 @@ def _flip(plane: ControlPlane, action: FlipBit) -> Transition[ControlPlane]:
 
 def _why_not(plane: ControlPlane, action: FlipBit) -> str | None:
     if plane.etcd is not None:
-        return "the disks of a replicated etcd keep what is written"
-    return None if _hit(plane, action) is not None else "there is no such field"
+        return "bit flips are not modelled in a replicated etcd"
+    return None if _hit(plane, action) is not None else "the object or field does not exist"
 
 
 def _domains(plane: ControlPlane) -> tuple[OpenDomain, OpenDomain]:

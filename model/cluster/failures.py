@@ -55,7 +55,7 @@ class LoseAnswer(OfProgram):
 
     def sentence(self) -> str:
         request = request_of(self.process, self.key)
-        return f"{request} takes effect, but {self.process} sees a timeout"
+        return f"{request} takes effect, but times out"
 
 
 @frozen
@@ -63,7 +63,7 @@ class RefuseWrite(OfProgram):
     """The API server is unavailable for one request, which does not take effect."""
 
     def sentence(self) -> str:
-        return f"{request_of(self.process, self.key)} fails, the API server is unavailable"
+        return f"{request_of(self.process, self.key)} fails with 503 ServiceUnavailable"
 
 
 @frozen
@@ -71,7 +71,7 @@ class SlowAnswer(OfProgram):
     """The API server executes a process's request, but the response is delayed."""
 
     def sentence(self) -> str:
-        return f"{request_of(self.process, self.key)} takes effect, the answer is late"
+        return f"{request_of(self.process, self.key)} takes effect, but the response is delayed"
 
 
 @frozen
@@ -98,7 +98,7 @@ class BreakWatch(Action):
 
     def sentence(self) -> str:
         process, _, stream = self.informer.rpartition("/")
-        return f"the {stream.partition('@')[0]} watch of {process} breaks"
+        return f"the {stream.partition('@')[0]} watch of {process} disconnects"
 
 
 @frozen
@@ -124,7 +124,7 @@ class CutNode(OfNode):
     """A node is partitioned from the API server. Its containers keep running."""
 
     def sentence(self) -> str:
-        return f"node {self.node} is cut off"
+        return f"node {self.node} is partitioned from the API server"
 
 
 @frozen
@@ -132,7 +132,7 @@ class HealNode(OfNode):
     """A partitioned node becomes reachable again."""
 
     def sentence(self) -> str:
-        return f"node {self.node} can be reached again"
+        return f"node {self.node} reconnects to the API server"
 
 
 def _processes(plane: ControlPlane) -> Domains:
@@ -149,8 +149,8 @@ def _nodes(plane: ControlPlane) -> Domains:
 
 def _why_not_crash(plane: ControlPlane, action: Crash) -> str | None:
     if action.process == KUBECTL:
-        return "users do not crash"
-    return None if plane.processes[action.process].up else "it is down"
+        return "kubectl cannot be crashed"
+    return None if plane.processes[action.process].up else "the process is already down"
 
 
 def _number(plane: ControlPlane, action: OfProgram) -> int:
@@ -162,7 +162,7 @@ def _number(plane: ControlPlane, action: OfProgram) -> int:
 
 def _why_not_break(plane: ControlPlane, action: BreakWatch) -> str | None:
     name, stream = process_and_stream(action.informer)
-    return None if plane.informers[stream][name].connected else "it is closed"
+    return None if plane.informers[stream][name].connected else "the watch is already closed"
 
 
 def _break(plane: ControlPlane, action: BreakWatch) -> Moved:
@@ -172,8 +172,8 @@ def _break(plane: ControlPlane, action: BreakWatch) -> Moved:
 
 def _why_not_cut(plane: ControlPlane, action: CutNode) -> str | None:
     if action.node not in plane.machines:
-        return "there is no such node"
-    return "it is cut off" if action.node in plane.cut else None
+        return "the node does not exist"
+    return "the node is already partitioned" if action.node in plane.cut else None
 
 
 def _cut(plane: ControlPlane, action: CutNode) -> Moved:
@@ -237,7 +237,9 @@ def failure_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
             HealNode,
             _heal,
             _nodes,
-            lambda plane, action: None if action.node in plane.cut else "it is not cut off",
+            lambda plane, action: (
+                None if action.node in plane.cut else "the node is not partitioned"
+            ),
             weight=2,
         ),
         fault_rule(
@@ -256,10 +258,12 @@ def failure_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
         fault_rule(
             "crash node",
             CrashNode,
-            lambda plane, action: power_off(cast, plane, action.node, "its node lost power"),
+            lambda plane, action: power_off(cast, plane, action.node, "the node lost power"),
             _nodes,
             lambda plane, action: (
-                None if plane.processes[kubelet_of(action.node)].up else "its kubelet is down"
+                None
+                if plane.processes[kubelet_of(action.node)].up
+                else "the node's kubelet is already down"
             ),
         ),
         fault_rule(

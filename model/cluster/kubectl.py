@@ -81,7 +81,9 @@ def drain(view: View, key: Drained) -> Reconciling:
     listed: Listed = (yield Recall()) or Listed()
     if not found.ok or not found.obj.spec.unschedulable:
         yield Remember(listed.discard(key.node))
-        return Reconciled(note="it was uncordoned" if found.ok else "it is gone")
+        return Reconciled(
+            note="the node was uncordoned" if found.ok else "the node no longer exists"
+        )
     on_node = [pod for pod in view.on_node(Pod, key.node) if not is_terminal(pod)]
     if key.node not in listed:
         listed = listed.set(key.node, tuple(pod.metadata.uid for pod in on_node if _may_go(pod)))
@@ -91,9 +93,9 @@ def drain(view: View, key: Drained) -> Reconciling:
         if not is_deleting(pod):
             yield Evict(key_of(pod))
     if remaining:
-        return Reconciled(DRAIN_RETRY_SECONDS, f"pods left: {len(remaining)}")
+        return Reconciled(DRAIN_RETRY_SECONDS, f"pods remaining: {len(remaining)}")
     yield Remember(listed.discard(key.node))
-    return Reconciled(note="its pods are gone")
+    return Reconciled(note="the node is drained")
 
 
 def _may_go(pod: Pod) -> bool:

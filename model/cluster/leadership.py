@@ -41,7 +41,7 @@ class Campaign(Action):
     process: ProcessName
 
     def sentence(self) -> str:
-        return f"{self.process} looks after the lease"
+        return f"{self.process} tries to acquire or renew its leader Lease"
 
 
 @frozen
@@ -54,7 +54,7 @@ class StopLeader(Action):
     process: ProcessName
 
     def sentence(self) -> str:
-        return f"{self.process} is told to end, and started again"
+        return f"leader {self.process} shuts down gracefully and restarts"
 
 
 @frozen
@@ -67,7 +67,7 @@ class MissDeadline(Action):
     process: ProcessName
 
     def sentence(self) -> str:
-        return f"{self.process} stops renewing its lease, and works on"
+        return f"{self.process} stops renewing its Lease, but its workers keep running"
 
 
 def elects(plane: ControlPlane) -> bool:
@@ -97,12 +97,12 @@ def why_not_campaign(plane: ControlPlane, action: Campaign) -> str | None:
     """Return why the process cannot campaign now, or None if it can."""
     process = plane.processes[action.process]
     if process.candidacy is None:
-        return "nobody is elected for what it does"
+        return "the process does not use leader election"
     if not process.up:
-        return "it is down"
+        return "the process is down"
     if any(each.key == ELECTION for each in process.running.values()):
-        return "it waits for an answer"
-    return None if process.candidacy.again <= plane.clock else "it has just tried"
+        return "a Lease request is still pending"
+    return None if process.candidacy.again <= plane.clock else "the retry period has not elapsed"
 
 
 def end_late_leaders(cast: Cast, plane: ControlPlane) -> Moved:
@@ -111,7 +111,7 @@ def end_late_leaders(cast: Cast, plane: ControlPlane) -> Moved:
     for each in leaders(plane):
         if each.until is not None and each.until <= plane.clock:
             plane = end_process(cast, plane, each.name)
-            seen.append(StoppedLeading(each.name, "it could not renew its lease in time"))
+            seen.append(StoppedLeading(each.name, "it did not renew its Lease before the deadline"))
     return Transition(plane, tuple(seen))
 
 
@@ -121,7 +121,7 @@ def _stop(cast: Cast, plane: ControlPlane, action: StopLeader) -> Moved:
     before = plane.processes[action.process].candidacy
     plane = start_process(end_process(cast, plane, action.process), controller)
     moved = spawn(plane, controller, ELECTION, release, (before,))
-    seen = StoppedLeading(action.process, "it was told to end")
+    seen = StoppedLeading(action.process, "it was shut down")
     return Transition(moved.world, (seen, *moved.observed))
 
 
@@ -134,12 +134,12 @@ def _miss_deadline(plane: ControlPlane, action: MissDeadline) -> Moved:
 
 def _why_not_stop(plane: ControlPlane, action: StopLeader | MissDeadline) -> str | None:
     candidacy = plane.processes[action.process].candidacy
-    return None if candidacy is not None and candidacy.leads else "it does not lead"
+    return None if candidacy is not None and candidacy.leads else "the process is not the leader"
 
 
 def _why_not_miss(plane: ControlPlane, action: MissDeadline) -> str | None:
     renews = any(each.key == ELECTION for each in plane.processes[action.process].running.values())
-    return "it is renewing" if renews else _why_not_stop(plane, action)
+    return "the process is renewing its Lease" if renews else _why_not_stop(plane, action)
 
 
 def _processes(plane: ControlPlane) -> tuple[Sequence[ProcessName]]:

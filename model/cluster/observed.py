@@ -42,7 +42,10 @@ class ApiEvent(Observation):
     at: Moment
 
     def sentence(self) -> str:
-        return f"{self.kind} {self.key} {self.verb} at {self.resource_version} by {self.by}"
+        return (
+            f"{self.kind} {self.key} {self.verb} by {self.by} (resourceVersion "
+            f"{self.resource_version})"
+        )
 
 
 @frozen
@@ -60,7 +63,7 @@ class Bound(Observation):
     by: str
 
     def sentence(self) -> str:
-        return f"pod {self.pod} ({self.uid}) is bound to {self.node} by {self.by}"
+        return f"pod {self.pod} ({self.uid}) is bound to node {self.node} by {self.by}"
 
 
 @frozen
@@ -74,7 +77,7 @@ class StoppedLeading(Observation):
     why: str
 
     def sentence(self) -> str:
-        return f"{self.process} leads no more, {self.why}"
+        return f"{self.process} stops leading: {self.why}"
 
 
 @frozen
@@ -90,4 +93,6 @@ class Corrupted(Observation):
     resource_version: Revision
 
     def sentence(self) -> str:
-        return f"{self.kind} {self.key} is another since {self.resource_version}; nobody wrote it"
+        return (
+            f"{self.kind} {self.key} is corrupted in etcd (resourceVersion {self.resource_version})"
+        )

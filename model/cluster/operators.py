@@ -37,7 +37,7 @@ class LeaveAlone(Action):
     undisturbed: str = ""
 
     def sentence(self) -> str:
-        return f"for {self.seconds} seconds nothing goes wrong and nobody asks for anything"
+        return f"{self.seconds} seconds pass without faults or user operations"
 
 
 @frozen
@@ -50,7 +50,7 @@ class LeftAlone(Observation):
 
     def sentence(self) -> str:
         times = "once" if self.writes == 1 else f"{self.writes} times"
-        status = f"has changed something {times}" if self.writes else "is at rest"
+        status = f"has modified the cluster {times}" if self.writes else "is idle"
         return f"the operator {status}"
 
 

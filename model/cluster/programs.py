@@ -30,8 +30,8 @@ class OfProgram(Action):
 
 
 def request_of(process: ProcessName, key: str) -> str:
-    """Describe a request, for example ``the request of kubelet-n1``, adding the key if given."""
-    return f"the request of {process} for {key}" if key else f"the request of {process}"
+    """Describe a request, for example ``the request from kubelet-n1``, adding the key if given."""
+    return f"the request from {process} for {key}" if key else f"the request from {process}"
 
 
 def waiting(plane: ControlPlane, process: ProcessName) -> Iterable[int]:

@@ -61,7 +61,7 @@ class UntaintNode(OfNode):
     """A user removes the configured taints from a node."""
 
     def sentence(self) -> str:
-        return f"a user takes the taint off node {self.node}"
+        return f"a user removes the taint from node {self.node}"
 
 
 @frozen
@@ -74,7 +74,7 @@ class LabelNode(OfNode):
     label: str
 
     def sentence(self) -> str:
-        return f"a user toggles the label {self.label} of node {self.node}"
+        return f"a user toggles the label {self.label} on node {self.node}"
 
 
 @frozen
@@ -82,7 +82,7 @@ class SwitchOff(OfNode):
     """A machine is removed permanently, together with its Node object."""
 
     def sentence(self) -> str:
-        return f"node {self.node} is gone for good"
+        return f"node {self.node} is shut down permanently and its Node object is deleted"
 
 
 @frozen
@@ -95,7 +95,7 @@ class TakeLabels(Action):
     pod: ObjectKey
 
     def sentence(self) -> str:
-        return f"a user takes the labels off pod {self.pod}"
+        return f"a user removes all labels from pod {self.pod}"
 
 
 @frozen
@@ -108,7 +108,7 @@ class RollBack(Action):
     deployment: ObjectKey
 
     def sentence(self) -> str:
-        return f"a user rolls {called(self.deployment)} back"
+        return f"a user rolls back {called(self.deployment)}"
 
 
 @frozen
@@ -121,7 +121,7 @@ class DeleteWith(OfObject):
     propagation: str = POLICIES[0]
 
     def sentence(self) -> str:
-        return f"a user deletes {self.obj} ({self.propagation})"
+        return f"a user deletes {self.obj} with propagationPolicy={self.propagation}"
 
 
 @frozen
@@ -136,7 +136,10 @@ class PutLoad(Action):
     pods: int
 
     def sentence(self) -> str:
-        return f"{called(self.workload)} has enough to do for {self.pods} pods"
+        return (
+            f"the load on {called(self.workload)} changes to need {self.pods} "
+            f"pod{'s' * (self.pods != 1)}"
+        )
 
 
 def _taint(plane: ControlPlane, action: TaintNode | UntaintNode) -> Wish | None:
@@ -242,15 +245,15 @@ def _write(wanted: Any) -> Wish:
 
 def _why_not_switch_off(plane: ControlPlane, action: SwitchOff) -> str | None:
     if plane.wishes <= 0:
-        return "the users have asked for all that this run lets them ask for"
+        return "no user operations are left in this run"
     if plane.machines[action.node].gone:
-        return "it is gone"
-    return "nobody can be told" if plane.cache_for(KUBECTL) is None else None
+        return "the node has already been removed"
+    return "the API server is down" if plane.cache_for(KUBECTL) is None else None
 
 
 def _switch_off(cast: Cast, plane: ControlPlane, action: SwitchOff) -> Moved:
     """Power off a machine, and delete its Node object as a cloud provider would."""
-    moved = power_off(cast, plane, action.node, "its node is gone")
+    moved = power_off(cast, plane, action.node, "the node was removed")
     machine = evolve(moved.world.machines[action.node], gone=True)
     plane = evolve(moved.world, machines=moved.world.machines.set(action.node, machine))
     deletion = Wish(delete, (Node.kind, action.node, None), action.node)

@@ -33,7 +33,7 @@ class RestoreEtcd(Action):
 
     def sentence(self) -> str:
         writes = "write" if self.lost == 1 else f"{self.lost} writes"
-        return f"etcd is restored from a snapshot without the last {writes}"
+        return f"etcd is restored from a snapshot and loses its last {writes}"
 
 
 def _restore(plane: ControlPlane, action: RestoreEtcd) -> Transition[ControlPlane]:
@@ -47,11 +47,11 @@ def _restore(plane: ControlPlane, action: RestoreEtcd) -> Transition[ControlPlan
 
 def _why_not(plane: ControlPlane, action: RestoreEtcd) -> str | None:
     if plane.etcd is not None:
-        return "a replicated etcd is not restored"
+        return "restores are not modelled in a replicated etcd"
     if any(server.handling for server in plane.servers.values()):
-        return "an API server is in the middle of a request"
+        return "an API server is still handling a request"
     is_known = plane.store.revision - action.lost >= max(plane.store.compact_revision, 1)
-    return None if is_known else "there is no snapshot that old"
+    return None if is_known else "no snapshot is that old"
 
 
 def restore_rules() -> tuple[Rule[ControlPlane], ...]:

@@ -45,7 +45,7 @@ class ServerReceives(OfApiServer):
     """An API server receives etcd's next event."""
 
     def sentence(self) -> str:
-        return f"{self.server} receives its next event from etcd"
+        return f"API server {self.server} receives its next watch event from etcd"
 
 
 @frozen
@@ -53,7 +53,7 @@ class CrashServer(OfApiServer):
     """An API server crashes: its cache is lost and all of its watches are closed."""
 
     def sentence(self) -> str:
-        return f"{self.server} crashes"
+        return f"API server {self.server} crashes"
 
 
 @frozen
@@ -64,7 +64,7 @@ class RestartServer(OfApiServer):
     """
 
     def sentence(self) -> str:
-        return f"{self.server} starts again"
+        return f"API server {self.server} restarts"
 
 
 @frozen
@@ -78,7 +78,7 @@ class Reconnect(Action):
     server: str
 
     def sentence(self) -> str:
-        return f"{self.process} connects to {self.server}"
+        return f"{self.process} switches to API server {self.server}"
 
 
 @frozen
@@ -95,10 +95,14 @@ def _servers(plane: ControlPlane) -> Domains:
 
 def _why_not_receive(plane: ControlPlane, action: ServerReceives) -> str | None:
     if plane.servers[action.server].cache is None:
-        return "it is down"
+        return "the API server is down"
     if action.server in plane.stalled:
-        return "it hears nothing of etcd"
-    return None if can_receive(plane, action.server) else "etcd has nothing for it"
+        return "the API server's etcd watch is stalled"
+    return (
+        None
+        if can_receive(plane, action.server)
+        else "etcd has no pending events for the API server"
+    )
 
 
 def can_receive(plane: ControlPlane, server: str) -> bool:
@@ -198,11 +202,11 @@ def _restart(plane: ControlPlane, action: RestartServer) -> Moved:
 def _why_not_restart(plane: ControlPlane, action: RestartServer) -> str | None:
     server = plane.servers[action.server]
     if server.cache is not None:
-        return "it is up"
+        return "the API server is already running"
     if plane.etcd is None:
         return None
     down = plane.etcd.server(server.member) is None
-    return "its member of etcd is down" if down else None
+    return "the API server's etcd member is down" if down else None
 
 
 def _reconnect(cast: Cast, plane: ControlPlane, action: Reconnect) -> Moved:
@@ -217,18 +221,18 @@ def _reconnect(cast: Cast, plane: ControlPlane, action: Reconnect) -> Moved:
 
 def _why_not_reconnect(plane: ControlPlane, action: Reconnect) -> str | None:
     if plane.connections[action.process] == action.server:
-        return "it is connected to that already"
+        return "the process is already connected to that API server"
     if plane.servers[action.server].cache is None:
         return "that API server is down"
     waits = any(each.sent for each in plane.processes[action.process].running.values())
-    return "it waits for an answer" if waits else None
+    return "the process is waiting for a response" if waits else None
 
 
 def _why_not_compact(plane: ControlPlane, action: Compact) -> str | None:
     if plane.etcd is not None:
         return "a replicated etcd is compacted through its log"
     enough = len(plane.store.history) > KEPT_HISTORY
-    return None if enough else "etcd keeps few changes"
+    return None if enough else "etcd's history is too short to compact"
 
 
 def _compact(plane: ControlPlane, action: Compact) -> Moved:
@@ -259,7 +263,7 @@ def server_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
             lambda plane, action: _crash(cast, plane, action),
             _servers,
             lambda plane, action: (
-                "it is down" if plane.servers[action.server].cache is None else None
+                "the API server is down" if plane.servers[action.server].cache is None else None
             ),
         ),
         fault_rule(

@@ -25,7 +25,7 @@ class StallServer(OfApiServer):
     """An API server stops receiving events from etcd."""
 
     def sentence(self) -> str:
-        return f"{self.server} hears nothing of etcd any more"
+        return f"the etcd watch of API server {self.server} stalls"
 
 
 @frozen
@@ -33,7 +33,7 @@ class ResumeServer(OfApiServer):
     """A stalled API server resumes receiving events from etcd."""
 
     def sentence(self) -> str:
-        return f"{self.server} hears of etcd again"
+        return f"the etcd watch of API server {self.server} resumes"
 
 
 def _servers(plane: ControlPlane) -> tuple[tuple[str, ...]]:
@@ -56,13 +56,17 @@ def stall_rules() -> tuple[Rule[ControlPlane], ...]:
             StallServer,
             _stall,
             _servers,
-            lambda plane, action: "it stands still" if action.server in plane.stalled else None,
+            lambda plane, action: (
+                "the watch is already stalled" if action.server in plane.stalled else None
+            ),
         ),
         Rule(
             ResumeServer,
             _resume,
             _servers,
-            lambda plane, action: None if action.server in plane.stalled else "it stands not still",
+            lambda plane, action: (
+                None if action.server in plane.stalled else "the watch is not stalled"
+            ),
             weight=1,
             allowed=lambda plane: bool(plane.stalled) or not plane.faults.is_spent(STALL),
         ),

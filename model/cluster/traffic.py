@@ -77,7 +77,7 @@ class AskFromOutside(Action):
     nth: int = 0
 
     def sentence(self) -> str:
-        return f"a client outside sends a request to {self.to} through node {self.node}"
+        return f"an external client sends a request to {self.to} through node {self.node}"
 
 
 @frozen
@@ -92,7 +92,7 @@ class Browse(Action):
     nth: int = 0
 
     def sentence(self) -> str:
-        return f"a client outside asks for {self.url}"
+        return f"an external client requests {self.url}"
 
 
 @frozen
@@ -197,8 +197,8 @@ def is_off(plane: ControlPlane, node: NodeName) -> bool:
 
 def why_not_ask(plane: ControlPlane, action: Ask) -> str | None:
     if is_off(plane, action.node):
-        return "the node is off"
-    return None if door_now(plane, action.to) else "there is no such Service now"
+        return "the node is powered off"
+    return None if door_now(plane, action.to) else "the Service does not exist"
 
 
 def _why_not_from_outside(plane: ControlPlane, action: AskFromOutside) -> str | None:
@@ -208,18 +208,21 @@ def _why_not_from_outside(plane: ControlPlane, action: AskFromOutside) -> str | 
     """
     now = door_now(plane, action.to)
     if now is None:
-        return "there is no such Service now"
+        return "the Service does not exist"
     if is_off(plane, action.node):
-        return "the node is off"
+        return "the node is powered off"
     service, port = now
     at = _on_nodes(port)
     if not is_open(service) or not at:
-        return "it is not open to the outside"
+        return "the Service has no node port"
     checked = service.spec.rest.get("externalTrafficPolicy") == "Local"
     if service.spec.type == "LoadBalancer" and checked:
         chain = plane.machines[action.node].forwarding.chains.get(at)
         if chain is None or not chain.is_near:
-            return "load balancers leave out nodes without a pod of it"
+            return (
+                "the load balancer skips nodes with no local endpoint (externalTrafficPolicy: "
+                "Local)"
+            )
     return None
 
 
@@ -235,12 +238,12 @@ def ask(plane: ControlPlane, action: Ask) -> Moved:
     door = _doors(Same(plane.config))[action.to]
     way = Requested(action.node, action.to, door.key, "")
     if not plane.processes[CLUSTER_DNS.name].up:
-        return _ends(plane, way, Outcome(LOST, "nobody answers for names"))
+        return _ends(plane, way, Outcome(LOST, "cluster DNS is down"))
     host = action.to.rpartition(":")[0]
     records = looked_up(plane.view(CLUSTER_DNS), f"{host}.svc") or Records()
     resolved = Resolved(action.node, host, records.addresses)
     if not records.addresses:
-        moved = _ends(plane, way, Outcome(REFUSED, "its name is not known"))
+        moved = _ends(plane, way, Outcome(REFUSED, "the DNS name does not resolve"))
     else:
         address = records.addresses[action.nth % len(records.addresses)]
         if records.are_pods:
@@ -269,7 +272,7 @@ def _through(plane: ControlPlane, way: Requested, at: str, nth: int) -> Moved:
     machine = plane.machines[node]
     chain = machine.forwarding.chains.get(at)
     if chain is None:
-        outcome = Outcome(LOST, f"node {node} does not know the Service")
+        outcome = Outcome(LOST, f"node {node} has no kube-proxy rules for the Service")
         return _ends(plane, way, outcome)
     client = way.client or "outside"
     rules, backend = chosen(machine.forwarding, client, at, nth, plane.clock)
@@ -279,9 +282,11 @@ def _through(plane: ControlPlane, way: Requested, at: str, nth: int) -> Moved:
     if backend is not None:
         outcome = reached(plane, backend)
     elif chain.is_dropped:
-        outcome = Outcome(LOST, f"no pod on node {node} may answer")
+        outcome = Outcome(LOST, f"node {node} has no local endpoints for the Service")
     else:
-        outcome = Outcome(REFUSED, f"node {node} knows of no pod that could answer")
+        outcome = Outcome(
+            REFUSED, f"the kube-proxy rules on node {node} have no endpoints for the Service"
+        )
     return _ends(plane, way, outcome)
 
 
@@ -294,10 +299,14 @@ def reached(plane: ControlPlane, backend: Backend) -> Outcome:
             pod = (sandbox.key, sandbox.uid, node, backend.address)
             now = plane.now(plane.processes[kubelet_of(node)])
             if not is_answered(sandbox, backend.port, now):
-                why = "has stopped" if sandbox.state == "stopped" else "does not listen"
+                why = (
+                    "has stopped"
+                    if sandbox.state == "stopped"
+                    else "does not listen on the target port"
+                )
                 return Outcome(REFUSED, f"pod {sandbox.key} {why}", *pod)
             return Outcome(ANSWERED, "", *pod)
-    why = f"nobody has the address {backend.address} any more"
+    why = f"pod IP {backend.address} no longer exists"
     return Outcome(LOST, why, address=backend.address)
 
 
@@ -312,14 +321,14 @@ def _routed(plane: ControlPlane, action: Browse) -> tuple[ObjectKey, Outcome]:
     """
     host, _, path = action.url.partition("/")
     if not plane.processes[INGRESS_CONTROLLER.name].up:
-        return "", Outcome(LOST, "no Ingress controller runs")
+        return "", Outcome(LOST, "the Ingress controller is down")
     view = plane.view(INGRESS_CONTROLLER)
     way = way_for(view.list(Ingress), host, f"/{path}")
     if way is None:
-        return "", Outcome(REFUSED, "no Ingress has a rule for it (404)")
+        return "", Outcome(REFUSED, "no Ingress rule matches the URL (404)")
     backends = backends_of(view, way)
     if not backends:
-        why = f"the Ingress controller knows no pod of Service {way.service} (503)"
+        why = f"the Ingress controller has no endpoints for Service {way.service} (503)"
         return way.service, Outcome(REFUSED, why)
     return way.service, reached(plane, backends[action.nth % len(backends)])
 

@@ -68,7 +68,10 @@ class Scale(Action):
     replicas: int
 
     def sentence(self) -> str:
-        return f"a user scales {called(self.deployment)} to {self.replicas}"
+        return (
+            f"a user scales {called(self.deployment)} to {self.replicas} "
+            f"replica{'s' * (self.replicas != 1)}"
+        )
 
 
 @frozen
@@ -83,7 +86,7 @@ class RollOut(Action):
     image: str
 
     def sentence(self) -> str:
-        return f"a user rolls {called(self.deployment)} out to {self.image}"
+        return f"a user rolls out image {self.image} to {called(self.deployment)}"
 
 
 @frozen
@@ -102,7 +105,7 @@ class Apply(OfObject):
 
     def sentence(self) -> str:
         obj, _, version = self.obj.partition("#")
-        return f"a user applies {obj}" + (f" as of manifest {version}" if version else "")
+        return f"a user applies {obj}" + (f" (manifest {version})" if version else "")
 
 
 @frozen
@@ -124,7 +127,7 @@ class DeletePod(Action):
     force: bool = False
 
     def sentence(self) -> str:
-        how = " by force" if self.force else ""
+        how = " with --force --grace-period=0" if self.force else ""
         return f"a user deletes pod {self.pod}{how}"
 
 
@@ -167,7 +170,7 @@ class RemoveNode(OfNode):
     """A user deletes a Node object. Its machine keeps running and registers again."""
 
     def sentence(self) -> str:
-        return f"a user deletes the object of node {self.node}"
+        return f"a user deletes the Node object {self.node}"
 
 
 @frozen
@@ -175,7 +178,7 @@ class AddNode(OfNode):
     """A spare node is powered on and joins the cluster."""
 
     def sentence(self) -> str:
-        return f"node {self.node} joins"
+        return f"node {self.node} joins the cluster"
 
 
 def configured(config: KubeConfig) -> Mapping[str, Any]:
@@ -324,8 +327,12 @@ def wish_rule(
 
     def why_not(plane: ControlPlane, chosen: Any) -> str | None:
         if plane.wishes <= 0:
-            return "the users have asked for all that this run lets them ask for"
-        return None if wished(plane, chosen) is not None else "there is nothing to ask for"
+            return "no user operations are left in this run"
+        return (
+            None
+            if wished(plane, chosen) is not None
+            else "the operation does not apply in this state"
+        )
 
     def step(plane: ControlPlane, chosen: Any) -> Moved:
         wish = wished(plane, chosen)
@@ -356,8 +363,8 @@ def _add_node(cast: Cast, plane: ControlPlane, action: AddNode) -> Moved:
 
 def _why_not_add(plane: ControlPlane, action: AddNode) -> str | None:
     if plane.wishes <= 0:
-        return "the users have asked for all that this run lets them ask for"
-    return "it has joined already" if action.node in plane.nodes else None
+        return "no user operations are left in this run"
+    return "the node has already joined" if action.node in plane.nodes else None
 
 
 def _nodes(plane: ControlPlane) -> Domains:

@@ -47,7 +47,7 @@ class CatchUp(Action):
     process: ProcessName
 
     def sentence(self) -> str:
-        return f"{self.process} catches up"
+        return f"{self.process} processes its pending events and work queue"
 
 
 @frozen
@@ -75,7 +75,7 @@ class Relist(Action):
 
     def sentence(self) -> str:
         process, _, stream = self.informer.rpartition("/")
-        return f"{process} lists the {stream.partition('@')[0]} objects again"
+        return f"{process} relists {stream.partition('@')[0]} objects"
 
 
 @frozen
@@ -90,7 +90,7 @@ class Reconcile(Action):
     key: str = ""
 
     def sentence(self) -> str:
-        return f"{self.process} works on {self.key or 'the next key of its queue'}"
+        return f"{self.process} reconciles {self.key or 'the next key in its work queue'}"
 
 
 @frozen
@@ -106,7 +106,7 @@ class ReceiveAnswer(OfProgram):
     """A delayed response reaches the program that is waiting for it."""
 
     def sentence(self) -> str:
-        return f"the answer to {request_of(self.process, self.key)} arrives"
+        return f"the response to {request_of(self.process, self.key)} arrives"
 
 
 @frozen
@@ -119,7 +119,7 @@ class Restart(Action):
     process: ProcessName
 
     def sentence(self) -> str:
-        return f"{self.process} starts again"
+        return f"{self.process} restarts"
 
 
 def is_cut(plane: ControlPlane, process: ProcessName) -> bool:
@@ -166,29 +166,33 @@ def _informers(plane: ControlPlane) -> Domains:
 def _why_not_receive(plane: ControlPlane, action: Receive) -> str | None:
     name, stream = process_and_stream(action.informer)
     if plane.next_change(name, stream) is None:
-        return "its API server has nothing for it"
-    return "its node is cut off" if is_cut(plane, name) else None
+        return "the watch has no pending events"
+    return "the node is partitioned from the API server" if is_cut(plane, name) else None
 
 
 def _why_not_relist(plane: ControlPlane, action: Relist) -> str | None:
     name, stream = process_and_stream(action.informer)
     if plane.is_watching(name, stream):
-        return "its watch is open"
+        return "the watch is still open"
     if not plane.processes[name].up:
         return "the process is down"
     why = _why_not_list(plane, name, stream)
     if why is not None:
         return why
-    return "its node is cut off" if is_cut(plane, name) else None
+    return "the node is partitioned from the API server" if is_cut(plane, name) else None
 
 
 def _why_not_list(plane: ControlPlane, process: ProcessName, stream: str) -> str | None:
     """Return why a list is impossible. It must never be older than what the process has seen."""
     served = plane.cache_for(process)
     if served is None:
-        return "its API server is down"
+        return "the API server is down"
     position = plane.informers[stream][process].position
-    return "its API server is behind what it has seen" if served.revision < position else None
+    return (
+        "the API server's cache is older than the informer's"
+        if served.revision < position
+        else None
+    )
 
 
 def _why_not_reconcile(cast: Cast, plane: ControlPlane, action: Reconcile) -> str | None:
@@ -201,7 +205,7 @@ def _why_not_work(controller: Controller, plane: ControlPlane, key: str = "") ->
     why = why_not_reconcile(controller, plane.processes[name], key)
     for stream in () if why else plane.watched_by(controller):
         if not informers[stream][name].position:
-            return "it has not listed all that it watches"
+            return "the informer caches have not synced yet"
     if why is None and plane.config.timely_heartbeats and awaits_heartbeat(controller, plane):
         return "it is waiting for the heartbeat of a healthy node"
     return why
@@ -212,44 +216,44 @@ def why_not_send(plane: ControlPlane, process: ProcessName, number: int) -> str 
     programs = plane.processes[process].running
     running = programs.get(number) if programs else None
     if running is None:
-        return "it asks for nothing"
+        return "the process has no request to send"
     if running.sent:
-        return "it waits for an answer"
+        return "the request has already been sent"
     if plane.cache_for(process) is None:
-        return "its API server is down"
-    return "its node is cut off" if is_cut(plane, process) else None
+        return "the API server is down"
+    return "the node is partitioned from the API server" if is_cut(plane, process) else None
 
 
 def _why_not_answer(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
     running = plane.processes[process].running.get(number)
     if running is None or running.answer is None:
-        return "no answer is under way to it"
-    return "its node is cut off" if is_cut(plane, process) else None
+        return "no response is in flight"
+    return "the node is partitioned from the API server" if is_cut(plane, process) else None
 
 
-ASKING = Programs(lambda *which: why_not_send(*which), "it asks for nothing")
+ASKING = Programs(lambda *which: why_not_send(*which), "the process has no request to send")
 """The programs that have a request to send to the API server."""
 
-ANSWERED = Programs(_why_not_answer, "no answer is under way to it")
+ANSWERED = Programs(_why_not_answer, "no response is in flight")
 """The programs that have a response in flight."""
 
 
 def _why_not_restart(plane: ControlPlane, action: Restart) -> str | None:
     if plane.processes[action.process].up:
-        return "it is up"
+        return "the process is already running"
     machine = plane.machines.get(_node_of(action.process))
     if machine is not None and machine.gone:
-        return "its machine is gone"
-    return "its node is cut off" if is_cut(plane, action.process) else None
+        return "the node has been removed"
+    return "the node is partitioned from the API server" if is_cut(plane, action.process) else None
 
 
 def _why_not_catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> str | None:
     name = action.process
     if not plane.processes[name].up:
-        return "it is down"
+        return "the process is down"
     if not _has_work(cast[name], plane):
-        return "it has nothing to do"
-    return "its node is cut off" if is_cut(plane, name) else None
+        return "the process has no pending work"
+    return "the node is partitioned from the API server" if is_cut(plane, name) else None
 
 
 def _has_work(controller: Controller, plane: ControlPlane) -> bool:

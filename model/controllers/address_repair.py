@@ -49,7 +49,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Repair the allocation range named ``key`` once."""
     allocation: Response = yield Get(RangeAllocation.kind, key)
     if allocation.code == 404:
-        return Reconciled(EVERY, "nothing was given yet")
+        return Reconciled(EVERY, "nothing has been allocated yet")
     services: Response = yield List(Service.kind)
     for response in (allocation, services):
         if not response.ok:
@@ -75,7 +75,9 @@ def reconcile(view: View, key: str) -> Reconciling:
         {number: count for number, count in times.items() if number not in leaked}
     )
     yield Remember(memory.set(key, suspected))
-    return Reconciled(EVERY, f"given back: {', '.join(map(str, leaked)) or 'nothing'}")
+    return Reconciled(
+        EVERY, f"leaked allocations released: {', '.join(map(str, leaked)) or 'none'}"
+    )
 
 
 ADDRESS_REPAIR = Controller(

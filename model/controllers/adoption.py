@@ -92,7 +92,9 @@ def is_still_there(owner: KubeObject) -> Program[Ask, Any, Response | None]:
     if not live.ok:
         return live
     if live.obj.metadata.uid != owner.metadata.uid or is_deleting(live.obj):
-        return Response(409, "Conflict", f"{owner.kind} {key_of(owner)} is gone, or goes")
+        return Response(
+            409, "Conflict", f"{owner.kind} {key_of(owner)} is deleted or being deleted"
+        )
     return None
 
 

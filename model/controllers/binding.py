@@ -68,7 +68,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     if waits_for_a_pod(storage_class) and not named and key not in dict(map(claimant, candidates)):
         selected = claim.metadata.annotations.get(SELECTED_NODE) or _node_of_its_pod(view, claim)
         if not selected:
-            return Reconciled(note="it waits for its first pod")
+            return Reconciled(note="waiting for the first consumer")
         node = view.get(Node, selected)
         candidates = volumes_for(claim, storage_class, candidates, node)
     if candidates:
@@ -76,7 +76,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         is_reserved = claimant(volume) == (key, claim.metadata.uid)
         response = Response() if is_reserved else (yield view.update(with_claim(volume, claim)))
     elif storage_class is None or storage_class.provisioner == BY_HAND or named:
-        return Reconciled(note="there is no volume for it")
+        return Reconciled(note="no matching PersistentVolume")
     else:
         volume = provisioned(claim, storage_class, node)
         response = yield Create(volume)
@@ -89,7 +89,11 @@ def reconcile(view: View, key: str) -> Reconciling:
         response = yield UpdateStatus(
             evolve(claim, status=VolumeStatus(BOUND, told_of(volume))), version
         )
-    return Reconciled(note=f"bound to {name}") if response.ok else try_again(response.reason)
+    return (
+        Reconciled(note=f"bound to PersistentVolume {name}")
+        if response.ok
+        else try_again(response.reason)
+    )
 
 
 def _release(view: View, name: str) -> Reconciling:

@@ -181,7 +181,7 @@ def _let_go(view: View, db: CustomResource) -> Reconciling:
         if not remaining.ok:
             return try_again(remaining.reason)
         if any(_is_of(kv.value, db) for kv in remaining.obj):
-            return Reconciled(LOOK_AGAIN, "something of it is left")
+            return Reconciled(LOOK_AGAIN, "waiting for its pods and claims to be deleted")
     finalizers = tuple(each for each in db.metadata.finalizers if each != VOLUMES)
     response = yield view.update(evolve(db, metadata=evolve(db.metadata, finalizers=finalizers)))
     return again_after(response) if has_failed(response) else None

@@ -83,7 +83,7 @@ def reconcile_in_full(view: View, key: str) -> Reconciling:
 def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
     deployment = view.get(Deployment, key)
     if deployment is None:
-        return Reconciled(note="it is gone")
+        return Reconciled(note="the Deployment no longer exists")
     claimed = yield from claim(view, deployment, deployment.spec.selector, ReplicaSet)
     if isinstance(claimed, Response):
         return again_after(claimed)
@@ -91,7 +91,9 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
     new = next((rs for rs in owned if same_template(rs, deployment)), None)
     if is_deleting(deployment):
         return (
-            yield from report(view, deployment, owned, new, in_full, note="it is being deleted")
+            yield from report(
+                view, deployment, owned, new, in_full, note="the Deployment is being deleted"
+            )
         )
     if ROLLBACK in deployment.metadata.annotations and not deployment.spec.paused:
         yield view.update(rolled_back(deployment, owned))
@@ -121,10 +123,10 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
         response: Response = yield write
         if has_failed(response):
             return again_after(response)
-    summary = ", ".join(f"{name} to {count}" for name, count in sizes.items())
+    summary = ", ".join(f"{name} to replicas={count}" for name, count in sizes.items())
     return (
         yield from report(
-            view, deployment, owned, new, in_full, note=summary and f"scale {summary}"
+            view, deployment, owned, new, in_full, note=summary and f"scaled ReplicaSet {summary}"
         )
     )
 

@@ -174,7 +174,7 @@ def reconcile(view: View, item: Dependent) -> Reconciling:
         if state in (HOLDS, UNSEEN):
             live_owners = (*live_owners, owner)
     if live_owners == owners:
-        retry = Reconciled(UNSEEN_SECONDS, "its owner is there, the cache is behind")
+        retry = Reconciled(UNSEEN_SECONDS, "the owner exists but is not in the cache yet")
         return retry if UNSEEN in states else None
     if live_owners:
         return (yield from _with_owners(entry, live_owners))
@@ -204,7 +204,7 @@ def _delete(entry: Cached, policy: str) -> Reconciling:
             response = yield Delete(kind, key, uid, live.resource_version, propagation=policy)
     if has_failed(response):
         return again_after(response)
-    return Reconciled(note="none of its owners holds it")
+    return Reconciled(note="deleted because no live owner remains")
 
 
 def _policy_of(obj: KubeObject) -> str:
@@ -221,7 +221,7 @@ def _on_its_way_out(view: View, entry: Cached) -> Reconciling:
     if FOREGROUND in metadata.finalizers:
         count = sum(blocks(each.obj, metadata.uid) for each in dependents_of(view, metadata.uid))
         if count:
-            return Reconciled(note=f"it waits for {count} of its dependents")
+            return Reconciled(note=f"waiting for blocking dependents to be deleted ({count} left)")
         return (yield from _without_finalizer(entry, FOREGROUND))
     if ORPHAN in metadata.finalizers:
         for each in dependents_of(view, metadata.uid):

@@ -81,7 +81,11 @@ def reconcile(view: View, key: str) -> Reconciling:
         return None
     live: Response = yield Get(Namespace.kind, key)  # it may have been recreated
     if not live.ok:
-        return again_after(live) if has_failed(live) else Reconciled(note="it is gone")
+        return (
+            again_after(live)
+            if has_failed(live)
+            else Reconciled(note="the Namespace no longer exists")
+        )
     namespace: Namespace = live.obj
     if not is_deleting(namespace) or not namespace.spec.finalizers:
         return None
@@ -103,12 +107,14 @@ def reconcile(view: View, key: str) -> Reconciling:
         status = evolve(namespace.status, conditions=conditions)
         yield UpdateStatus(evolve(namespace, status=status), live.resource_version)
     if remaining:
-        return Reconciled(seconds_for(remaining) // 2 + 1, f"{', '.join(remaining)} are left in it")
+        return Reconciled(
+            seconds_for(remaining) // 2 + 1, f"objects remain: {', '.join(remaining)}"
+        )
     finalizers = tuple(name for name in namespace.spec.finalizers if name != FINALIZER)
     response: Response = yield Finalize(key, finalizers)
     if has_failed(response):
         return again_after(response)
-    return Reconciled(note="it is empty")
+    return Reconciled(note="the Namespace is empty")
 
 
 def seconds_for(left: Mapping[str, tuple[Any, ...]]) -> int:

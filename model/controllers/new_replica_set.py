@@ -102,16 +102,16 @@ def create_new(
         for each in (created, response):
             if not each.ok:
                 return again_after(each)
-        return Reconciled(note=f"create {name} with {wanted.spec.replicas}")
+        return Reconciled(note=f"created ReplicaSet {name} with replicas={wanted.spec.replicas}")
     existing: Response = yield Get(ReplicaSet.kind, key_of(wanted))
     if not existing.ok:
         return again_after(existing)
     if not is_collision(existing.obj, deployment):
-        return Reconciled(note=f"{name} is there already")
+        return Reconciled(note=f"ReplicaSet {name} already exists")
     count = deployment.status.collision_count + 1
     status = evolve(deployment.status, collision_count=count)
     yield view.update_status(evolve(deployment, status=status))
-    return try_again(f"{name} is of another template: collision {count}")
+    return try_again(f"hash collision with ReplicaSet {name} (collisionCount={count})")
 
 
 def new_replica_set(

@@ -31,7 +31,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         known = newest.resource_version
     yield _ways(view, known)[turn]
     yield Remember(((turn + 1) % 4, known))
-    return Reconciled(AGAIN, f"it has seen the Pods at {known}")
+    return Reconciled(AGAIN, f"listed Pods at resourceVersion {known}")
 
 
 def _ways(view: View, known: Revision) -> tuple[Get | List, ...]:

@@ -76,7 +76,7 @@ def _sync(
     view: View, rs: Replicated | None, compared_at: int | None, *, in_full: bool = False
 ) -> Reconciling:
     if rs is None:
-        return Reconciled(note="it is gone")
+        return Reconciled(note="the object no longer exists")
     uid = rs.metadata.uid
     active = yield from claim(view, rs, rs.spec.selector, Pod, is_active)
     if isinstance(active, Response):
@@ -110,7 +110,9 @@ def _sync(
     memory = yield Recall()
     wait = available_in(active, rs.spec.min_ready_seconds, view.now)
     wait = wait or (EXPECTATIONS_TTL + 1 if uid in memory else None)
-    return Reconciled(wait, note=f"{len(active)} of {rs.spec.replicas} pods")
+    return Reconciled(
+        wait, note=f"its cache showed {len(active)} of {rs.spec.replicas} desired pods"
+    )
 
 
 def _conditions(

@@ -147,7 +147,7 @@ def rolling_step(strategy: Strategy, rollout: Rollout) -> dict[str, int]:
     are the old ones scaled down: unhealthy pods first, then as many as availability allows.
     """
     new = rollout.new
-    assert new is not None, "a rolling update first makes the new ReplicaSet"
+    assert new is not None, "the new ReplicaSet must exist before a rolling update step"
     grown = new_replica_set_replicas(strategy, _total(rollout.everything), new.replicas)
     if grown != new.replicas:
         return {new.name: grown}

@@ -28,7 +28,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     if view.get(ServiceAccount, f"{key}/{DEFAULT}") is None:
         created: Response = yield Create(ServiceAccount(ObjectMeta(DEFAULT, key)))
         if created.reason == "AlreadyExists":
-            return Reconciled(note="it has its account")
+            return Reconciled(note="the default ServiceAccount exists")
     return None
 
 

@@ -51,7 +51,7 @@ def _held(view: View, obj: KubeObject, is_used: bool) -> Reconciling:
     if not is_deleting(obj):
         wanted = protected(obj)
     elif is_used:
-        return Reconciled(note="it is in use")
+        return Reconciled(note="still in use")
     else:
         finalizers = tuple(each for each in metadata.finalizers if each != name)
         wanted = evolve(obj, metadata=evolve(metadata, finalizers=finalizers))

@@ -27,7 +27,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     if claim is None or is_deleting(claim) or claim.status.phase == BOUND:
         return None
     response: Response = yield view.update_status(evolve(claim, status=VolumeStatus(phase=BOUND)))
-    return Reconciled(note="it is bound") if response.ok else try_again(response.reason)
+    return Reconciled(note="the claim is bound") if response.ok else try_again(response.reason)
 
 
 VOLUMES = Controller(

@@ -55,7 +55,7 @@ class RunCompaction(Action):
 def _cannot_run(world: EtcdWorld, action: RunCompaction) -> str | None:
     server = world.server(action.server)
     runs = server is not None and server.file.finished < server.store.compact_revision
-    return None if runs else f"no compaction runs on server {action.server}"
+    return None if runs else f"server {action.server} has no compaction in progress"
 
 
 def _run(world: EtcdWorld, action: RunCompaction) -> Transition[EtcdWorld]:

@@ -107,6 +107,13 @@ class UserRevokeRole(OfUserAndRole):
     """Request to revoke a role from a user."""
 
 
+def _keys(key: str, range_end: str) -> str:
+    """Describe a permission's key range. As in etcd, a NUL byte stands for an open end."""
+    if range_end == "\0":
+        return "all keys" if key == "\0" else f"keys from {key}"
+    return f"keys [{key}, {range_end})" if range_end else key
+
+
 @frozen(cache_hash=True)
 class RoleGrantPermission:
     """Request to grant ``permission`` to the role ``name``, replacing one on the same range."""
@@ -115,8 +122,9 @@ class RoleGrantPermission:
     permission: Permission
 
     def sentence(self) -> str:
-        """Describe the request, for example ``let reader read a``."""
-        return f"let {self.name} {self.permission.kind} {self.permission.key}"
+        """Describe the request, for example ``grant role reader read permission on a``."""
+        keys = _keys(self.permission.key, self.permission.range_end)
+        return f"grant role {self.name} {self.permission.kind} permission on {keys}"
 
 
 @frozen(cache_hash=True)
@@ -128,8 +136,8 @@ class RoleRevokePermission:
     range_end: str = ""
 
     def sentence(self) -> str:
-        """Describe the request, for example ``keep reader from a``."""
-        return f"keep {self.name} from {self.key}"
+        """Describe the request, for example ``revoke the permission of role reader on a``."""
+        return f"revoke the permission of role {self.name} on {_keys(self.key, self.range_end)}"
 
 
 @frozen(cache_hash=True)

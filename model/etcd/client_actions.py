@@ -17,7 +17,7 @@ from wavetank.model.etcd.client import Client
 from wavetank.model.etcd.cluster import EtcdWorld, give_up, send
 from wavetank.model.etcd.quiet import Replicate, is_quiet
 from wavetank.model.etcd.requests import Compare, DeleteRange, Range, Request, Txn, prefixed
-from wavetank.model.etcd.wishes import WISHES, About
+from wavetank.model.etcd.wishes import DESCRIPTIONS, WISHES, About
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.node import NONE
@@ -52,7 +52,11 @@ class Ask(OfClient):
     server: MemberId
 
     def sentence(self) -> str:
-        return f"{self.client} sends {self.kind().replace('_', ' ')} to server {self.server}"
+        return f"{self.client} sends server {self.server} {self._request()}"
+
+    def _request(self) -> str:
+        """Describe the request as a noun phrase."""
+        return self.kind().replace("_", " ")
 
 
 @frozen
@@ -61,9 +65,8 @@ class AskKey(Ask):
 
     key: str
 
-    def sentence(self) -> str:
-        words = self.kind().replace("_", " ")
-        return f"{self.client} sends {words} {self.key} to server {self.server}"
+    def _request(self) -> str:
+        return f"a {super()._request()} of key {self.key}"
 
 
 @frozen
@@ -88,28 +91,40 @@ class CompareAndSet(AskKey):
     expected: Revision = 0
 
     def sentence(self) -> str:
-        condition = f"mod_revision {self.expected}" if self.expected else "absent"
-        return f"{self.client} asks server {self.server} to write {self.key} if it is {condition}"
+        condition = f"its mod_revision is {self.expected}" if self.expected else "it does not exist"
+        return f"{self.client} sends server {self.server} a Txn that puts {self.key} if {condition}"
 
 
 @frozen
 class List(Ask):
     """A linearizable range read of all keys."""
 
+    def _request(self) -> str:
+        return "a linearizable range read of all keys"
+
 
 @frozen
 class PutAll(Ask):
     """A transaction that writes every key."""
+
+    def _request(self) -> str:
+        return "a Txn that puts every key"
 
 
 @frozen
 class DeleteAll(Ask):
     """A range delete of all keys."""
 
+    def _request(self) -> str:
+        return "a range delete of all keys"
+
 
 @frozen
 class ReadLocally(Ask):
     """A serializable range read of all keys, from this server's possibly stale store."""
+
+    def _request(self) -> str:
+        return "a serializable range read of all keys"
 
 
 @frozen
@@ -118,10 +133,18 @@ class Compact(Ask):
 
     behind: int = 0
 
+    def _request(self) -> str:
+        return (
+            f"a compaction at the current revision{f' minus {self.behind}' if self.behind else ''}"
+        )
+
 
 @frozen
 class Retry(Ask):
     """A client resends a write that it stopped waiting for."""
+
+    def _request(self) -> str:
+        return "a retry of its timed-out write"
 
 
 @frozen
@@ -133,8 +156,8 @@ class AskFor(Ask):
 
     wish: str
 
-    def sentence(self) -> str:
-        return f"{self.client} asks server {self.server} for {self.wish}"
+    def _request(self) -> str:
+        return DESCRIPTIONS.get(self.wish, self.wish)
 
 
 @frozen
@@ -148,8 +171,9 @@ class AskForAll(Ask):
     backwards: bool = False
 
     def sentence(self) -> str:
-        others = "all else, backwards" if self.backwards else "all else"
-        return f"{self.client} asks server {self.server} for {self.wish}, then for {others}"
+        first = AskFor(self.client, self.server, self.wish).sentence()
+        order = " in reverse order" if self.backwards else ""
+        return f"{first}, then every other predefined request{order}"
 
 
 @frozen
@@ -157,36 +181,36 @@ class GiveUp(OfClient):
     """A client stops waiting for a response."""
 
     def sentence(self) -> str:
-        return f"{self.client} stops waiting"
+        return f"{self.client} times out waiting for a response"
 
 
 def cannot_ask(world: EtcdWorld, action: Ask) -> str | None:
     """Return why the client cannot send a request or it would be useless, or None if it can."""
     waits = world.clients[action.client].calls
     if len(waits) >= world.config.at_once:
-        return f"{action.client} waits for {', '.join(waits)}"
+        return f"{action.client} is still waiting for a response to {', '.join(waits)}"
     if world.asked >= world.config.requests:
-        return f"the run is bounded to {world.config.requests} requests"
+        return f"the run has reached its limit (requests={world.config.requests})"
     node = world.group.node(action.server)
     if node is None:
         return f"server {action.server} is down"
     if isinstance(action, ReadLocally):
         server = world.server(action.server)
         written = server is not None and server.store.revision > 1
-        return None if written else f"server {action.server} has nothing yet"
-    return None if node.leader != NONE else f"server {action.server} knows no leader"
+        return None if written else f"server {action.server} has not applied any write yet"
+    return None if node.leader != NONE else f"server {action.server} has no leader"
 
 
 def _cannot_compact(world: EtcdWorld, action: Compact) -> str | None:
     server = world.server(action.server)
     if server is not None and server.store.revision - action.behind <= 1:
-        return "there is no such revision"
+        return "the revision to compact does not exist"
     return cannot_ask(world, action)
 
 
 def _cannot_retry(world: EtcdWorld, action: Retry) -> str | None:
     if world.clients[action.client].gave_up is None:
-        return f"{action.client} has not given up on any write"
+        return f"{action.client} has no timed-out write to retry"
     return cannot_ask(world, action)
 
 
@@ -271,7 +295,7 @@ def oldest_call(client: Client) -> Call | None:
 
 
 def _cannot_give_up(world: EtcdWorld, action: GiveUp) -> str | None:
-    return None if world.clients[action.client].calls else f"{action.client} waits for nothing"
+    return None if world.clients[action.client].calls else f"{action.client} has no pending request"
 
 
 def stop_waiting(world: EtcdWorld, action: GiveUp) -> Moved:

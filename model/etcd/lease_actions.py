@@ -38,13 +38,23 @@ LOCK = "lock"
 USES = ("a lease", "a keepalive", "the lock", "a fenced write", "its time to live", "its end")
 """The operations that a client can perform with its own lease."""
 
+_DESCRIPTIONS = {
+    "a lease": "a LeaseGrant",
+    "a keepalive": "a LeaseKeepAlive",
+    "the lock": "a Txn that acquires the lock with its lease",
+    "a fenced write": "a put that is fenced by its lock",
+    "its time to live": "a LeaseTimeToLive",
+    "its end": "a LeaseRevoke",
+}
+"""How counterexample steps describe each of ``USES``, whose names are stored in traces."""
+
 
 @frozen
 class PassSecond(Action):
     """One second passes for every lease."""
 
     def sentence(self) -> str:
-        return "a second passes"
+        return "1 second passes"
 
 
 @frozen
@@ -54,7 +64,7 @@ class RunLessor(Action):
     server: MemberId
 
     def sentence(self) -> str:
-        return f"server {self.server} looks at the time of its leases"
+        return f"the lessor of server {self.server} proposes a lease expiry or checkpoint"
 
 
 @frozen
@@ -63,16 +73,15 @@ class UseLease(Ask):
 
     use: str
 
-    def sentence(self) -> str:
-        with_it = "" if self.use == USES[0] else ", of its lease,"
-        return f"{self.client} asks server {self.server}{with_it} for {self.use}"
+    def _request(self) -> str:
+        return _DESCRIPTIONS.get(self.use, self.use)
 
 
 def _cannot_pass(world: EtcdWorld, action: PassSecond) -> str | None:
     if not any(server.store.leases for _, server in world.servers()):
-        return "there is no lease"
+        return "no lease exists"
     busy = any(_cannot_run(world, RunLessor(each)) is None for each in world.group.ids)
-    return "a lessor has something to propose first" if busy else None
+    return "a lease expiry or checkpoint is due first" if busy else None
 
 
 def _pass(world: EtcdWorld, action: PassSecond) -> Moved:
@@ -87,11 +96,13 @@ def _pass(world: EtcdWorld, action: PassSecond) -> Moved:
 def _cannot_run(world: EtcdWorld, action: RunLessor) -> str | None:
     server = world.server(action.server)
     if server is None or server.lessor is None:
-        return f"server {action.server} counts no seconds"
+        return f"server {action.server} is not the primary lessor"
     if world.group.running(action.server).transferee:
-        return f"server {action.server} hands its leadership over"
+        return f"server {action.server} is transferring leadership"
     return (
-        None if due(server.lessor, world.config.servers.checkpoint_interval) else "nothing is due"
+        None
+        if due(server.lessor, world.config.servers.checkpoint_interval)
+        else "no lease expiry or checkpoint is due"
     )
 
 
@@ -120,7 +131,7 @@ def _cannot_use(world: EtcdWorld, action: UseLease) -> str | None:
     if action.use != "a lease" and not lease:
         return f"{action.client} has no lease"
     if action.use == "a fenced write" and not token:
-        return f"{action.client} never had the lock"
+        return f"{action.client} has never held the lock"
     return cannot_ask(world, action)
 
 

@@ -22,8 +22,8 @@ class LeaseGrant:
     id: LeaseId
 
     def sentence(self) -> str:
-        """Describe the request, for example ``grant lease 7 for 60 s``."""
-        return f"grant lease {self.id} for {self.ttl} s"
+        """Describe the request, for example ``grant lease 7 with TTL 60 s``."""
+        return f"grant lease {self.id} with TTL {self.ttl} s"
 
 
 @frozen(cache_hash=True)
@@ -45,8 +45,8 @@ class LeaseTimeToLive:
     keys: bool = False
 
     def sentence(self) -> str:
-        """Describe the request, for example ``ask after lease 7``."""
-        return f"ask after lease {self.id}"
+        """Describe the request, for example ``get the TTL of lease 7``."""
+        return f"get the TTL of lease {self.id}"
 
 
 @frozen(cache_hash=True)
@@ -77,8 +77,8 @@ class LeaseCheckpoint:
     remaining_ttl: int
 
     def sentence(self) -> str:
-        """Describe the request, for example ``note that lease 7 has 3 s left``."""
-        return f"note that lease {self.id} has {self.remaining_ttl} s left"
+        """Describe the request, for example ``checkpoint lease 7 with remaining TTL 3 s``."""
+        return f"checkpoint lease {self.id} with remaining TTL {self.remaining_ttl} s"
 
 
 LeaseRequest = (

@@ -50,8 +50,8 @@ class Status:
     """Request for the server's status."""
 
     def sentence(self) -> str:
-        """Describe the request: ``tell the status``."""
-        return "tell the status"
+        """Describe the request: ``get the status``."""
+        return "get the status"
 
 
 @frozen
@@ -70,8 +70,8 @@ class MoveLeader:
     target: MemberId
 
     def sentence(self) -> str:
-        """Describe the request, for example ``let member 2 lead``."""
-        return f"let member {self.target} lead"
+        """Describe the request, for example ``transfer leadership to member 2``."""
+        return f"transfer leadership to member {self.target}"
 
 
 LocalRequest = HashKV | Status | Defragment | MoveLeader | MemberList

@@ -62,8 +62,8 @@ class MemberUpdate:
     peer_urls: tuple[str, ...]
 
     def sentence(self) -> str:
-        """Describe the request, for example ``move member 2 to http://b:2380``."""
-        return f"move member {self.id} to {', '.join(self.peer_urls) or 'no address'}"
+        """Describe the request, for example ``set the peer URLs of member 2 to http://b:2380``."""
+        return f"set the peer URLs of member {self.id} to {', '.join(self.peer_urls) or 'none'}"
 
 
 @frozen

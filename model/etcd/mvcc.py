@@ -163,7 +163,9 @@ class Store:
         if isinstance(request, Alarm):
             alarms, reported = after_alarm(self.alarms, request)
             return evolve(self, alarms=alarms), alarm_reply(self.revision, reported)
-        assert isinstance(request, MemberChange), "a server does that, and no store"
+        assert isinstance(request, MemberChange), (
+            "this request is handled by the server, not by the store"
+        )
         why = self.membership.why_not(request)
         if why:
             return self, Refused(self.revision, why)

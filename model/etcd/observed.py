@@ -26,7 +26,7 @@ class Invoked(Observation):
     def sentence(self) -> str:
         request = self.request
         description = request.request.sentence()
-        return f"{request.client} asks server {self.server}: {description} ({request.id})"
+        return f"{request.client} sends request {request.id} to server {self.server}: {description}"
 
 
 @frozen
@@ -44,7 +44,8 @@ class Returned(Observation):
 
     def sentence(self) -> str:
         return (
-            f"{self.request.client} is answered ({self.request.id}): {reply_sentence(self.result)}"
+            f"{self.request.client} receives the response to {self.request.id}: "
+            f"{reply_sentence(self.result)}"
         )
 
 
@@ -58,7 +59,7 @@ class GaveUp(Observation):
     request: Call
 
     def sentence(self) -> str:
-        return f"{self.request.client} gives up on {self.request.id}: outcome unknown"
+        return f"request {self.request.id} of {self.request.client} times out: outcome unknown"
 
 
 @frozen
@@ -79,8 +80,8 @@ class Executed(Observation):
 
     def sentence(self) -> str:
         return (
-            f"server {self.server} applies {self.request.id} at index {self.index}: "
-            f"revision {self.store.revision}"
+            f"server {self.server} applies {self.request.id} at index {self.index}; its store is "
+            f"at revision {self.store.revision}"
         )
 
 
@@ -103,7 +104,7 @@ class WatchOpened(Observation):
     filters: tuple[str, ...] = ()
 
     def sentence(self) -> str:
-        keys = f"keys {self.prefix}..." if self.prefix else "all keys"
+        keys = f"prefix {self.prefix}" if self.prefix else "all keys"
         return f"{self.client} watches {keys} on server {self.server} after revision {self.after}"
 
 
@@ -120,7 +121,10 @@ class WatchCancelled(Observation):
     watch: str = "w1"
 
     def sentence(self) -> str:
-        return f"the watch of {self.client} is cancelled, compacted at {self.compact_revision}"
+        return (
+            f"the watch of {self.client} is cancelled: history is compacted up to revision "
+            f"{self.compact_revision}"
+        )
 
 
 @frozen
@@ -154,7 +158,7 @@ class ProgressSeen(Observation):
     watch: str = "w1"
 
     def sentence(self) -> str:
-        return f"{self.client} is told that it has seen everything up to revision {self.revision}"
+        return f"{self.client} receives a progress notification at revision {self.revision}"
 
 
 @frozen
@@ -162,25 +166,25 @@ class SecondPassed(Observation):
     """One second passed on every clock."""
 
     def sentence(self) -> str:
-        return "leases are a second older"
+        return "lease timers advance by 1 second"
 
 
 def reply_sentence(reply: Reply) -> str:
-    """Describe a response: ``done at revision 3``, ``condition failed at revision 3 a=v1@2``."""
+    """Describe a response: ``OK at revision 3``, ``compare failed at revision 3: a=v1@2``."""
     match reply:
         case Refused():
             outcome = reply.error
         case TxnReply(succeeded=False):
-            outcome = "condition failed"
+            outcome = "compare failed"
         case _:
-            outcome = "done"
+            outcome = "OK"
     words = f"{outcome} at revision {reply.revision}" if reply.revision else outcome
     found = ", ".join(_found(each) for each in ranges_in(reply))
-    return f"{words} {found}" if found else words
+    return f"{words}: {found}" if found else words
 
 
 def _found(found: RangeReply) -> str:
-    return " ".join(f"{kv.key}={_value(kv)}@{kv.mod_revision}" for kv in found.kvs) or "nothing"
+    return " ".join(f"{kv.key}={_value(kv)}@{kv.mod_revision}" for kv in found.kvs) or "no keys"
 
 
 def _value(kv: KeyValue) -> Any:

@@ -117,6 +117,30 @@ _TASKS: Mapping[str, Mapping[str, _Task]] = {
 }
 """Request builders by subject and task name. ``{}`` in a name stands for a member."""
 
+_DESCRIPTIONS = {
+    "raise NOSPACE for {}": "activate the NOSPACE alarm for {}",
+    "end NOSPACE for {}": "deactivate the NOSPACE alarm for {}",
+    "raise CORRUPT for {}": "activate the CORRUPT alarm for {}",
+    "end CORRUPT for {}": "deactivate the CORRUPT alarm for {}",
+    "take all rights from clients": "revoke the permission of role clients on all keys",
+    "let clients only read": "grant role clients read permission on all keys",
+    "let clients only write": "grant role clients write permission on all keys",
+    "let clients read and write a": "grant role clients readwrite permission on key a",
+    "let clients read from a up to b": "grant role clients read permission on keys [a, b)",
+    "give {} another address": "change the peer URL of {}",
+    "let {} lead": "transfer leadership to {}",
+    "tell its status": "get its status",
+    "take the role from client 1": "revoke role clients from user client 1",
+    "give the role to client 1": "grant role clients to user client 1",
+    "make client 1 root": "grant role root to user client 1",
+    "give client 1 a token": "authenticate as user client 1",
+    "delete client 1": "delete user client 1",
+    "add client 1": "add user client 1",
+    "delete the role of clients": "delete role clients",
+    "add the role of clients": "add role clients",
+}
+"""How counterexample steps describe a task, where that differs from its name."""
+
 
 @frozen
 class Operate(Action):
@@ -130,8 +154,8 @@ class Operate(Action):
     target: MemberId
 
     def sentence(self) -> str:
-        task = self.task.replace("{}", f"member {self.target}")
-        return f"an operator asks server {self.server} to {task}"
+        task = _DESCRIPTIONS.get(self.task, self.task).replace("{}", f"member {self.target}")
+        return f"an operator sends server {self.server} a request to {task}"
 
 
 def tasks_of(world: EtcdWorld) -> Mapping[str, _Task]:
@@ -143,16 +167,19 @@ def tasks_of(world: EtcdWorld) -> Mapping[str, _Task]:
 def _cannot_operate(world: EtcdWorld, action: Operate) -> str | None:
     limit, node = world.config.operator.requests, world.group.node(action.server)
     if world.group.used.get(OPERATOR, 0) >= limit:
-        return f"the run is bounded to {limit} requests of an operator"
+        return f"the run has reached its limit (operator.requests={limit})"
     if node is None or not node.leader:
-        return f"server {action.server} is down or knows no leader"
+        return f"server {action.server} is down or has no leader"
     if action.task not in tasks_of(world):
-        return "the operator has no such task"
+        return "the task is unknown or not enabled in this configuration"
     voters = newest_configuration(world.group).voters
     if action.task == "remove {}" and action.target in voters and len(voters) == 2:
-        return "of two voters one may be left without a leader for good (anomaly W3)"
+        return (
+            "removing one of two voters can leave the other without a leader permanently "
+            "(anomaly W3)"
+        )
     is_about = "{}" in action.task or action.target == action.server
-    return None if is_about else "that is about no other member"
+    return None if is_about else "the task does not take a target member"
 
 
 def _operate(world: EtcdWorld, action: Operate) -> Transition[EtcdWorld]:

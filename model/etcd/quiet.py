@@ -23,7 +23,7 @@ class Replicate(Action):
     """
 
     def sentence(self) -> str:
-        return "etcd's members replicate and apply all that is under way"
+        return "etcd replicates and applies all pending entries"
 
 
 @frozen
@@ -35,7 +35,7 @@ class ReplicateAround(Action):
     server: MemberId
 
     def sentence(self) -> str:
-        return f"etcd's members replicate all that is under way; {self.server} applies none of it"
+        return f"etcd replicates all pending entries, but server {self.server} does not apply them"
 
 
 def is_quiet(world: EtcdWorld, but: Action | None = None) -> bool:
@@ -60,7 +60,7 @@ def replication(world: EtcdWorld, but: Action | None = None) -> Steps[EtcdWorld]
 REPLICATE: Schedule[EtcdWorld] = Schedule(
     Replicate,
     lambda world, action: replication(world),
-    why_not=lambda world, _: "nothing moves" if is_quiet(world) else None,
+    why_not=lambda world, _: "nothing is pending" if is_quiet(world) else None,
     weight=4,
     sure=True,
 )
@@ -68,7 +68,7 @@ REPLICATE_AROUND: Schedule[EtcdWorld] = Schedule(
     ReplicateAround,
     lambda world, action: replication(world, Apply(action.server)),
     lambda world: (world.group.ids,),
-    lambda world, action: "nothing moves" if is_quiet(world, Apply(action.server)) else None,
+    lambda world, action: "nothing is pending" if is_quiet(world, Apply(action.server)) else None,
     weight=48,
     allowed=lambda world: world.config.servers.slow_applies,
 )

@@ -142,14 +142,14 @@ class Put:
     ignore_lease: bool = False
 
     def sentence(self) -> str:
-        """Describe the request: ``put a v1``, ``put a v1 with lease 7``."""
+        """Describe the request: ``put a=v1``, ``put a=v1 with lease 7``."""
         value = self.value
         words = value if isinstance(value, str | int) else type(value).__name__
         if isinstance(words, str) and len(words) > 1000:
             words = f"({len(words):,} characters)"
-        description = f"put {self.key} {'(its value)' if self.ignore_value else words}"
+        description = f"put {self.key}={'(current value)' if self.ignore_value else words}"
         if self.ignore_lease:
-            description += " with its lease"
+            description += " with its current lease"
         return f"{description} with lease {self.lease}" if self.lease else description
 
 
@@ -206,7 +206,7 @@ class Txn:
     failure: tuple[Operation, ...] = ()
 
     def sentence(self) -> str:
-        """Describe the request, for example ``if mod_revision of a = 2: put a v3, else get a``."""
+        """Describe the request, for example ``if mod_revision of a = 2: put a=v3, else get a``."""
         words = ", ".join(operation.sentence() for operation in self.success)
         if self.compares:
             words = f"if {', '.join(each.sentence() for each in self.compares)}: {words}"
@@ -247,7 +247,7 @@ def keys_in_words(request: _OfKeys) -> str:
     if (request.key, request.range_end) == prefixed(""):
         return "all keys"
     if request.range_end == TO_THE_END:
-        return f"{request.key} and all that follow"
+        return f"keys from {request.key}"
     is_prefix = (request.key, request.range_end) == prefixed(request.key)
     return f"{request.key}..." if is_prefix else f"{request.key} to {request.range_end}"
 

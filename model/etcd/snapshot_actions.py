@@ -23,7 +23,7 @@ class OpenSnapshot(Action):
     server: MemberId
 
     def sentence(self) -> str:
-        return f"server {self.server} opens the snapshots that it has received"
+        return f"server {self.server} applies the snapshots that it has received"
 
 
 @frozen
@@ -37,7 +37,10 @@ class HealLate(Action):
     server: MemberId
 
     def sentence(self) -> str:
-        return f"leader {self.server} compacts its log, links are healed, and all catch up"
+        return (
+            f"leader {self.server} compacts its log, then the partition heals and followers catch "
+            "up"
+        )
 
 
 def works_behind(world: EtcdWorld) -> bool:
@@ -47,7 +50,9 @@ def works_behind(world: EtcdWorld) -> bool:
 
 def _cannot_open(world: EtcdWorld, action: OpenSnapshot) -> str | None:
     server = world.server(action.server)
-    return None if server and server.received else f"server {action.server} has no snapshot to open"
+    return (
+        None if server and server.received else f"server {action.server} has no snapshot to apply"
+    )
 
 
 def _open(world: EtcdWorld, action: OpenSnapshot) -> Transition[EtcdWorld]:
@@ -60,9 +65,9 @@ def _cannot_heal_late(world: EtcdWorld, action: HealLate) -> str | None:
     group = world.group
     node = group.node(action.server)
     if node is None or node.leader != node.id:
-        return f"server {action.server} does not lead"
+        return f"server {action.server} is not the leader"
     if all(progress.match >= node.applied for progress in node.progress.values()):
-        return "nobody is behind"
+        return "no member is behind the leader"
     return HEAL.why_not(group, raft.Heal()) or COMPACT.why_not(group, raft.Compact(node.id))
 
 

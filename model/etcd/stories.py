@@ -62,15 +62,20 @@ class MissChanges(Ask):
     restarts: bool = False
 
     def sentence(self) -> str:
-        whose = "a leader that has restarted" if self.restarts else "the leader"
-        return f"server {self.server} misses some changes, and gets a snapshot of {whose}"
+        whose = "a restarted leader" if self.restarts else "the leader"
+        return (
+            f"server {self.server} is partitioned, misses writes and receives a snapshot from "
+            f"{whose}"
+        )
 
 
 def _cannot_miss(world: EtcdWorld, action: MissChanges) -> str | None:
     group = world.group
     if leader_of(group) == action.server or len(group.ids) == 1 or group.network.cut:
-        return "the others could not go on"
-    return None if is_possible(group, raft.Isolate(action.server)) else "no link may be cut"
+        return "the other members could not make progress"
+    return (
+        None if is_possible(group, raft.Isolate(action.server)) else "no partition can be injected"
+    )
 
 
 def _miss(world: EtcdWorld, action: MissChanges) -> Steps[EtcdWorld]:
@@ -111,12 +116,12 @@ class AskAfterTask(Ask):
 
     def sentence(self) -> str:
         task = Operate(self.server, self.task, self.server).sentence()
-        return f"{self.client} writes, {task}, and {self.client} asks for everything"
+        return f"{self.client} writes, {task}, and {self.client} sends every predefined request"
 
 
 def _cannot_ask_after(world: EtcdWorld, action: AskAfterTask) -> str | None:
     is_enough = world.config.requests - world.asked >= len(WISHES)
-    return cannot_ask(world, action) if is_enough else "too few requests are left"
+    return cannot_ask(world, action) if is_enough else "too few requests are left in this run"
 
 
 def _ask_after(world: EtcdWorld, action: AskAfterTask) -> Steps[EtcdWorld]:
@@ -137,7 +142,7 @@ class RenewLate(Ask):
     seconds: int
 
     def sentence(self) -> str:
-        return f"{self.client} takes the lock, and renews its lease after {self.seconds} s"
+        return f"{self.client} acquires the lock and renews its lease after {self.seconds} s"
 
 
 def _renew_late(world: EtcdWorld, action: RenewLate) -> Steps[EtcdWorld]:

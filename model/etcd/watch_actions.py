@@ -38,9 +38,11 @@ class OpenWatch(OfClient):
     without: str = ""
 
     def sentence(self) -> str:
-        keys = f"of {self.prefix} " if self.prefix else ""
-        begins = f", {self.ahead} revisions ahead" if self.ahead else ""
-        begins += f", without {self.without}s" if self.without else ""
+        keys = f"for prefix {self.prefix} " if self.prefix else ""
+        begins = (
+            f", starting {self.ahead} revision{'s' * (self.ahead != 1)} ahead" if self.ahead else ""
+        )
+        begins += f", without {self.without} events" if self.without else ""
         return f"{self.client} opens a watch {keys}on server {self.server}{begins}"
 
 
@@ -59,7 +61,7 @@ class FillStream(OfWatch):
     """The server puts new events on a watch's stream, up to the stream's capacity."""
 
     def sentence(self) -> str:
-        return f"the events for {self.client} are put on its stream"
+        return f"the server queues events on the watch stream of {self.client}"
 
 
 @frozen
@@ -67,7 +69,7 @@ class AskProgress(OfWatch):
     """A client requests a progress notification on its watch."""
 
     def sentence(self) -> str:
-        return f"{self.client} asks for a progress notification"
+        return f"{self.client} requests a progress notification"
 
 
 @frozen
@@ -80,7 +82,7 @@ class ReceiveWatch(OfWatch):
 
 def _cannot_watch(world: EtcdWorld, action: OpenWatch) -> str | None:
     if world.watched >= world.config.watches:
-        return f"the run is bounded to {world.config.watches} watches"
+        return f"the run has reached its limit (watches={world.config.watches})"
     if world.server(action.server) is None:
         return f"server {action.server} is down"
     return None
@@ -108,8 +110,8 @@ def cannot_fill(world: EtcdWorld, action: FillStream) -> str | None:
     if watch.is_cancelled:
         return "the watch is cancelled"
     if len(watch.stream) >= world.config.stream_capacity:
-        return "the stream is full"
-    return None if watch.sent < server.store.revision else "the watch has everything"
+        return "the watch stream is full"
+    return None if watch.sent < server.store.revision else "the watch is up to date"
 
 
 def fill(world: EtcdWorld, action: FillStream) -> Moved:
@@ -127,13 +129,13 @@ def _cannot_ask_progress(world: EtcdWorld, action: AskProgress) -> str | None:
         return f"{action.client} has no watch"
     server, watch = found
     if server.store.revision == 1:
-        return "nothing was written yet"
+        return "nothing has been written yet"
     if watch.is_cancelled:
         return "the watch is cancelled"
     if notify_progress(watch, server.store.revision) is None:
         return "the watch and its server are not at the same revision"
     if watch.stream and isinstance(watch.stream[-1], Progress):
-        return "a progress notification is on its way"
+        return "a progress notification is already queued"
     return None
 
 
@@ -151,7 +153,7 @@ def _cannot_receive(world: EtcdWorld, action: ReceiveWatch) -> str | None:
     if not world.is_open(action.client, action.watch):
         return f"{action.client} has no watch"
     has_response = world.next_response(action.client, action.watch) is not None
-    return None if has_response else "the stream is empty"
+    return None if has_response else "the watch stream is empty"
 
 
 def receive(world: EtcdWorld, action: ReceiveWatch) -> Moved:

@@ -76,8 +76,8 @@ class WatchProgress:
     """Request for the revision up to which all watches of the stream have sent their events."""
 
     def sentence(self) -> str:
-        """Describe the request: ``ask how far the watches are``."""
-        return "ask how far the watches are"
+        """Describe the request: ``request watch progress``."""
+        return "request watch progress"
 
 
 WatchRequest = WatchCreate | WatchCancel | WatchProgress

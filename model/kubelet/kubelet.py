@@ -116,7 +116,7 @@ def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
             continue
         pod = view.get(Pod, sandbox.key)
         if pod is None or pod.metadata.uid != sandbox.uid:  # deleted while the kubelet was down
-            yield KillPod(sandbox.uid, "its object is gone")
+            yield KillPod(sandbox.uid, "the Pod object was deleted")
     lease = Lease(
         ObjectMeta(name=name, namespace=NODE_LEASES), LeaseSpec(name, renew_time=view.now)
     )
@@ -160,12 +160,12 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
         return result
     for sandbox in machine.pods.values():
         if sandbox.key == key and (pod is None or sandbox.uid != pod.metadata.uid):
-            yield KillPod(sandbox.uid, "its object is gone")
+            yield KillPod(sandbox.uid, "the Pod object was deleted")
     if pod is None:
         return None
     uid = pod.metadata.uid
     if is_terminal(pod):
-        yield KillPod(uid, "its pod is at its end")
+        yield KillPod(uid, "the pod is in a terminal phase")
         if is_deleting(pod):
             yield removal(pod)
         return None
@@ -197,7 +197,7 @@ def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
             return None
         response: Response = yield UpdateStatus(evolve(pod, status=last_status(pod, sandbox, now)))
         if response.ok:  # otherwise only the machine records the eviction, and the key is retried
-            yield KillPod(uid, "it is evicted")
+            yield KillPod(uid, "evicted by the kubelet")
             yield Note(evolve(sandbox, state="stopped"))
         return None
     if sandbox.stops_since is None:
@@ -247,7 +247,7 @@ def reject(pod: Pod, reason: str, now: int) -> Program[Ask, Any, None]:
         return
     if pod.status.start_time is not None:
         status = last_status(pod, sandbox or taken_on(machine, pod, now), now)
-    yield KillPod(uid, f"it is refused: {reason}")
+    yield KillPod(uid, f"rejected by the kubelet ({reason})")
     yield Tell(PodRejected(machine.name, key, uid, reason))
     status = failed(status, reason, f"Pod was rejected: {reason}")
     yield from report_rejected(evolve(pod, status=status))

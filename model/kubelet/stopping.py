@@ -124,7 +124,7 @@ def stop(
                 yield StopContainer(uid, run.name, max(0, ends - now), deadline - now, now)
             sandbox = (yield Inspect()).pods[uid]
     if now >= deadline or sandbox.state == "stopped":
-        yield KillPod(uid, "its grace period is over")
+        yield KillPod(uid, "the grace period expired")
         return sandbox
     if now < since + hook:
         deadline = since + hook

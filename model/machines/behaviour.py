@@ -14,7 +14,7 @@ from attrs import field, frozen
 
 def _is_no_time(config: Any, attribute: Any, seconds: int | None) -> None:
     if seconds is not None and seconds < 0:
-        raise ValueError(f"{attribute.name}: {seconds} seconds; it is at least 0")
+        raise ValueError(f"{attribute.name}: expected at least 0 seconds, found {seconds}")
 
 
 @frozen

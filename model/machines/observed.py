@@ -37,7 +37,7 @@ class PodStopped(Observation):
     why: str = "stopped"
 
     def sentence(self) -> str:
-        return f"node {self.node} no longer runs pod {self.pod} ({self.uid}): {self.why}"
+        return f"node {self.node} stops running pod {self.pod} ({self.uid}): {self.why}"
 
 
 @frozen
@@ -72,8 +72,9 @@ class RulesWritten(Observation):
 
     def sentence(self) -> str:
         if not self.chains:
-            return f"node {self.node} forgets Service {self.service}"
+            return f"kube-proxy on node {self.node} removes its rules for Service {self.service}"
         ends = sorted({each.address for _, chain in self.chains for each in chain.backends})
         return (
-            f"node {self.node} sends connections to {self.service} to {', '.join(ends) or 'nobody'}"
+            f"kube-proxy on node {self.node} routes Service {self.service} to "
+            f"{', '.join(ends) or 'no endpoints'}"
         )

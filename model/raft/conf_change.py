@@ -53,6 +53,11 @@ class ConfChangeSingle:
         """Format the change as in etcd's test scripts, for example ``v4``."""
         return f"{self.type.value}{self.node}"
 
+    def words(self) -> str:
+        """Describe the change in a counterexample, for example ``add voter 4``."""
+        verb = {"v": "add voter", "l": "add learner", "r": "remove member", "u": "update member"}
+        return f"{verb[self.type.value]} {self.node}"
+
 
 @frozen(cache_hash=True)
 class ConfChange:

@@ -60,10 +60,14 @@ class Entry:
     change: ConfChange | None = None
 
     def sentence(self) -> str:
-        """Format the term, index and data, for example ``2/4 x``."""
+        """Describe the entry: ``(index 4, term 2: x)``, or ``(x)`` if it is only proposed."""
+        content = str(self.data or "empty")
         if self.change is not None:
-            return f"{self.term}/{self.index} {self.change.sentence() or 'leave joint'}"
-        return f"{self.term}/{self.index} {self.data or '-'}"
+            changes = " and ".join(each.words() for each in self.change.changes)
+            content = changes or "leave joint configuration"
+        if not self.index and not self.term:
+            return f"({content})"
+        return f"(index {self.index}, term {self.term}: {content})"
 
 
 def unplaced(data: Hashable = "", change: ConfChange | None = None) -> Entry:

@@ -15,6 +15,8 @@ APPEND_THREAD = MemberId(-1)
 APPLY_THREAD = MemberId(-2)
 """Address of a member's local apply thread, which applies committed entries."""
 
+_THREAD_NAMES = {APPEND_THREAD: "AppendThread", APPLY_THREAD: "ApplyThread"}
+
 
 class MessageType(Enum):
     """The type of a message. The value is etcd's name for it."""
@@ -84,30 +86,35 @@ class Message:
     responses: tuple[Message, ...] = ()
 
     def sentence(self) -> str:
-        """Format the message, for example ``1->2 MsgApp term 2 log 1/3 commit 2 [2/4 x]``."""
-        return f"{self.source}->{self.target} {self.words()}"
+        """Format the message, for example ``1->2 MsgApp term=2 index=3 logTerm=1 commit=2``."""
+        source, target = (_THREAD_NAMES.get(each, each) for each in (self.source, self.target))
+        return f"{source}->{target} {self.words()}"
 
     def words(self) -> str:
-        """Format without sender and receiver: ``MsgApp term 2 log 1/3 commit 2 [2/4 x]``."""
-        words = [f"{self.type.value} term {self.term}"]
-        if self.log_term or self.index:
-            words.append(f"log {self.log_term}/{self.index}")
-        if self.commit:
-            words.append(f"commit {self.commit}")
+        """Format the type and the fields that are set, under their names in ``raft.proto``."""
+        numbers = {
+            "term": self.term,
+            "index": self.index,
+            "logTerm": self.log_term,
+            "commit": self.commit,
+        }
+        words = [self.type.value, *(f"{name}={value}" for name, value in numbers.items() if value)]
         if self.entries:
-            words.append("[" + ", ".join(entry.sentence() for entry in self.entries) + "]")
+            words.append("entries=[" + ", ".join(entry.sentence() for entry in self.entries) + "]")
         if self.snapshot is not None:
-            words.append(f"snapshot {self.snapshot.term}/{self.snapshot.index}")
+            words.append(f"snapshot=(index {self.snapshot.index}, term {self.snapshot.term})")
         if self.reject:
-            words.append(f"rejected (hint {self.reject_hint})" if self.reject_hint else "rejected")
+            words.append("reject=true")
+            if self.reject_hint:
+                words.append(f"rejectHint={self.reject_hint}")
         if self.context:
             words.append(self._context_sentence())
         return " ".join(words)
 
     def _context_sentence(self) -> str:
         if self.type in (MessageType.HEARTBEAT, MessageType.HEARTBEAT_RESP):
-            return f"reads up to {self.context}"
-        return f"read {self.context}" if self.context != TRANSFER else TRANSFER
+            return f"(confirms reads up to {self.context})"
+        return f"(read {self.context})" if self.context != TRANSFER else f"({TRANSFER})"
 
 
 TRANSFER = "CampaignTransfer"

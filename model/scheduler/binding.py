@@ -75,14 +75,14 @@ def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling
         remaining = assumed.bound_at + result.seconds - view.now
         if remaining > 0:
             yield Remember(_waiting(memory, pod, name))
-            return Reconciled(remaining, f"assumed on {node}, it waits for {name}")
+            return Reconciled(remaining, f"assumed on node {node}, waiting for plugin {name}")
         result = Refusal((f"it has waited for {name} for {result.seconds} s",))
     if result is not None:
         return (yield from give_up(view, profile, pod, node, name, result))
     if assumed.waits_for:
         yield Remember(_waiting(memory, pod, ""))
     yield Spawn(bind, (view, key, node))
-    return Reconciled(note=f"assumed on {node}")
+    return Reconciled(note=f"assumed on node {node}")
 
 
 def _asked(
@@ -130,10 +130,10 @@ def bind(view: View, key: str, node: str) -> Reconciling:
             return (yield from give_up(view, profile, pod, node, plugin.name, refusal))
         if plugin.name == VOLUME_BINDING and open_claims(view, pod):
             yield Remember(_waiting((yield Recall()), pod, plugin.name))
-            return Reconciled(0, f"its claims want volumes for {node}")
+            return Reconciled(0, f"waiting for its volumes to be bound on node {node}")
     for _, step in profile.at["post_bind"]:
         yield from step(view, pod, node)
-    return Reconciled(note=f"bound to {node}")
+    return Reconciled(note=f"bound to node {node}")
 
 
 def give_up(

@@ -64,7 +64,7 @@ def make_room(
     budgets = view.list(PodDisruptionBudget) if watches_budgets else ()
     preemption = Preemption(pod, snapshot, tuple(nominated), budgets, profile)
     if not preemption.is_eligible():
-        return "it waits for its room"
+        return "Waiting for preemption victims to terminate."
     candidates = preemption.candidates()
     if not candidates:
         yield Remember(nominate(memory, key, pod, ""))
@@ -75,7 +75,7 @@ def make_room(
     memory = reserve(memory, key, pod, node)
     yield Remember(evolve(memory, preempting=memory.preempting.set(key, pod.metadata.uid)))
     yield Spawn(preempt, (view, key, node, victims))
-    return f"room is made for it on {node}"
+    return f"Preempting pods on node {node}."
 
 
 @lru_cache(maxsize=16)
@@ -100,7 +100,9 @@ def preempt(view: View, key: str, node: str, victims: tuple[str, ...]) -> Reconc
     for victim in victims[-1:]:
         failures += yield from _delete(victim)
     return (
-        try_again(", ".join(failures)) if failures else Reconciled(note="its victims are deleted")
+        try_again(", ".join(failures))
+        if failures
+        else Reconciled(note="deleted the preemption victims")
     )
 
 

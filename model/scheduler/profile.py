@@ -117,15 +117,17 @@ def profile_of(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
     without a shape, or if no Bind plugin is enabled.
     """
     if config.scoring_strategy == "RequestedToCapacityRatio" and not config.shape:
-        raise ValueError("the strategy RequestedToCapacityRatio needs a shape")
+        raise ValueError("the scoring strategy RequestedToCapacityRatio requires a shape")
     *stock, binder = (plugins_1_20 if config.release == "1.20" else default_plugins)(config)
     rows = {each.name: each for each in (*stock, *own, binder)}
     for entry in (*config.disabled, *config.weights):
         point, _, name = entry.rpartition("/")
         if point not in ("", *POINTS):
-            raise ValueError(f"no extension point {point!r}; there are: {', '.join(POINTS)}")
+            raise ValueError(f"unknown extension point {point!r}; choose from: {', '.join(POINTS)}")
         if name not in rows and entry != f"{point}/*":
-            raise ValueError(f"no plugin {name!r}{nearest(name, rows)}; known: {', '.join(rows)}")
+            raise ValueError(
+                f"unknown plugin {name!r}{nearest(name, rows)}; choose from: {', '.join(rows)}"
+            )
     plugins = {
         name: evolve(each, weight=config.weights.get(name, each.weight))
         for name, each in rows.items()
@@ -143,7 +145,7 @@ def profile_of(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
         for point in POINTS
     }
     if not at["bind"]:
-        raise ValueError(f"profile {config.scheduler_name}: at least one plugin has to bind")
+        raise ValueError(f"profile {config.scheduler_name}: at least one bind plugin is required")
     return Profile(config, plugins, at, is_on("post_filter", PREEMPTION))
 
 

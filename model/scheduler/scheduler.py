@@ -48,12 +48,12 @@ def schedule(view: View, key: str) -> Reconciling:
     if key in memory.assumed:
         if memory.assumed[key].waits_for:
             return (yield from go_on(view, memory, profile, pod))
-        return Reconciled(note="its binding is on the way")
+        return Reconciled(note="binding is in progress")
     if queue.is_preempting(memory, pod):
-        return Reconciled(queue.FLUSH_SECONDS, "its victims are being deleted")
+        return Reconciled(queue.FLUSH_SECONDS, "waiting for the preemption victims to be deleted")
     backoff = queue.backoff_left(memory, key, view.now)
     if backoff and (memory.failed[key].is_error or profile.is_1_20):
-        return Reconciled(backoff, "it backs off")
+        return Reconciled(backoff, "in backoff")
     return (yield from _cycle(view, memory, profile, pod))
 
 
@@ -92,7 +92,9 @@ def scheduler(
     def configured(world: Any) -> Memory:
         if not world.schedulers[number:]:
             if number:
-                raise ValueError(f"{NAMES[number]} needs {number + 1} configurations in schedulers")
+                raise ValueError(
+                    f"{NAMES[number]} requires at least {number + 1} configurations in `schedulers`"
+                )
             return start
         # fail early on an invalid configuration
         queue.profiles(world.schedulers[number], Same(plugins))

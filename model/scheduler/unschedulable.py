@@ -52,7 +52,7 @@ def tell(view: View, key: str, uid: Uid, node: str, why: Condition | None) -> Re
         return status if why and why.reason == ERROR else pod.status
 
     response: Response = yield from with_status(key, told)
-    return Reconciled(note=f"its status is told: {response.reason or 'done'}")
+    return Reconciled(note=f"pod status update: {response.reason or 'OK'}")
 
 
 def saying(status: PodStatus, said: Condition) -> PodStatus:

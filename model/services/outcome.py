@@ -33,9 +33,9 @@ class Outcome:
     address: Address = ""
 
     def __str__(self) -> str:
-        return (
-            f"answered by pod {self.pod}" if self.fate == ANSWERED else f"{self.fate}, {self.why}"
-        )
+        if self.fate == ANSWERED:
+            return f"served by pod {self.pod}"
+        return f"{'dropped' if self.fate == LOST else self.fate}: {self.why}"
 
 
 @frozen
@@ -56,7 +56,7 @@ class Requested(Observation):
     outcome: Outcome = Outcome(LOST)
 
     def sentence(self) -> str:
-        return f"{who(self.client)} asks {self.to}: {self.outcome}"
+        return f"request from {_origin(self.client)} to {self.to} {self.outcome}"
 
 
 @frozen
@@ -76,7 +76,10 @@ class Continued(Observation):
     outcome: Outcome = Outcome(LOST)
 
     def sentence(self) -> str:
-        return f"{who(self.client)} goes on with its connection to {self.to}: {self.outcome}"
+        return (
+            "request on the open connection from "
+            f"{_origin(self.client)} to {self.to} {self.outcome}"
+        )
 
 
 @frozen
@@ -93,10 +96,14 @@ class Resolved(Observation):
     addresses: tuple[Address, ...]
 
     def sentence(self) -> str:
-        addresses = ", ".join(self.addresses) or "nobody"
-        return f"{who(self.client)} is told that {self.name} is {addresses}"
+        addresses = ", ".join(self.addresses) or "no addresses"
+        return f"{who(self.client)} resolves {self.name} to {addresses}"
+
+
+def _origin(client: NodeName) -> str:
+    return client or "outside the cluster"
 
 
 def who(client: NodeName) -> str:
-    """Describe a client for a trace: ``a client on n1`` or ``a client outside``."""
-    return f"a client on {client}" if client else "a client outside"
+    """Describe a client for a trace: ``a client on n1`` or ``an external client``."""
+    return f"a client on {client}" if client else "an external client"

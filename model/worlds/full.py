@@ -66,7 +66,7 @@ class ElectFirst(Action):
     member: MemberId
 
     def sentence(self) -> str:
-        return f"member {self.member} is elected the first leader of etcd"
+        return f"etcd elects member {self.member} as its first leader"
 
 
 @frozen
@@ -79,7 +79,7 @@ class WorkOff(Action):
     process: ProcessName
 
     def sentence(self) -> str:
-        return f"{self.process} catches up, its writes go through etcd"
+        return f"{self.process} processes its pending work, and etcd commits its writes"
 
 
 @frozen
@@ -90,7 +90,7 @@ class TimeOutWrite(OfProgram):
     """
 
     def sentence(self) -> str:
-        return f"{request_of(self.process, self.key)} times out, its outcome is unknown"
+        return f"{request_of(self.process, self.key)} times out with an unknown outcome"
 
 
 @frozen
@@ -104,7 +104,7 @@ class ConnectApiServer(Action):
     member: MemberId
 
     def sentence(self) -> str:
-        return f"{self.server} connects to member {self.member} of etcd"
+        return f"API server {self.server} connects to etcd member {self.member}"
 
 
 @frozen
@@ -117,7 +117,7 @@ class Reboot(Action):
     member: MemberId
 
     def sentence(self) -> str:
-        return f"member {self.member} of etcd loses power, restarts from its disk and catches up"
+        return f"etcd member {self.member} loses power, restarts from disk and catches up"
 
 
 RAFT_WEIGHTS = {
@@ -219,12 +219,12 @@ def _abandoned(plane: ControlPlane, process: ProcessName) -> tuple[int, ...]:
 
 def _why_not_wait(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
     waits = waits_for_etcd(plane, process, number)
-    return None if waits else f"{process} waits for no write"
+    return None if waits else f"{process} has no request pending in etcd"
 
 
 OF_ETCD = Programs(
     _why_not_wait,
-    "it waits for no write",
+    "the process has no request pending in etcd",
     lambda plane, process: (*plane.processes[process].running, *_abandoned(plane, process)),
 )
 """The programs that are waiting for etcd, and the requests that programs have abandoned."""
@@ -246,7 +246,7 @@ def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullWorld], ...]:
     def why_not_elect(world: FullWorld, action: ElectFirst) -> str | None:
         group = world.etcd.group
         if group.network.queues or any(m.disk.written.term for m in group.members.values()):
-            return "there was a candidate before"
+            return "an election has already started"
         return TIME_OUT.why_not(group, raft.TimeOut(action.member))
 
     def why_not_connect(world: FullWorld, action: ConnectApiServer) -> str | None:
@@ -255,7 +255,7 @@ def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullWorld], ...]:
         server = world.plane.servers[action.server]
         watches = server.cache is None or world.etcd.is_open(action.server, WATCH)
         there = watches and action.member == server.member
-        return f"it is connected to member {action.member}" if there else None
+        return f"the API server is already connected to member {action.member}" if there else None
 
     return (
         Schedule(

@@ -143,7 +143,13 @@ def test_treatments(treatment: Any, told: dict[int, Any]) -> None:
 
 
 def test_what_has_no_place_in_the_model_has_no_form() -> None:
-    with pytest.raises(TypeError, match="a list is no value of the model"):
+    with pytest.raises(
+        TypeError,
+        match=(
+            "list cannot be stored in a model state; use an immutable type "
+            "such as a frozen attrs class, a tuple or a FrozenMap"
+        ),
+    ):
         canonical(Port(anything=[1]), {})
 
 

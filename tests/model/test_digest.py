@@ -59,7 +59,7 @@ def test_a_field_that_came_later_changes_no_digest_of_before() -> None:
 
 
 def test_a_type_without_a_canonical_form_is_refused() -> None:
-    with pytest.raises(TypeError, match="float has no canonical form"):
+    with pytest.raises(TypeError, match="cannot hash a float"):
         digest((1, 0.5))
 
 

@@ -181,7 +181,7 @@ def test_a_program_that_raises_is_told_with_file_and_line():
 
 
 def test_a_function_inside_another_is_no_program():
-    with pytest.raises(NoProgram, match=r"test_program\.py:\d+: .* top of its module"):
+    with pytest.raises(NoProgram, match=r"test_program\.py:\d+: .* top level of its module"):
 
         @program
         def inner() -> Program[str, str, None]:
@@ -189,9 +189,9 @@ def test_a_function_inside_another_is_no_program():
 
 
 def test_a_function_that_never_asks_is_no_program():
-    with pytest.raises(NoProgram, match=r"test_program\.py:\d+: slow_finish never asks"):
+    with pytest.raises(NoProgram, match=r"test_program\.py:\d+: slow_finish is not a generator"):
         program(slow_finish)
-    with pytest.raises(NoProgram, match=r"test_program\.py:\d+: slow_finish never asks"):
+    with pytest.raises(NoProgram, match=r"test_program\.py:\d+: slow_finish is not a generator"):
         begin(slow_finish, 1)
 
 
@@ -212,7 +212,7 @@ def test_it_is_looked_up_when_it_is_run_so_that_a_defect_can_replace_it():
     try:
         assert waits(begin(function, 5)).asked == 6
         programs._running.cache_clear()
-        with pytest.raises(NoProgram, match="run again asks 6 where it has asked 5"):
+        with pytest.raises(NoProgram, match="it yielded 5, but yields 6 when replayed"):
             resume(old, 1)
     finally:
         module.same_as_before = function

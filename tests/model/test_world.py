@@ -84,7 +84,7 @@ def test_an_action_that_is_not_enabled_says_why_and_changes_nothing(start: Count
 
 def test_a_fault_strikes_as_often_as_its_budget_says(start: Counter) -> None:
     once = COUNTER.step(start, Reset()).world
-    assert COUNTER.why_not(once, Reset()) == "the budget of 'reset' faults is spent"
+    assert COUNTER.why_not(once, Reset()) == "no 'reset' faults are left in this run"
 
 
 def test_draws_stand_for_values_not_for_what_is_enabled(start: Counter) -> None:
@@ -98,7 +98,7 @@ def test_an_action_of_another_layer_is_refused(start: Counter) -> None:
     class Fly(Action):
         pass
 
-    assert COUNTER.why_not(start, Fly()) == "the counter layer has no action 'fly'"
+    assert COUNTER.why_not(start, Fly()) == "the counter model has no action 'fly'"
     flying = COUNTER.with_rules(Rule(Fly, lambda world, _: Transition(world)))
     assert flying.why_not(start, Fly()) is None
 

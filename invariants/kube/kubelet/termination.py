@@ -53,7 +53,7 @@ def nothing_is_killed_before_its_time(
         if is_static(after.machines[seen.node], seen.pod):
             continue
         pod = cached_pod_of(after, seen.node, sandbox)
-        if pod is None or is_terminal(pod) or seen.why.startswith("it is refused"):
+        if pod is None or is_terminal(pod) or seen.why.startswith("rejected"):
             continue  # admission.py checks whether the rejection is correct
         if sandbox.is_known and not any(run.state == "running" for run in sandbox.containers):
             continue

@@ -71,7 +71,7 @@ def _root(node: Node, path: str) -> Causes:
 def _node(node: Any, path: str, depth: int) -> Causes:
     """Validate one schema node, recursively."""
     if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
-        yield Cause(path, INVALID, f"expected a schema, at most {DEPTH_LIMIT} within each other")
+        yield Cause(path, INVALID, f"expected a schema nested at most {DEPTH_LIMIT} levels deep")
         return
     if not isinstance(node.get("type") or "", str):
         yield Cause(f"{path}.type", INVALID, "must be a string")
@@ -84,7 +84,7 @@ def _node(node: Any, path: str, depth: int) -> Causes:
         yield Cause(f"{path}.type", FORBIDDEN, f"must be empty if {INT_OR_STRING} is true")
     yield from among(node.get("type") or None, _TYPES, f"{path}.type")
     if node.get(PRESERVES) is False:
-        yield Cause(f"{path}.{PRESERVES}", INVALID, "expected true, or nothing")
+        yield Cause(f"{path}.{PRESERVES}", INVALID, "must be true or unset")
     if node.get("uniqueItems"):
         what = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
         yield Cause(f"{path}.uniqueItems", FORBIDDEN, what)
@@ -130,7 +130,7 @@ _NOT_OF_VALUES = ("type", "default", "additionalProperties", "nullable", "descri
 def _of_values(node: Any, parent: Node, path: str, depth: int) -> Causes:
     """Validate that a schema under ``allOf`` or the like contains only value validations."""
     if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
-        yield Cause(path, INVALID, f"expected a schema, at most {DEPTH_LIMIT} within each other")
+        yield Cause(path, INVALID, f"expected a schema nested at most {DEPTH_LIMIT} levels deep")
         return
     for key in _NOT_OF_VALUES:
         is_type = key == "type" and parent.get(INT_OR_STRING)
@@ -160,11 +160,11 @@ def _list(node: Node, path: str) -> Causes:
     yield from among(type, ("atomic", "set", "map"), f"{path}.{of_type}")
     if type is not None and node.get("type") != "array":
         reason = INVALID if node.get("type") else REQUIRED
-        yield Cause(f"{path}.type", reason, f"expected array, since it has an {of_type}")
+        yield Cause(f"{path}.type", reason, f"must be array if {of_type} is set")
     if type != "map":
         if keys:
             reason = REQUIRED if type is None else INVALID
-            yield Cause(f"{path}.{of_type}", reason, f"expected map, since it has {of_keys}")
+            yield Cause(f"{path}.{of_type}", reason, f"must be map if {of_keys} is set")
         return
     if not keys:
         yield Cause(f"{path}.{of_keys}", REQUIRED, f"must be set if {of_type} is map")
@@ -176,9 +176,13 @@ def _list(node: Node, path: str) -> Causes:
         for number, key in enumerate(keys):
             field = (items.get("properties") or {}).get(key)
             if not isinstance(field, Mapping) or key in keys[:number]:
-                yield Cause(f"{path}.{of_keys}", INVALID, "expected fields of its items, each once")
+                yield Cause(
+                    f"{path}.{of_keys}",
+                    INVALID,
+                    "each entry must name a different property of the list's items",
+                )
             elif "default" not in field and key not in (items.get("required") or ()):
-                what = "a key of the list is required, or has a default"
+                what = "a list-map key must be required or have a default"
                 yield Cause(f"{path}.items.properties[{key}].default", REQUIRED, what)
 
 

@@ -23,7 +23,7 @@ def names_are_good(obj: CustomResourceDefinition) -> Causes:
     spec, names = obj.spec, obj.spec.names
     wanted = f"{names.plural}.{spec.group}"
     if obj.metadata.name != wanted:
-        what = f"expected spec.names.plural, a dot and spec.group, {wanted!r}"
+        what = f"must be <spec.names.plural>.<spec.group>, which is {wanted!r}"
         yield Cause("metadata.name", INVALID, what)
     yield from needed(spec.group, "spec.group", _not_a_group)
     yield from needed(spec.scope, "spec.scope")
@@ -41,15 +41,17 @@ def names_are_good(obj: CustomResourceDefinition) -> Causes:
 
 
 def _not_a_group(text: str) -> str | None:
-    return not_a_subdomain(text) or (None if "." in text else "expected a domain with a dot")
+    return not_a_subdomain(text) or (
+        None if "." in text else "must be a domain with at least one dot"
+    )
 
 
 def _versions(versions: tuple[CustomResourceVersion, ...]) -> Causes:
     stored = [version.name for version in versions if version.storage]
     if len(stored) != 1:
-        yield Cause("spec.versions", INVALID, "expected one version with storage: true")
+        yield Cause("spec.versions", INVALID, "exactly one version must have storage: true")
 
-        yield Cause("status.storedVersions", INVALID, "expected the one version that is stored")
+        yield Cause("status.storedVersions", INVALID, "must contain the storage version")
     if len({version.name for version in versions}) < len(versions):
         yield Cause("spec.versions", INVALID, "must contain unique version names")
     for number, version in enumerate(versions):
@@ -90,5 +92,7 @@ def _columns(version: CustomResourceVersion, path: str) -> Causes:
             yield Cause(f"{at}.type", INVALID if type else REQUIRED, what)
         if not json_path.startswith("."):
             yield Cause(
-                f"{at}.JSONPath", INVALID if json_path else REQUIRED, "expected one like .spec.a"
+                f"{at}.JSONPath",
+                INVALID if json_path else REQUIRED,
+                "expected a JSON path like .spec.a",
             )

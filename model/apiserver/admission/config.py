@@ -81,7 +81,7 @@ def plugins(enable: Iterable[str] = (), disable: Iterable[str] = ()) -> tuple[st
     enable, disable = tuple(enable), tuple(disable)
     for name in (*enable, *disable):
         if name not in PLUGINS:
-            raise ValueError(f"there is no admission plugin {name!r}{nearest(name, PLUGINS)}")
+            raise ValueError(f"unknown admission plugin {name!r}{nearest(name, PLUGINS)}")
     return tuple(
         name for name in PLUGINS if name not in disable and (name in DEFAULT or name in enable)
     )

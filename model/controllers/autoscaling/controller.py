@@ -91,7 +91,7 @@ def reconcile_1_20(view: View, key: str) -> Reconciling:
 def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconciled]:
     hpa = view.get(HorizontalPodAutoscaler, key)
     if hpa is None:
-        return Reconciled(note="it is gone")
+        return Reconciled(note="the HorizontalPodAutoscaler no longer exists")
     reference, namespace = hpa.spec.scale_target_ref, hpa.metadata.namespace
     known: Memory = yield Recall()  # the HPA's history may be dropped during the Get below
     found = Response(404, "NotFound", f"no kind {reference.kind}")
@@ -145,7 +145,7 @@ def _say(
     status = evolve(status, conditions=tuple(by_type.values()))
     if status != hpa.status:
         yield view.update_status(evolve(hpa, status=status))
-    return Reconciled(EVERY_SECONDS, f"{status.desired_replicas} replicas wanted")
+    return Reconciled(EVERY_SECONDS, f"desiredReplicas={status.desired_replicas}")
 
 
 def _decided(

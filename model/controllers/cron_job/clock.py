@@ -89,7 +89,7 @@ def _rules() -> dict[str, str]:
 @cache
 def _zone(rule: str) -> Zone:
     found = _RULE.match(rule)
-    assert found is not None, f"{rule} is no rule for TZ"
+    assert found is not None, f"{rule} is not a valid POSIX TZ rule"
     standard = -_duration(found[1])
     if found[3] is None:
         return Zone(standard)
@@ -99,7 +99,7 @@ def _zone(rule: str) -> Zone:
 
 def _change(text: str) -> Change:
     found = _CHANGE.match(text)
-    assert found is not None, f"{text} is no day of a year for TZ"
+    assert found is not None, f"{text} is not a valid date in a POSIX TZ rule"
     return Change(int(found[1]), int(found[2]), int(found[3]), _duration(found[4] or "2"))
 
 

@@ -44,7 +44,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Sync one CronJob."""
     cron = view.get(CronJob, key)
     if cron is None:
-        return Reconciled(note="it is gone")
+        return Reconciled(note="the CronJob no longer exists")
     jobs = view.managed_by(Job, cron.metadata.uid)
     for old in too_old(cron, jobs):
         yield view.delete(old)  # on failure, the next sync retries
@@ -53,20 +53,32 @@ def reconcile(view: View, key: str) -> Reconciling:
         return again_after(status)
     zone = zone_named(cron.spec.time_zone)
     if is_deleting(cron) or cron.spec.suspend:
-        return (yield from _say(view, cron, status, None, "it is suspended"))
+        return (yield from _say(view, cron, status, None, "suspended or being deleted"))
     if zone is None or not_a_schedule(cron.spec.schedule) is not None:
-        return (yield from _say(view, cron, status, None, "its schedule says no time"))
+        return (yield from _say(view, cron, status, None, "the schedule or time zone is invalid"))
     times, now = schedule(cron.spec.schedule), view.now
     due = missed(cron, times, zone, now)
     next_time = times.next(_earliest(cron, now), now, zone)
     requeue_after = None if next_time is None else next_time - now
     if due is None:
-        return (yield from _say(view, cron, status, requeue_after, "it is not time yet"))
+        return (yield from _say(view, cron, status, requeue_after, "no run is due yet"))
     job = new_job(cron, due)
     if any(each.name == job.metadata.name for each in status.active):
-        return (yield from _say(view, cron, status, requeue_after, "its Job has been started"))
+        return (
+            yield from _say(
+                view, cron, status, requeue_after, "the Job for this run already exists"
+            )
+        )
     if status.active and cron.spec.concurrency_policy == "Forbid":
-        return (yield from _say(view, cron, status, requeue_after, "the Job before still runs"))
+        return (
+            yield from _say(
+                view,
+                cron,
+                status,
+                requeue_after,
+                "the previous Job is still active (concurrencyPolicy: Forbid)",
+            )
+        )
     if cron.spec.concurrency_policy == "Replace":
         for each in status.active:
             deleted: Response = yield Delete(Job.kind, f"{each.namespace}/{each.name}")
@@ -80,11 +92,19 @@ def reconcile(view: View, key: str) -> Reconciling:
         return again_after(created)
     owner = controller_of(created.obj)
     if owner is None or owner.uid != cron.metadata.uid:
-        return (yield from _say(view, cron, status, requeue_after, "another Job has its name"))
+        return (
+            yield from _say(
+                view,
+                cron,
+                status,
+                requeue_after,
+                "a Job with that name exists but does not belong to this CronJob",
+            )
+        )
     if not is_finished(created.obj):
         status = evolve(status, active=(*status.active, _reference(created.obj)))
     status = evolve(status, last_schedule_time=due)
-    return (yield from _say(view, cron, status, requeue_after, f"started {job.metadata.name}"))
+    return (yield from _say(view, cron, status, requeue_after, f"started Job {job.metadata.name}"))
 
 
 def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:

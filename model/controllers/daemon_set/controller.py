@@ -74,7 +74,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Create and delete pods toward one per eligible node, then update the status."""
     owner = view.get(DaemonSet, key)
     if owner is None or is_deleting(owner):
-        return Reconciled(note="it is gone")
+        return Reconciled(note="the DaemonSet no longer exists")
     versions = yield from versions_of(view, owner)
     if isinstance(versions, Response):
         return again_after(versions)
@@ -111,7 +111,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     if not memory.get(owner.metadata.uid, Expectations()).fulfilled:
         waits.append(EXPECTATIONS_TTL + 1)  # expectations expire without any event
     wanted = status.desired_number_scheduled
-    note = f"{status.current_number_scheduled} of {wanted} nodes have their pod"
+    note = f"scheduled on {status.current_number_scheduled} of {wanted} nodes"
     return Reconciled(min(waits, default=None), note)
 
 

@@ -127,19 +127,19 @@ def sync(
     """Run the release-specific ``work`` on an unfinished Job, and compute the requeue delay."""
     job = view.get(Job, key)
     if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
-        return Reconciled(note="another manages it")
+        return Reconciled(note="managed by another controller (spec.managedBy)")
     for pod in _uncounted_for_ever(view, key, job):
         response = yield from stop_tracking(view, pod)
         if not response.ok:
             return again_after(response)
     if job is None:
-        return Reconciled(note="it is gone")
+        return Reconciled(note="the Job no longer exists")
     uid = job.metadata.uid
     if is_finished(job):
         yield from forget(uid)
-        return Reconciled(note="it has come to its end")
+        return Reconciled(note="the Job has finished")
     if (yield from known_of(uid)).has_ended:
-        return Reconciled(note="it has come to its end, which the cache does not show yet")
+        return Reconciled(note="the Job has finished, but the cache does not show it yet")
     result = yield from work(view, job)
     if result.requeue_after == 0:
         return result

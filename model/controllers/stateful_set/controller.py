@@ -107,7 +107,7 @@ def reconcile_1_20(view: View, key: str) -> Reconciling:
 def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
     owner = view.get(StatefulSet, key)
     if owner is None:
-        return Reconciled(note="it is gone")
+        return Reconciled(note="the StatefulSet no longer exists")
     selector = owner.spec.selector
     pods = yield from claim(view, owner, selector, Pod, belongs=lambda pod: is_member(owner, pod))
     if isinstance(pods, Response):
@@ -131,7 +131,7 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
     if failed is not None and not failed.ok:
         return again_after(failed)
     wait = available_in(pods, owner.spec.min_ready_seconds, view.now)
-    return Reconciled(wait, f"{len(pods)} of {owner.spec.replicas} pods")
+    return Reconciled(wait, f"its cache showed {len(pods)} of {owner.spec.replicas} desired pods")
 
 
 def current_of(owner: StatefulSet, versions: Versions) -> ControllerRevision:

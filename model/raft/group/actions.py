@@ -64,7 +64,11 @@ def never(group: RaftGroup, action: Action) -> None:
 
 def why_spent(group: RaftGroup, what: str) -> str | None:
     most: int = getattr(group.config, what)
-    return f"the run is bounded to {most} {what}" if group.used.get(what, 0) >= most else None
+    return (
+        f"the run has reached its limit ({what}={most})"
+        if group.used.get(what, 0) >= most
+        else None
+    )
 
 
 def some_leader_is_known(group: RaftGroup) -> bool:
@@ -83,7 +87,7 @@ def cannot_ask(group: RaftGroup, action: OfMember, what: str) -> str | None:
     if node is None:
         return f"member {action.member} is down"
     if node.leader == NONE:
-        return f"member {action.member} knows no leader"
+        return f"member {action.member} has no leader"
     return why_spent(group, what)
 
 

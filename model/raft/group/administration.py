@@ -52,12 +52,12 @@ class ChangeMember(OfMember):
 
     def sentence(self) -> str:
         what = {
-            "voter": "make {} a voter",
-            "learner": "make {} a learner",
-            "remove": "remove {}",
-            "demote": "make {} a learner by a joint change",
+            "voter": "make member {} a voter",
+            "learner": "make member {} a learner",
+            "remove": "remove member {}",
+            "demote": "demote member {} to learner through joint consensus",
         }[self.change]
-        return f"member {self.member} is asked to {what.format(self.target)}"
+        return f"member {self.member} receives a request to {what.format(self.target)}"
 
 
 def _cannot_change(group: RaftGroup, action: ChangeMember) -> str | None:
@@ -67,13 +67,13 @@ def _cannot_change(group: RaftGroup, action: ChangeMember) -> str | None:
     now = group.running(action.member).configuration
     target = action.target
     if action.change == "voter" and target in now.voters:
-        return f"{target} is a voter"
+        return f"member {target} is already a voter"
     if action.change == "learner" and target in now.learners:
-        return f"{target} is a learner"
+        return f"member {target} is already a learner"
     if action.change == "demote" and target not in now.voters:
-        return f"{target} is no voter"
+        return f"member {target} is not a voter"
     if action.change == "remove" and target not in now.members():
-        return f"{target} is no member"
+        return f"member {target} is not in the configuration"
     return None
 
 
@@ -114,10 +114,14 @@ class ReplaceMember(OfMember):
     transition: str = "Auto"
 
     def sentence(self) -> str:
-        how = {"Auto": "", "JointImplicit": "", "JointExplicit": ", staying joint"}
+        how = {
+            "Auto": "",
+            "JointImplicit": "",
+            "JointExplicit": " and stay in the joint configuration",
+        }
         return (
-            f"member {self.member} is asked to replace {self.leaves} by {self.joins}"
-            f"{how[self.transition]}"
+            f"member {self.member} receives a request to replace voter {self.leaves} with member "
+            f"{self.joins}{how[self.transition]}"
         )
 
 
@@ -127,8 +131,8 @@ def _cannot_replace(group: RaftGroup, action: ReplaceMember) -> str | None:
         return why
     voters = group.running(action.member).configuration.voters
     if action.joins in voters:
-        return f"{action.joins} is a voter"
-    return None if action.leaves in voters else f"{action.leaves} is no voter"
+        return f"member {action.joins} is already a voter"
+    return None if action.leaves in voters else f"member {action.leaves} is not a voter"
 
 
 def replace_member(group: RaftGroup, action: ReplaceMember) -> Moved:
@@ -154,7 +158,7 @@ class LeaveJoint(OfMember):
     """An operator requests, through a member, that the group leave its joint configuration."""
 
     def sentence(self) -> str:
-        return f"member {self.member} is asked to leave the joint configuration"
+        return f"member {self.member} receives a request to leave the joint configuration"
 
 
 def _cannot_leave(group: RaftGroup, action: LeaveJoint) -> str | None:
@@ -162,10 +166,12 @@ def _cannot_leave(group: RaftGroup, action: LeaveJoint) -> str | None:
     if node is None:
         return f"member {action.member} is down"
     if not node.configuration.is_joint or node.configuration.auto_leave:
-        return f"member {action.member} is in no joint configuration that waits to be left"
+        return (
+            f"member {action.member} is not in a joint configuration that must be left explicitly"
+        )
     if group.used.get("leaves", 0) >= group.config.changes:
-        return f"the run is bounded to {group.config.changes} changes"
-    return None if node.leader != NONE else f"member {action.member} knows no leader"
+        return f"the run has reached its limit (changes={group.config.changes})"
+    return None if node.leader != NONE else f"member {action.member} has no leader"
 
 
 def leave_joint(group: RaftGroup, action: LeaveJoint) -> Moved:
@@ -190,7 +196,10 @@ class TransferLeadership(OfMember):
     target: MemberId
 
     def sentence(self) -> str:
-        return f"member {self.member} is asked to let {self.target} lead"
+        return (
+            f"member {self.member} receives a request to transfer leadership to member "
+            f"{self.target}"
+        )
 
 
 def _cannot_transfer(group: RaftGroup, action: TransferLeadership) -> str | None:
@@ -198,7 +207,7 @@ def _cannot_transfer(group: RaftGroup, action: TransferLeadership) -> str | None
     if why is not None:
         return why
     leads = group.running(action.member).leader == action.target
-    return f"member {action.target} leads" if leads else None
+    return f"member {action.target} is already the leader" if leads else None
 
 
 def transfer_leadership(group: RaftGroup, action: TransferLeadership) -> Moved:
@@ -224,7 +233,7 @@ def _cannot_forget(group: RaftGroup, action: ForgetLeader) -> str | None:
     if why is not None:
         return why
     follows = group.running(action.member).role is Role.FOLLOWER
-    return None if follows else f"member {action.member} does not follow"
+    return None if follows else f"member {action.member} is not a follower"
 
 
 def forget_leader(group: RaftGroup, action: ForgetLeader) -> Moved:

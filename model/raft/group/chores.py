@@ -43,14 +43,14 @@ class HearDisk(OfMember):
     """A member's node receives the responses from its asynchronous storage."""
 
     def sentence(self) -> str:
-        return f"member {self.member} hears what its disk has done"
+        return f"member {self.member} receives the responses from its asynchronous storage"
 
 
 def _cannot_hear(group: RaftGroup, action: HearDisk) -> str | None:
     memory = group.members[action.member].memory
     if memory is None:
         return f"member {action.member} is down"
-    return None if memory.told else f"the disk of member {action.member} has told it nothing"
+    return None if memory.told else f"member {action.member} has no pending storage responses"
 
 
 def hear_member(group: RaftGroup, action: HearDisk) -> Moved:
@@ -72,14 +72,18 @@ class ApplyEntry(OfMember):
     """A member applies the next entry that it knows to be committed."""
 
     def sentence(self) -> str:
-        return f"member {self.member} applies the next entry"
+        return f"member {self.member} applies its next committed entry"
 
 
 def _cannot_apply(group: RaftGroup, action: OfMember) -> str | None:
     member: Member = group.members[action.member]
     if member.memory is None:
         return f"member {action.member} is down"
-    return None if member.memory.to_apply else f"member {action.member} has applied all"
+    return (
+        None
+        if member.memory.to_apply
+        else f"member {action.member} has no committed entries to apply"
+    )
 
 
 def apply_entry(group: RaftGroup, action: ApplyEntry) -> Moved:
@@ -94,7 +98,7 @@ class Apply(OfMember):
     """A member applies all entries that it knows to be committed."""
 
     def sentence(self) -> str:
-        return f"member {self.member} applies what is committed"
+        return f"member {self.member} applies its committed entries"
 
 
 def apply_member(group: RaftGroup, action: Apply) -> Steps[RaftGroup]:
@@ -121,9 +125,9 @@ def _cannot_compact(group: RaftGroup, action: Compact) -> str | None:
     if memory is None:
         return f"member {action.member} is down"
     if group.used.get("snapshots", 0) >= group.config.snapshots:
-        return f"the run is bounded to {group.config.snapshots} snapshots"
+        return f"the run has reached its limit (snapshots={group.config.snapshots})"
     if memory.writes or memory.told:
-        return f"member {action.member} is writing"
+        return f"member {action.member} has a disk write in progress"
     if memory.node.applied <= memory.node.snapshot.index:
         return f"member {action.member} has applied nothing since its last snapshot"
     return None

@@ -25,11 +25,11 @@ def _cannot_time_out(group: RaftGroup, action: TimeOut) -> str | None:
     if node is None:
         return f"member {action.member} is down"
     if node.leader == node.id:
-        return f"member {action.member} leads"
+        return f"member {action.member} is the leader"
     if node.term >= group.config.terms:
-        return f"the run is bounded to {group.config.terms} terms"
+        return f"the run has reached its limit (terms={group.config.terms})"
     if node.id not in node.configuration.all_voters():
-        return f"member {action.member} has no vote"
+        return f"member {action.member} is not a voter"
     return None
 
 
@@ -57,7 +57,7 @@ def _cannot_tick(group: RaftGroup, action: Tick) -> str | None:
     if skew is None:
         return is_down(group, action)
     if group.clocks[action.member] - min(group.clocks.values()) >= skew:
-        return f"the clock of member {action.member} is {skew} ticks ahead, as far as it may"
+        return f"the clock of member {action.member} is as far ahead as clock_skew={skew} allows"
     return None
 
 
@@ -81,7 +81,7 @@ class PassTime(Action):
     """Every member's clock advances by one tick, one after another."""
 
     def sentence(self) -> str:
-        return "a tick passes everywhere"
+        return "every member's clock advances by one tick"
 
 
 def _cannot_pass_time(group: RaftGroup, action: PassTime) -> str | None:

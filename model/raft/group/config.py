@@ -24,8 +24,8 @@ def _above_the_heartbeat(config: RaftConfig, attribute: Attribute[int], value: i
     """
     if value <= config.heartbeat_timeout:
         raise ValueError(
-            f"{attribute.name} must be greater than the heartbeat's {config.heartbeat_timeout} "
-            f"tick, as etcd asks for too: {value}"
+            f"{attribute.name} must be greater than the heartbeat timeout "
+            f"({config.heartbeat_timeout} tick), as in etcd; found {value}"
         )
 
 
@@ -33,7 +33,7 @@ def _one_after_another(config: object, attribute: Attribute[Any], value: int | N
     """Require a clock skew of at least 1, because clocks tick one at a time."""
     if value is not None and value < 1:
         raise ValueError(
-            f"{attribute.name} must be at least 1, for clocks tick one after another: {value}"
+            f"{attribute.name} must be at least 1, because clocks tick one at a time; found {value}"
         )
 
 
@@ -41,7 +41,8 @@ def _room_for_two(config: object, attribute: Attribute[int], value: int) -> None
     """Require a link capacity of at least 2; with 1, heartbeats always displace the entries."""
     if value < 2:
         raise ValueError(
-            f"{attribute.name} must be at least 2, or heartbeats leave no room for entries: {value}"
+            f"{attribute.name} must be at least 2, or heartbeats would displace all entries; "
+            f"found {value}"
         )
 
 

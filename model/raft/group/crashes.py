@@ -23,7 +23,8 @@ class Crash(OfMember):
     kept: str = "nothing"
 
     def sentence(self) -> str:
-        return f"member {self.member} crashes, its disk keeps {self.kept} of what was not synced"
+        fate = {"part": "keeps some of", "everything": "keeps all of"}.get(self.kept, "loses")
+        return f"member {self.member} crashes and {fate} its unsynced writes"
 
 
 def _go_down(group: RaftGroup, member: MemberId, outcome: Outcome) -> Moved:
@@ -36,7 +37,10 @@ def _cannot_crash(group: RaftGroup, action: Crash) -> str | None:
         left = left_after_crash(group.members[action.member].disk, action.kept).synced
         committed = max(left.commit, left.snapshot.index)
         if sum(e.change is not None for e in left.log.entries if e.index > committed) > 1:
-            return "only a tear leaves two changes without their commit index (anomaly W5)"
+            return (
+                "only the tear fault may keep two configuration changes but lose their commit "
+                "index (anomaly W5)"
+            )
     return is_down(group, action)
 
 
@@ -55,7 +59,7 @@ class Tear(OfMember):
     """A member crashes while writing an entry, leaving a torn record at the end of its log."""
 
     def sentence(self) -> str:
-        return f"member {self.member} crashes while it writes its last entry"
+        return f"member {self.member} crashes while writing its last entry (torn write)"
 
 
 def tear(group: RaftGroup, action: Tear) -> Moved:
@@ -77,7 +81,7 @@ class Restart(OfMember):
 
 def _is_up(group: RaftGroup, action: Restart) -> str | None:
     up = group.members[action.member].memory is not None
-    return f"member {action.member} is up" if up else None
+    return f"member {action.member} is already running" if up else None
 
 
 def restart(group: RaftGroup, action: Restart) -> Moved:

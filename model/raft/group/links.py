@@ -26,9 +26,12 @@ def cannot_receive(group: RaftGroup, action: OnLink, position: int) -> str | Non
     """Return why the link's message at ``position`` cannot be delivered, or None if it can."""
     waiting = group.network.waiting(action.source, action.target)
     if position < 0 or not waiting[position : position + 1]:  # the search exposes only the oldest
-        return f"message {position} from {action.source} to {action.target} does not exist"
+        return (
+            f"the link from member {action.source} to member {action.target} has no message at "
+            f"position {position}"
+        )
     if group.network.is_cut(action.source, action.target):
-        return f"the link from {action.source} to {action.target} is cut"
+        return f"the link from member {action.source} to member {action.target} is cut"
     if group.members[action.target].memory is None:
         return f"member {action.target} is down"
     return None
@@ -42,7 +45,7 @@ def _receive(group: RaftGroup, action: OnLink, position: int) -> Moved:
 def _is_empty(group: RaftGroup, action: OnLink) -> str | None:
     if group.network.waiting(action.source, action.target):
         return None
-    return f"nothing is in flight from {action.source} to {action.target}"
+    return f"no message is in flight from member {action.source} to member {action.target}"
 
 
 @frozen
@@ -50,7 +53,7 @@ class Deliver(OnLink):
     """The oldest message of a link is delivered."""
 
     def sentence(self) -> str:
-        return f"the oldest message from {self.source} to {self.target} is delivered"
+        return f"member {self.target} receives the next message from member {self.source}"
 
 
 def _cannot_deliver(group: RaftGroup, action: Deliver) -> str | None:
@@ -71,7 +74,7 @@ class Heal(Action):
     """All cut links are restored, except permanently broken ones."""
 
     def sentence(self) -> str:
-        return "all links are healed"
+        return "the network partition heals"
 
 
 def _cannot_heal(group: RaftGroup, action: Heal) -> str | None:
@@ -90,7 +93,7 @@ class Drop(OnLink):
     """The oldest message of a link is lost."""
 
     def sentence(self) -> str:
-        return f"the oldest message from {self.source} to {self.target} is lost"
+        return f"the next message from member {self.source} to member {self.target} is dropped"
 
 
 def drop_message(group: RaftGroup, action: Drop) -> Moved:
@@ -108,7 +111,7 @@ class Duplicate(OnLink):
     """The oldest message on a link is duplicated, so that it arrives twice."""
 
     def sentence(self) -> str:
-        return f"the oldest message from {self.source} to {self.target} is doubled"
+        return f"the next message from member {self.source} to member {self.target} is duplicated"
 
 
 def _cannot_double(group: RaftGroup, action: Duplicate) -> str | None:
@@ -119,7 +122,7 @@ def _cannot_double(group: RaftGroup, action: Duplicate) -> str | None:
     """
     waiting = group.network.waiting(action.source, action.target)
     if waiting and waiting[0].type is MessageType.PROP:
-        return "a proposal is sent once"
+        return "proposals are never duplicated"
     return _is_empty(group, action)
 
 
@@ -149,7 +152,10 @@ class Reorder(OnLink):
     position: int = 1
 
     def sentence(self) -> str:
-        return f"message {self.position} from {self.source} overtakes, {self.target} receives it"
+        return (
+            f"member {self.target} receives a message from member {self.source} out of order "
+            f"(overtaking {self.position} older message{'s' * (self.position != 1)})"
+        )
 
 
 def _cannot_reorder(group: RaftGroup, action: Reorder) -> str | None:
@@ -176,14 +182,14 @@ class Cut(OnLink):
     """A link stops carrying messages, in this direction only."""
 
     def sentence(self) -> str:
-        return f"the link from {self.source} to {self.target} is cut"
+        return f"the link from member {self.source} to member {self.target} is cut"
 
 
 def _cannot_cut(group: RaftGroup, action: Cut) -> str | None:
     if action.source == action.target:
         return "a member has no link to itself"
     if group.network.is_cut(action.source, action.target):
-        return f"the link from {action.source} to {action.target} is cut already"
+        return f"the link from member {action.source} to member {action.target} is already cut"
     return None
 
 
@@ -199,7 +205,7 @@ class Isolate(OfMember):
     """A member is partitioned from all other members, in both directions."""
 
     def sentence(self) -> str:
-        return f"member {self.member} is cut off"
+        return f"member {self.member} is partitioned from the other members"
 
 
 def isolate_member(group: RaftGroup, action: Isolate) -> Moved:
@@ -220,14 +226,14 @@ class BreakLink(OnLink):
     """A link stops carrying messages, in this direction only, and is never healed."""
 
     def sentence(self) -> str:
-        return f"the link from {self.source} to {self.target} breaks for good"
+        return f"the link from member {self.source} to member {self.target} fails permanently"
 
 
 def _cannot_break(group: RaftGroup, action: BreakLink) -> str | None:
     if action.source == action.target:
         return "a member has no link to itself"
     if (action.source, action.target) in group.broken:
-        return f"the link from {action.source} to {action.target} is broken already"
+        return f"the link from member {action.source} to member {action.target} has already failed"
     return None
 
 

@@ -26,7 +26,7 @@ class BecameLeader(Observation):
     configuration: Configuration = Configuration()
 
     def sentence(self) -> str:
-        return f"member {self.member} leads term {self.term}"
+        return f"member {self.member} becomes leader in term {self.term}"
 
 
 @frozen
@@ -37,7 +37,7 @@ class Promised(Observation):
     message: Message
 
     def sentence(self) -> str:
-        return f"member {self.member} promises {self.message.sentence()}"
+        return f"member {self.member} sends {self.message.sentence()}"
 
 
 @frozen
@@ -72,8 +72,7 @@ class Committed(Observation):
     entries: tuple[Entry, ...]
 
     def sentence(self) -> str:
-        inside = ", ".join(entry.sentence() for entry in self.entries)
-        return f"member {self.member} knows [{inside}] committed"
+        return f"member {self.member} commits {_entries(self.entries)}"
 
 
 @frozen
@@ -84,8 +83,7 @@ class Applied(Observation):
     entries: tuple[Entry, ...]
 
     def sentence(self) -> str:
-        inside = ", ".join(entry.sentence() for entry in self.entries)
-        return f"member {self.member} applies [{inside}]"
+        return f"member {self.member} applies {_entries(self.entries)}"
 
 
 @frozen
@@ -96,7 +94,7 @@ class ReadInvoked(Observation):
     context: str
 
     def sentence(self) -> str:
-        return f"read {self.context} is asked of member {self.member}"
+        return f"member {self.member} receives read request {self.context}"
 
 
 @frozen
@@ -113,7 +111,10 @@ class ReadConfirmed(Observation):
     on_lease: bool = False
 
     def sentence(self) -> str:
-        return f"member {self.member} may serve read {self.context} at index {self.index}"
+        return (
+            f"member {self.member} may serve read {self.context} once it has applied index "
+            f"{self.index}"
+        )
 
 
 @frozen
@@ -134,7 +135,7 @@ class Restored(Observation):
     snapshot: Snapshot
 
     def sentence(self) -> str:
-        return f"member {self.member} takes over a snapshot up to {self.snapshot.index}"
+        return f"member {self.member} restores a snapshot at index {self.snapshot.index}"
 
 
 @frozen
@@ -145,7 +146,7 @@ class Ticked(Observation):
     clock: int
 
     def sentence(self) -> str:
-        return f"the clock of member {self.member} is at {self.clock}"
+        return f"the clock of member {self.member} is at tick {self.clock}"
 
 
 @frozen
@@ -156,7 +157,12 @@ class Restarted(Observation):
     snapshot: Snapshot = Snapshot()
 
     def sentence(self) -> str:
-        return f"member {self.member} runs again"
+        return f"member {self.member} is running again"
+
+
+def _entries(entries: tuple[Entry, ...]) -> str:
+    noun = "entry" if len(entries) == 1 else "entries"
+    return f"{noun} {', '.join(entry.sentence() for entry in entries)}"
 
 
 def progress_between(before: Node, after: Node) -> list[Observation]:

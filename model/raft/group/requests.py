@@ -35,7 +35,7 @@ class ReadIndex(OfMember):
     """A client requests a linearizable read from a member."""
 
     def sentence(self) -> str:
-        return f"a client asks member {self.member} for a linearizable read"
+        return f"a client sends a linearizable read to member {self.member}"
 
 
 def _ask(group: RaftGroup, member_id: MemberId, read: str, context: str) -> Moved:
@@ -57,7 +57,7 @@ class RetryRead(OfMember):
     """A member retries its oldest unconfirmed read."""
 
     def sentence(self) -> str:
-        return f"member {self.member} asks again for its oldest read"
+        return f"member {self.member} retries its oldest pending read"
 
 
 def _cannot_retry(group: RaftGroup, action: RetryRead) -> str | None:
@@ -65,7 +65,7 @@ def _cannot_retry(group: RaftGroup, action: RetryRead) -> str | None:
     if memory is None:
         return f"member {action.member} is down"
     if not memory.asked:
-        return f"member {action.member} waits for no read"
+        return f"member {action.member} has no pending read"
     return cannot_ask(group, action, "reads")
 
 

@@ -66,16 +66,19 @@ class FallBehind(OfMember):
     def sentence(self) -> str:
         often = " twice" * (self.outages > 1)
         compacts = " and compacts its log" * bool(self.compacted)
-        return f"member {self.member} is cut off{often}, while {self.heir} goes on{compacts}"
+        return (
+            f"member {self.member} is partitioned{often} while leader {self.heir} makes "
+            f"progress{compacts}"
+        )
 
 
 def _cannot_fall_behind(group: RaftGroup, action: FallBehind) -> str | None:
     heir = group.node(action.heir)
     may_lead = heir is not None and heir.id in heir.configuration.voters
     if action.heir == action.member or not may_lead or group.network.cut:
-        return "the others could not go on"
+        return "the other members could not make progress"
     if not is_possible(group, raft.Isolate(action.member)):
-        return "no link may be cut"
+        return "no partition can be injected"
     return why_spent(group, "proposals")
 
 
@@ -131,14 +134,17 @@ class AskAmidChange(OfMember):
     change: str
 
     def sentence(self) -> str:
-        return f"requests meet a change of member {self.member} ({self.change})"
+        return (
+            "a read, a write and a leadership transfer race with a membership change "
+            f"({self.change}) for member {self.member}"
+        )
 
 
 def _cannot_ask_amid(group: RaftGroup, action: AskAmidChange) -> str | None:
     if not (leader := leader_of(group)):
-        return "nobody leads"
+        return "there is no leader"
     change = raft.ChangeMember(leader, action.change, action.member)
-    return None if is_possible(group, change) else "that change cannot be asked for"
+    return None if is_possible(group, change) else "that membership change is not possible"
 
 
 def _ask_amid(group: RaftGroup, action: AskAmidChange) -> Steps[RaftGroup]:

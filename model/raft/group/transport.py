@@ -35,18 +35,21 @@ class ReportUnreachable(OfMember):
     target: MemberId
 
     def sentence(self) -> str:
-        return f"member {self.member} is told that {self.target} is unreachable"
+        return (
+            f"the transport reports to member {self.member} that member {self.target} is "
+            "unreachable"
+        )
 
 
 def _cannot_report_unreachable(group: RaftGroup, action: ReportUnreachable) -> str | None:
     progress = _progress(group, action)
     if progress is None or progress.state is not ProgressState.REPLICATE:
-        return f"member {action.member} does not replicate to {action.target}"
+        return f"member {action.member} is not replicating to member {action.target}"
     reachable = (
         not group.network.is_cut(action.member, action.target)
         and group.members[action.target].memory is not None
     )
-    return f"{action.target} can be reached" if reachable else None
+    return f"member {action.target} is reachable" if reachable else None
 
 
 def report_unreachable(group: RaftGroup, action: ReportUnreachable) -> Moved:
@@ -75,8 +78,11 @@ class ReportSnapshot(OfMember):
     lost: bool = False
 
     def sentence(self) -> str:
-        fate = "was lost" if self.lost else "has arrived"
-        return f"member {self.member} is told that its snapshot for {self.target} {fate}"
+        fate = "was lost" if self.lost else "was delivered"
+        return (
+            f"the transport reports to member {self.member} that its snapshot for member "
+            f"{self.target} {fate}"
+        )
 
 
 def _cannot_report_snapshot(group: RaftGroup, action: ReportSnapshot) -> str | None:
@@ -86,10 +92,10 @@ def _cannot_report_snapshot(group: RaftGroup, action: ReportSnapshot) -> str | N
         return None
     progress = _progress(group, action)
     if progress is None or progress.state is not ProgressState.SNAPSHOT:
-        return f"member {action.member} has sent no snapshot to {action.target}"
+        return f"member {action.member} has not sent a snapshot to member {action.target}"
     flying = group.network.waiting(action.member, action.target)
     if any(message.type is MessageType.SNAP for message in flying):
-        return "the snapshot is in flight"
+        return "the snapshot is still in flight"
     return None
 
 

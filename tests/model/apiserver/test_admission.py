@@ -89,7 +89,7 @@ def test_a_pod_runs_as_an_account_that_is_there(client: Client) -> None:
 def test_plugins_are_chosen_by_name() -> None:
     assert plugins(enable=PLUGINS) == PLUGINS
     assert "Priority" not in plugins(disable=["Priority"])
-    with pytest.raises(ValueError, match="there is no admission plugin 'Prority'; did you mean"):
+    with pytest.raises(ValueError, match="unknown admission plugin 'Prority'; did you mean"):
         plugins(disable=["Prority"])
 
 

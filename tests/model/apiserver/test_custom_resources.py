@@ -223,7 +223,9 @@ def test_rules_that_nobody_can_evaluate_are_told(client: Client) -> None:
     define(client, struct(masts={"type": "integer"}) | {"x-kubernetes-validations": rules})
     answer = client.answer("POST", SHIPS, ship(masts=1))
     assert answer.code == 201
-    assert "x-kubernetes-validations: not looked at: self.masts > 1" in answer.headers["Warning"]
+    assert (
+        "x-kubernetes-validations: rule not evaluated: self.masts > 1" in answer.headers["Warning"]
+    )
 
 
 def test_a_definition_goes_with_its_last_object(client: Client) -> None:
@@ -319,4 +321,4 @@ def test_rules_are_not_looked_at_where_a_value_is_of_the_wrong_type(strict: Clie
 def test_a_rule_that_uses_what_is_not_there_is_told(strict: Client) -> None:
     ruled(strict, "quantity(self.flag).isInteger()")
     warning = strict.answer("POST", SHIPS, ship(flag="1")).headers["Warning"]
-    assert "not looked at: quantity(self.flag).isInteger()" in warning
+    assert "rule not evaluated: quantity(self.flag).isInteger()" in warning

@@ -130,7 +130,7 @@ def test_what_is_hardly_meant_is_warned_of(client: Client) -> None:
     env = [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}]
     made = pod("a.b", containers=[{"name": "c", "image": "web:1", "env": env}])
     warning = client.answer("POST", PODS, made).headers["Warning"]
-    assert "metadata.name: hostnames are made of it" in warning
+    assert "metadata.name: is used in pod hostnames" in warning
     assert 'spec.containers[0].env[1]: hides previous definition of \\"A\\"' in warning
 
 

@@ -80,8 +80,8 @@ def test_operations(operations: Any, result: dict[str, Any]) -> None:
         ({"op": "replace", "path": "/a/-", "value": 1}, "Unable to access invalid index: '-'"),
         ({"op": "test", "path": "/a/0", "value": True}, "testing value /a/0 failed: found 1"),
         ({"op": "add", "path": "", "value": {}}, "expected a pointer like /metadata/labels"),
-        ({"op": "shuffle", "path": "/a"}, "no operation is called 'shuffle'"),
-        (None, "no operation is called ''"),
+        ({"op": "shuffle", "path": "/a"}, "unknown patch operation 'shuffle'"),
+        (None, "unknown patch operation ''"),
     ],
 )
 def test_an_operation_that_does_not_apply_is_refused(operation: Any, why: str) -> None:
@@ -98,7 +98,7 @@ def test_a_patch_is_bounded() -> None:
     with pytest.raises(Unpatchable, match="allowed maximum operations in a JSON patch is 10000"):
         json_patch({}, [add] * 10_001)
     double = [{"op": "copy", "from": "/a", "path": "/a/-"}] * 40
-    with pytest.raises(Unpatchable, match="its copies add"):
+    with pytest.raises(Unpatchable, match="copy operations add"):
         json_patch({"a": ["x" * 100]}, double)
     nest = [
         {"op": "move", "from": "/a", "path": "/b"},
@@ -108,7 +108,7 @@ def test_a_patch_is_bounded() -> None:
         json_patch({"a": {}}, nest)
     wrap = [{"op": "add", "path": "/b", "value": {}}, {"op": "move", "from": "/a", "path": "/b/a"}]
     wrap.append({"op": "move", "from": "/b", "path": "/a"})
-    with pytest.raises(Unpatchable, match="nests more than 100 levels deep"):
+    with pytest.raises(Unpatchable, match="is nested more than 100 levels deep"):
         json_patch({"a": {}}, wrap * 3000)
 
 

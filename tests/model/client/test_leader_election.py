@@ -136,7 +136,7 @@ def idle(view: View, key: str) -> Reconciling:
 def test_who_does_not_lead_does_not_work() -> None:
     one, worker = Candidate(), controller("mine", "Pod", idle)
     waits = evolve(one.process, queue=("default/a",))
-    assert why_not_reconcile(worker, waits) == "it does not lead"
+    assert why_not_reconcile(worker, waits) == "the process is not the leader"
     leads = evolve(waits, candidacy=leading().stands)
     assert why_not_reconcile(worker, leads) is None
 

@@ -183,10 +183,10 @@ def test_a_program_that_is_spawned_leaves_the_queue_free():
 def test_one_worker_works_on_one_key_and_more_on_more():
     one, two = runs(two_notes), runs(two_notes, workers=2)
     busy = work(one, "a", "b").process
-    assert why_not_reconcile(one, busy) == "it waits for an answer"
+    assert why_not_reconcile(one, busy) == "all workers are waiting for API responses"
     assert why_not_reconcile(two, busy) is None
     again = work(two, "a", "a").process
-    assert why_not_reconcile(two, again) == "it works on that key"
+    assert why_not_reconcile(two, again) == "that key is already being reconciled"
 
 
 def test_as_many_programs_wait_at_once_as_are_begun():
@@ -200,7 +200,7 @@ def test_as_many_programs_wait_at_once_as_are_begun():
 def test_a_key_is_taken_by_its_name_wherever_it_stands():
     tester = runs(careless)
     process = Process("tester", queue=("a", "b", "c", "d", "e"))
-    assert why_not_reconcile(tester, process, "f") == "'f' is not in its queue"
+    assert why_not_reconcile(tester, process, "f") == "'f' is not in the work queue"
     taken = reconcile(tester, process, NOW, "d").process
     assert taken.queue == ("a", "b", "c", "e")
     assert [each.key for each in taken.running.values()] == ["d"]
@@ -226,12 +226,15 @@ def test_processes_that_have_done_the_same_are_equal():
 @pytest.mark.parametrize(
     ("function", "said"),
     [
-        (yields_nonsense, r"test_process\.py:\d+: yields 'a cup of tea', which is no request; "),
-        (talks_to_itself, r"test_process\.py:\d+: asks its own process for ever"),
-        (asks_its_machine, r"test_process\.py:\d+: tester runs on no machine"),
+        (yields_nonsense, r"test_process\.py:\d+: yields 'a cup of tea', which is not a request; "),
+        (
+            talks_to_itself,
+            r"test_process\.py:\d+: yields more than 10,000 times without an API req",
+        ),
+        (asks_its_machine, r"test_process\.py:\d+: .* but tester does not run on a node"),
         (
             returns_nonsense,
-            r"test_process\.py:\d+: returns_nonsense returns 7; it returns a Reconciled, or",
+            r"test_process\.py:\d+: returns_nonsense returns 7; expected None or a Reconciled",
         ),
     ],
 )

@@ -74,7 +74,7 @@ def test_a_lost_answer_looks_like_a_failure_of_what_was_done(port):
 
 def test_a_slow_answer_holds_up_only_its_process(port):
     port.do(Reconcile("pod-maker"), SlowAnswer("pod-maker"))
-    assert port.why_not(Send("pod-maker")) == "it waits for an answer"
+    assert port.why_not(Send("pod-maker")) == "the request has already been sent"
     port.do(CatchUp("placer"), ReceiveAnswer("pod-maker"), Send("pod-maker"))
     assert len(port.pods()) == 2
     assert port.pods()[0].spec.node_name
@@ -84,9 +84,11 @@ def test_a_fault_strikes_the_request_for_one_key(port):
     port.do(CatchUp("pod-maker"))
     port.api_servers_catch_up()
     port.do(*[Receive("placer/Pod")] * 3)
-    assert "not in its queue" in port.why_not(Reconcile("placer", "default/web-4"))
+    assert "not in the work queue" in port.why_not(Reconcile("placer", "default/web-4"))
     port.do(Reconcile("placer", "default/web-3"))
-    assert port.why_not(RefuseWrite("placer", "default/web-1")) == "it asks for nothing"
+    assert (
+        port.why_not(RefuseWrite("placer", "default/web-1")) == "the process has no request to send"
+    )
     port.do(RefuseWrite("placer", "default/web-3"))
     assert [pod.spec.node_name for pod in port.pods()] == ["", "", ""]
     assert port.world.processes["placer"].queue == (
@@ -98,7 +100,7 @@ def test_a_fault_strikes_the_request_for_one_key(port):
 
 def test_a_node_that_is_cut_off_goes_on_running_what_it_runs(running):
     running.do(CutNode("n1"), DeletePod("default/web-1"), PassTime(60))
-    assert "cut off" in running.why_not(CatchUp("kubelet-n1"))
+    assert "partitioned" in running.why_not(CatchUp("kubelet-n1"))
     assert len(running.world.machine("n1").pods) == 1
     assert len(running.pods()) == 3
     running.do(HealNode("n1"), CatchUp("kubelet-n1"))
@@ -127,7 +129,7 @@ def test_clocks_can_disagree(port):
 
 def test_faults_have_budgets(port):
     port.do(CrashNode("n1"))
-    assert "budget" in port.why_not(CrashNode("n2"))
+    assert "faults are left" in port.why_not(CrashNode("n2"))
 
 
 def test_a_deletion_by_uid_spares_the_pod_that_took_the_name(running):

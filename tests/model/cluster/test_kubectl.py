@@ -89,9 +89,11 @@ def test_a_drain_evicts_what_it_sees_and_ends_when_the_node_is_uncordoned(port):
     assert step.asked == Remember(FrozenMap({"n1": (pod.metadata.uid,)}))
     step = waits(resume(step, None))
     assert step.asked == Evict(key_of(pod))
-    assert resume(step, Response(429, "TooManyRequests")) == Finished(Reconciled(5, "pods left: 1"))
+    assert resume(step, Response(429, "TooManyRequests")) == Finished(
+        Reconciled(5, "pods remaining: 1")
+    )
     forgets = waits(resume(waits(resume(asked, Response(obj=node))), None))
-    assert resume(forgets, None) == Finished(Reconciled(note="it was uncordoned"))
+    assert resume(forgets, None) == Finished(Reconciled(note="the node was uncordoned"))
 
 
 def test_a_drain_leaves_alone_what_comes_later_and_pods_of_daemon_sets(port):

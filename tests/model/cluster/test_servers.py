@@ -61,7 +61,7 @@ def test_each_api_server_lags_on_its_own(two):
     two.do(Receive("pod-maker/Deployment"), Reconcile("pod-maker"), Send("pod-maker"))
     assert len(two.pods()) == 4
     two.do(ServerReceives("api-2"))
-    assert two.why_not(Receive("placer/Pod")) == "its API server has nothing for it"
+    assert two.why_not(Receive("placer/Pod")) == "the watch has no pending events"
 
 
 def test_a_process_that_starts_at_a_stale_api_server_goes_back_in_time(two):
@@ -73,7 +73,10 @@ def test_a_process_that_starts_at_a_stale_api_server_goes_back_in_time(two):
 
 def test_a_process_that_lives_on_never_lists_what_is_older_than_it_knows(two):
     two.do(DeletePod("default/web-1", True), CatchUp("pod-maker"), Reconnect("pod-maker", "api-2"))
-    assert two.why_not(Relist("pod-maker/Pod")) == "its API server is behind what it has seen"
+    assert (
+        two.why_not(Relist("pod-maker/Pod"))
+        == "the API server's cache is older than the informer's"
+    )
     two.api_servers_catch_up()
     two.do(Relist("pod-maker/Pod"))
     assert "default/web-1" not in two.world.informers["Pod"]["pod-maker"].objects
@@ -81,7 +84,7 @@ def test_a_process_that_lives_on_never_lists_what_is_older_than_it_knows(two):
 
 def test_an_api_server_that_dies_takes_its_watches_and_starts_with_what_etcd_has(two):
     two.do(Scale("default/web", 4), CrashServer("api-1"))
-    assert two.why_not(Relist("pod-maker/Deployment")) == "its API server is down"
+    assert two.why_not(Relist("pod-maker/Deployment")) == "the API server is down"
     two.do(RestartServer("api-1"), Relist("pod-maker/Deployment"))
     shown = two.world.informers["Deployment"]["pod-maker"].objects["default/web"].obj
     assert shown.spec.replicas == 4
@@ -90,7 +93,7 @@ def test_an_api_server_that_dies_takes_its_watches_and_starts_with_what_etcd_has
 def test_a_request_whose_api_server_is_down_waits(two):
     two.do(Scale("default/web", 4), ServerReceives("api-1"))
     two.do(Receive("pod-maker/Deployment"), Reconcile("pod-maker"), CrashServer("api-1"))
-    assert two.why_not(Send("pod-maker")) == "its API server is down"
+    assert two.why_not(Send("pod-maker")) == "the API server is down"
     two.do(Reconnect("pod-maker", "api-2"), Send("pod-maker"))
     assert len(two.pods()) == 4
 
@@ -146,7 +149,7 @@ def test_an_eviction_is_two_writes_and_anything_can_happen_between_them(guarded)
 
 def test_an_api_server_that_dies_between_the_two_has_spent_the_budget_for_nothing(guarded):
     guarded.do(Send("kubectl"), CrashServer("api-1"))
-    assert guarded.why_not(Send("kubectl")) == "it waits for an answer"
+    assert guarded.why_not(Send("kubectl")) == "the request has already been sent"
     guarded.seen.clear()
     guarded.do(ReceiveAnswer("kubectl"))
     (answered,) = guarded.of(Answered)
@@ -161,5 +164,5 @@ def test_there_are_one_to_three_api_servers(count):
 
 
 def test_a_process_that_nobody_plays_is_told(port):
-    with pytest.raises(KeyError, match="no process 'deploymnet-controller'"):
+    with pytest.raises(KeyError, match="unknown process 'deploymnet-controller'"):
         port.cast["deploymnet-controller"]

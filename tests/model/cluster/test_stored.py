@@ -31,7 +31,7 @@ def after(faults: dict[str, int], *actions: Action) -> ControlPlane:
 def test_who_is_connected_to_a_server_that_stands_still_learns_nothing() -> None:
     still = (StallServer("api-1"), Scale("default/web", 5))
     plane = after({"stall api server": 1}, *still)
-    assert KUBE.why_not(plane, ServerReceives("api-1")) == "it hears nothing of etcd"
+    assert KUBE.why_not(plane, ServerReceives("api-1")) == "the API server's etcd watch is stalled"
     plane = after({"stall api server": 1}, *still, CatchUp("deployment-controller"))
     assert plane.objects("ReplicaSet")[0].spec.replicas == 3
     resumed = KUBE.step(plane, ResumeServer("api-1")).world
@@ -40,7 +40,7 @@ def test_who_is_connected_to_a_server_that_stands_still_learns_nothing() -> None
 
 @pytest.mark.parametrize("action", [StallServer("api-1"), FlipBit()])
 def test_nothing_of_this_happens_unless_it_is_asked_for(action: Action) -> None:
-    assert "budget" in (KUBE.why_not(KUBE.start(KubeConfig()), action) or "")
+    assert "faults are left" in (KUBE.why_not(KUBE.start(KubeConfig()), action) or "")
 
 
 def test_a_bit_that_flips_is_seen_by_whoever_watches() -> None:

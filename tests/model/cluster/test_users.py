@@ -26,7 +26,7 @@ from wavetank.model.world import NotEnabled
 def test_scaling_changes_the_deployment_once(running):
     running.do(Scale("default/web", 5))
     assert running.world.object("Deployment", "default/web").spec.replicas == 5
-    assert running.why_not(Scale("default/web", 5)) == "there is nothing to ask for"
+    assert running.why_not(Scale("default/web", 5)) == "the operation does not apply in this state"
     running.calm()
     assert len(running.pods()) == 5
 
@@ -40,7 +40,7 @@ def test_a_rollout_changes_the_image(running):
 def test_wishes_are_bounded(running):
     for replicas in (1, 2, 4, 5):
         running.do(Scale("default/web", replicas))
-    assert "asked for all" in running.why_not(Scale("default/web", 0))
+    assert "no user operations are left" in running.why_not(Scale("default/web", 0))
 
 
 def test_an_object_can_be_deleted_and_applied_again(running):

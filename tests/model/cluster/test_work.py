@@ -25,13 +25,13 @@ def test_writes_are_sent_one_at_a_time(port):
     assert port.why_not(Reconcile("pod-maker")) is not None
     port.do(Send("pod-maker"), Send("pod-maker"))
     assert len(port.pods()) == 3
-    assert "asks for nothing" in port.why_not(Send("pod-maker"))
+    assert "has no request to send" in port.why_not(Send("pod-maker"))
 
 
 def test_what_was_written_is_known_to_others_only_when_they_receive_it(port):
     port.do(CatchUp("pod-maker"))
     assert port.world.processes["placer"].queue == ()
-    assert port.why_not(Receive("placer/Pod")) == "its API server has nothing for it"
+    assert port.why_not(Receive("placer/Pod")) == "the watch has no pending events"
     port.do(ServerReceives("api-1"), Receive("placer/Pod"))
     assert port.world.processes["placer"].queue == ("default/web-1",)
 
@@ -78,6 +78,7 @@ def test_observations_tell_who_did_what_and_what_it_knew(port):
     (began,) = port.of(ReconcileBegan)
     (event,) = port.of(ApiEvent)
     assert began.view.get(Deployment, "default/web").spec.replicas == 3
+    assert began.sentence() == "pod-maker reconciles Deployment default/web"
     first, second = port.of(Asked)
     assert isinstance(first.request, Create) and isinstance(second.request, Create)
     assert (first.first, second.first) == (True, False)
@@ -116,4 +117,4 @@ def test_what_is_due_is_counted_on_the_clock_of_its_process(port):
     assert due_in(port.world) == (6, 10)
     port.do(PassUntilDue(1))
     assert port.world.clock == 14
-    assert port.why_not(PassUntilDue()) == "nothing is due"
+    assert port.why_not(PassUntilDue()) == "no timer is pending"

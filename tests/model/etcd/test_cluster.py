@@ -66,7 +66,7 @@ def test_a_follower_passes_a_write_on_as_a_message() -> None:
 
 def test_a_write_that_is_lost_on_its_way_is_never_answered() -> None:
     world = after(put(led(), "a", server=2), Drop(2, 1))
-    assert ETCD.why_not(world, Replicate()) == "nothing moves"
+    assert ETCD.why_not(world, Replicate()) == "nothing is pending"
     assert revisions(world) == [1, 1, 1]
     assert list(world.client("c").calls) == ["q1"]
     given_up = world.give_up("c", "q1").world.client("c")
@@ -76,7 +76,7 @@ def test_a_write_that_is_lost_on_its_way_is_never_answered() -> None:
 
 def test_a_proposal_is_sent_once() -> None:
     world = put(led(), "a", server=2)
-    assert ETCD.why_not(world, Duplicate(2, 1)) == "a proposal is sent once"
+    assert ETCD.why_not(world, Duplicate(2, 1)) == "proposals are never duplicated"
 
 
 def test_a_log_entry_carries_its_call() -> None:
@@ -179,7 +179,7 @@ def test_a_watch_goes_on_over_a_snapshot_or_is_told_what_it_has_missed() -> None
 def test_disks_that_tell_later_are_heard_while_the_members_replicate() -> None:
     world = after(put(led(async_storage_writes=True), "a", server=2), Replicate())
     assert revisions(world) == [2, 2, 2]
-    assert ETCD.why_not(world, Replicate()) == "nothing moves"
+    assert ETCD.why_not(world, Replicate()) == "nothing is pending"
     assert list(world.client("c").answers) == ["q1"]
 
 

@@ -60,13 +60,19 @@ def test_a_member_whose_timer_fires_is_elected_by_a_majority() -> None:
 def test_a_candidate_asks_for_votes_only_once_its_term_and_log_are_on_disk() -> None:
     """Otherwise it could be elected, after a crash, by votes for a log that it has lost (W1)."""
     group, _ = follow([TimeOut(1)])
-    assert RAFT.why_not(group, Deliver(1, 2)) == "message 0 from 1 to 2 does not exist"
+    assert (
+        RAFT.why_not(group, Deliver(1, 2))
+        == "the link from member 1 to member 2 has no message at position 0"
+    )
     assert RAFT.why_not(RAFT.step(group, Sync(1)).world, Deliver(1, 2)) is None
 
 
 def test_a_vote_that_was_not_synced_is_never_sent() -> None:
     group, _ = follow([TimeOut(1), Sync(1), Deliver(1, 2)])
-    assert RAFT.why_not(group, Deliver(2, 1)) == "message 0 from 2 to 1 does not exist"
+    assert (
+        RAFT.why_not(group, Deliver(2, 1))
+        == "the link from member 2 to member 1 has no message at position 0"
+    )
 
 
 def test_an_entry_is_committed_when_a_majority_has_it_on_disk() -> None:
@@ -100,7 +106,7 @@ def test_the_disk_keeps_nothing_part_or_all_of_what_was_not_synced(kept: str, le
 
 def test_a_cut_link_is_cut_one_way_only() -> None:
     group, _ = follow((TimeOut(1), Sync(1), Cut(1, 2)))
-    assert RAFT.why_not(group, Deliver(1, 2)) == "the link from 1 to 2 is cut"
+    assert RAFT.why_not(group, Deliver(1, 2)) == "the link from member 1 to member 2 is cut"
     assert RAFT.why_not(group, Deliver(1, 3)) is None
     healed = RAFT.step(group, Heal()).world
     assert RAFT.why_not(healed, Deliver(1, 2)) is None
@@ -156,5 +162,5 @@ def test_pre_vote_does_not_disturb_a_leader_that_is_heard() -> None:
 
 
 def test_what_is_not_enabled_says_why() -> None:
-    with pytest.raises(NotEnabled, match="member 2 knows no leader"):
+    with pytest.raises(NotEnabled, match="member 2 has no leader"):
         follow([Propose(2)])

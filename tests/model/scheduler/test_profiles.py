@@ -74,7 +74,7 @@ def test_a_profile_decides(profile: str, where: str, tmp_path: Path) -> None:
     [
         (FIT % "Fullest", "MostAllocated"),
         ("plugins: {score: {disabled: [{name: ImageLocalty}]}}", "did you mean"),
-        ("plugins: {multiPoint: {disabled: [{name: '*'}]}}", "has to bind"),
+        ("plugins: {multiPoint: {disabled: [{name: '*'}]}}", "bind plugin is required"),
         ("plugins: 3", "not of the form"),
     ],
 )

@@ -88,6 +88,6 @@ def test_a_connection_outlasts_its_endpoint_and_not_its_container() -> None:
     plane, outcome = after(plane, ContainerCrashes(taken.pod), kubelet, goes_on)
     assert (outcome.fate, outcome.why) == (
         "lost",
-        f"what had taken it in pod {taken.pod} has ended",
+        f"the container that accepted the connection in pod {taken.pod} has exited",
     )
-    assert NETWORK.why_not(plane, goes_on) == "it has no connection"
+    assert NETWORK.why_not(plane, goes_on) == "the client has no connection"

@@ -82,7 +82,7 @@ def test_each_node_has_rules_of_its_own() -> None:
     port.do(Crash(ProcessName("kube-proxy-n1")))
     assert port.ask(Ask("n1", "web.default:80")).fate == ANSWERED
     port.do(CrashNode("n2"))
-    assert NETWORK.why_not(port.world, Ask("n2", "web.default:80")) == "the node is off"
+    assert NETWORK.why_not(port.world, Ask("n2", "web.default:80")) == "the node is powered off"
 
 
 def test_a_client_is_kept_for_as_long_as_the_service_says() -> None:
@@ -122,7 +122,7 @@ def test_the_pods_of_a_stateful_set_are_asked_for_by_name() -> None:
     assert port.ask(Ask("n1", "db-1.db.default:5432")).pod == "default/db-1"
     assert port.ask(Ask("n1", "reads.default:80")).fate == ANSWERED
     port.do(Crash(ProcessName("cluster-dns")))
-    assert port.ask(Ask("n1", "reads.default:80")).why == "nobody answers for names"
+    assert port.ask(Ask("n1", "reads.default:80")).why == "cluster DNS is down"
 
 
 def test_an_ingress_leads_to_the_service_of_the_longest_path() -> None:

@@ -110,7 +110,7 @@ def test_only_what_is_on_its_own_disk_is_handed_out_for_applying() -> None:
         group = after(carried(group, 1, follower), Sync(follower))
     group = after(group, Deliver(2, 1), Deliver(3, 1))
     assert memory(group, 1).to_apply == ()
-    assert why_not(group, Apply(1)) == "member 1 has applied all"
+    assert why_not(group, Apply(1)) == "member 1 has no committed entries to apply"
     group = after(group, Sync(1))
     assert memory(group, 1).to_apply == (), "it has not heard of it"
     assert [entry.data for entry in memory(after(group, HearDisk(1)), 1).to_apply] == ["v1"]
@@ -144,7 +144,7 @@ def test_a_crash_loses_what_the_disk_has_not_done(synced: int, kept: str, left: 
 def test_what_the_disk_has_told_is_lost_in_a_crash_and_what_it_has_is_not() -> None:
     group = after(slow(), Propose(1), Sync(1), Crash(1), Restart(1))
     assert memory(group, 1).told == ()
-    assert why_not(group, HearDisk(1)) == "the disk of member 1 has told it nothing"
+    assert why_not(group, HearDisk(1)) == "member 1 has no pending storage responses"
     assert values(group, 1) == ["", "v1"]
     assert node(group, 1).unstable.offset == 3, "it takes for stable what it has read"
 

@@ -63,58 +63,58 @@ LEAVING = at_rest(after(LED, ReplaceMember(1, 5, 3)))
 SPENT = after(LED, *(Crash(2), Restart(2)) * 3)
 
 IS_DOWN = "member 2 is down"
-NO_LEADER = "member 5 knows no leader"
+NO_LEADER = "member 5 has no leader"
 
 REASONS: list[tuple[RaftGroup, Action, str]] = [
     # members
     (DOWN_2, TimeOut(2), IS_DOWN),
-    (LED, TimeOut(1), "member 1 leads"),
-    (LED, TimeOut(4), "member 4 has no vote"),
-    (LED, TimeOut(5), "member 5 has no vote"),
-    (led(terms=1), TimeOut(2), "the run is bounded to 1 terms"),
+    (LED, TimeOut(1), "member 1 is the leader"),
+    (LED, TimeOut(4), "member 4 is not a voter"),
+    (LED, TimeOut(5), "member 5 is not a voter"),
+    (led(terms=1), TimeOut(2), "the run has reached its limit (terms=1)"),
     (DOWN_2, Tick(2), IS_DOWN),
     (
         after(begin(clock_skew=1), Tick(1)),
         Tick(1),
-        "the clock of member 1 is 1 ticks ahead, as far as it may",
+        "the clock of member 1 is as far ahead as clock_skew=1 allows",
     ),
     (
         after(begin(clock_skew=1), Tick(1), Crash(1)),
         Tick(1),
-        "the clock of member 1 is 1 ticks ahead, as far as it may",
+        "the clock of member 1 is as far ahead as clock_skew=1 allows",
     ),
     (ALL_DOWN, PassTime(), "every member is down"),
     (DOWN_2, Sync(2), IS_DOWN),
     (LED, Sync(1), "member 1 has nothing to sync"),
     (DOWN_2, HearDisk(2), IS_DOWN),
-    (LED, HearDisk(1), "the disk of member 1 has told it nothing"),
+    (LED, HearDisk(1), "member 1 has no pending storage responses"),
     (DOWN_2, Apply(2), IS_DOWN),
     (DOWN_2, ApplyEntry(2), IS_DOWN),
-    (LED, Apply(1), "member 1 has applied all"),
+    (LED, Apply(1), "member 1 has no committed entries to apply"),
     (DOWN_2, Compact(2), IS_DOWN),
-    (after(LED, Compact(1)), Compact(2), "the run is bounded to 1 snapshots"),
-    (after(LED, Propose(1)), Compact(1), "member 1 is writing"),
+    (after(LED, Compact(1)), Compact(2), "the run has reached its limit (snapshots=1)"),
+    (after(LED, Propose(1)), Compact(1), "member 1 has a disk write in progress"),
     (LED, Compact(5), "member 5 has applied nothing since its last snapshot"),
     (
         after(led(snapshots=2), Compact(1)),
         Compact(1),
         "member 1 has applied nothing since its last snapshot",
     ),
-    (LED, Restart(1), "member 1 is up"),
+    (LED, Restart(1), "member 1 is already running"),
     # clients
     (DOWN_2, Propose(2), IS_DOWN),
     (LED, Propose(5), NO_LEADER),
-    (after(LED, Propose(1)), Propose(2), "the run is bounded to 1 proposals"),
+    (after(LED, Propose(1)), Propose(2), "the run has reached its limit (proposals=1)"),
     (DOWN_2, ReadIndex(2), IS_DOWN),
     (LED, ReadIndex(5), NO_LEADER),
-    (after(LED, ReadIndex(1)), ReadIndex(1), "the run is bounded to 1 reads"),
+    (after(LED, ReadIndex(1)), ReadIndex(1), "the run has reached its limit (reads=1)"),
     (DOWN_2, RetryRead(2), IS_DOWN),
-    (LED, RetryRead(1), "member 1 waits for no read"),
-    (after(LED, ReadIndex(1)), RetryRead(1), "the run is bounded to 1 reads"),
+    (LED, RetryRead(1), "member 1 has no pending read"),
+    (after(LED, ReadIndex(1)), RetryRead(1), "the run has reached its limit (reads=1)"),
     (
         after(led(reads=2), ReadIndex(2), TimeOut(2)),
         RetryRead(2),
-        "member 2 knows no leader",
+        "member 2 has no leader",
     ),
     # operators
     (DOWN_2, ChangeMember(2, "remove", 3), IS_DOWN),
@@ -122,59 +122,71 @@ REASONS: list[tuple[RaftGroup, Action, str]] = [
     (
         after(LED, *(ChangeMember(1, "remove", 3),) * 3),
         ChangeMember(1, "remove", 3),
-        "the run is bounded to 3 changes",
+        "the run has reached its limit (changes=3)",
     ),
-    (LED, ChangeMember(1, "voter", 3), "3 is a voter"),
-    (LED, ChangeMember(1, "learner", 4), "4 is a learner"),
-    (LED, ChangeMember(1, "remove", 5), "5 is no member"),
+    (LED, ChangeMember(1, "voter", 3), "member 3 is already a voter"),
+    (LED, ChangeMember(1, "learner", 4), "member 4 is already a learner"),
+    (LED, ChangeMember(1, "remove", 5), "member 5 is not in the configuration"),
     (DOWN_2, ReplaceMember(2, 5, 3), IS_DOWN),
     (LED, ReplaceMember(5, 5, 3), NO_LEADER),
-    (LED, ReplaceMember(1, 2, 3), "2 is a voter"),
-    (LED, ReplaceMember(1, 5, 4), "4 is no voter"),
+    (LED, ReplaceMember(1, 2, 3), "member 2 is already a voter"),
+    (LED, ReplaceMember(1, 5, 4), "member 4 is not a voter"),
     (DOWN_2, LeaveJoint(2), IS_DOWN),
-    (LED, LeaveJoint(1), "member 1 is in no joint configuration that waits to be left"),
-    (LEAVING, LeaveJoint(1), "member 1 is in no joint configuration that waits to be left"),
-    (after(JOINT, TimeOut(2)), LeaveJoint(2), "member 2 knows no leader"),
+    (LED, LeaveJoint(1), "member 1 is not in a joint configuration that must be left explicitly"),
+    (
+        LEAVING,
+        LeaveJoint(1),
+        "member 1 is not in a joint configuration that must be left explicitly",
+    ),
+    (after(JOINT, TimeOut(2)), LeaveJoint(2), "member 2 has no leader"),
     (
         after(JOINT, *(LeaveJoint(1),) * JOINT.config.changes),
         LeaveJoint(1),
-        f"the run is bounded to {JOINT.config.changes} changes",
+        f"the run has reached its limit (changes={JOINT.config.changes})",
     ),
     (DOWN_2, TransferLeadership(2, 3), IS_DOWN),
     (LED, TransferLeadership(5, 3), NO_LEADER),
-    (LED, TransferLeadership(2, 1), "member 1 leads"),
+    (LED, TransferLeadership(2, 1), "member 1 is already the leader"),
     (
         after(LED, TransferLeadership(1, 2)),
         TransferLeadership(1, 3),
-        "the run is bounded to 1 transfers",
+        "the run has reached its limit (transfers=1)",
     ),
     (DOWN_2, ForgetLeader(2), IS_DOWN),
     (LED, ForgetLeader(5), NO_LEADER),
-    (LED, ForgetLeader(1), "member 1 does not follow"),
-    (after(LED, ForgetLeader(2)), ForgetLeader(3), "the run is bounded to 1 forgets"),
+    (LED, ForgetLeader(1), "member 1 is not a follower"),
+    (after(LED, ForgetLeader(2)), ForgetLeader(3), "the run has reached its limit (forgets=1)"),
     # the transport
-    (LED, ReportUnreachable(2, 1), "member 2 does not replicate to 1"),
-    (LED, ReportUnreachable(1, 5), "member 1 does not replicate to 5"),
-    (LED, ReportUnreachable(1, 2), "2 can be reached"),
-    (LED, ReportSnapshot(1, 2), "member 1 has sent no snapshot to 2"),
-    (LED, ReportSnapshot(2, 1), "member 2 has sent no snapshot to 1"),
+    (LED, ReportUnreachable(2, 1), "member 2 is not replicating to member 1"),
+    (LED, ReportUnreachable(1, 5), "member 1 is not replicating to member 5"),
+    (LED, ReportUnreachable(1, 2), "member 2 is reachable"),
+    (LED, ReportSnapshot(1, 2), "member 1 has not sent a snapshot to member 2"),
+    (LED, ReportSnapshot(2, 1), "member 2 has not sent a snapshot to member 1"),
     # links
-    (LED, Deliver(1, 2), "message 0 from 1 to 2 does not exist"),
-    (after(LED, Propose(1), Cut(1, 2)), Deliver(1, 2), "the link from 1 to 2 is cut"),
+    (LED, Deliver(1, 2), "the link from member 1 to member 2 has no message at position 0"),
+    (after(LED, Propose(1), Cut(1, 2)), Deliver(1, 2), "the link from member 1 to member 2 is cut"),
     (after(DOWN_2, Propose(1)), Deliver(1, 2), IS_DOWN),
-    (after(LED, Propose(1)), Reorder(1, 2, 1), "message 1 from 1 to 2 does not exist"),
-    (LED, Drop(1, 2), "nothing is in flight from 1 to 2"),
-    (LED, Duplicate(1, 2), "nothing is in flight from 1 to 2"),
+    (
+        after(LED, Propose(1)),
+        Reorder(1, 2, 1),
+        "the link from member 1 to member 2 has no message at position 1",
+    ),
+    (LED, Drop(1, 2), "no message is in flight from member 1 to member 2"),
+    (LED, Duplicate(1, 2), "no message is in flight from member 1 to member 2"),
     (LED, Cut(2, 2), "a member has no link to itself"),
-    (after(LED, Cut(1, 2)), Cut(1, 2), "the link from 1 to 2 is cut already"),
+    (after(LED, Cut(1, 2)), Cut(1, 2), "the link from member 1 to member 2 is already cut"),
     (LED, BreakLink(2, 2), "a member has no link to itself"),
-    (after(LED, BreakLink(1, 2)), BreakLink(1, 2), "the link from 1 to 2 is broken already"),
+    (
+        after(LED, BreakLink(1, 2)),
+        BreakLink(1, 2),
+        "the link from member 1 to member 2 has already failed",
+    ),
     (LED, Heal(), "no link is cut"),
     (after(LED, BreakLink(1, 2)), Heal(), "no link is cut"),
     # faults
     (DOWN_2, Crash(2), IS_DOWN),
     (DOWN_2, Tear(2), IS_DOWN),
-    (SPENT, Crash(1), "the budget of 'crash' faults is spent"),
+    (SPENT, Crash(1), "no 'crash' faults are left in this run"),
 ]
 
 NO_BUDGET = [
@@ -198,7 +210,7 @@ def test_the_reason_why_not(group: RaftGroup, action: Action, words: str) -> Non
 @pytest.mark.parametrize("fault", NO_BUDGET, ids=lambda action: action.kind())
 def test_a_fault_without_a_budget_never_strikes(fault: Action) -> None:
     safe = after(led(faults=FrozenMap()), Propose(1), Propose(1))
-    assert "faults is spent" in (why_not(safe, fault) or "")
+    assert "faults are left" in (why_not(safe, fault) or "")
 
 
 def test_every_kind_of_action_is_refused_in_some_group() -> None:
@@ -231,7 +243,7 @@ def test_a_bound_is_used_up_and_not_exceeded(
     assert group.used[what] == 1
     group = after(group, second)
     assert group.used[what] == 2
-    assert why_not(group, third) == f"the run is bounded to 2 {what}"
+    assert why_not(group, third) == f"the run has reached its limit ({what}=2)"
 
 
 def test_a_fault_spends_its_budget_and_no_other() -> None:

@@ -70,7 +70,7 @@ def test_it_comes_back_as_a_follower_in_its_term_that_knows_no_leader() -> None:
     assert [type(each) for each in seen] == [Crashed, Restarted]
     assert (node(group, 1).term, node(group, 1).vote) == (1, 1)
     assert node(group, 1).leader == 0
-    assert why_not(group, Propose(1)) == "member 1 knows no leader"
+    assert why_not(group, Propose(1)) == "member 1 has no leader"
 
 
 def test_what_is_known_committed_is_written_without_waiting_for_the_disk() -> None:

@@ -53,12 +53,16 @@ def test_a_spare_server_runs_and_is_no_member() -> None:
     group = led(spares=1)
     assert words(group, 4) == [], "nobody sends it anything"
     assert node(group, 4).configuration == Configuration((1, 2, 3)), "it knows how the group began"
-    assert why_not(group, TimeOut(4)) == "member 4 has no vote"
+    assert why_not(group, TimeOut(4)) == "member 4 is not a voter"
 
 
 def test_a_new_voter_catches_up_entry_by_entry() -> None:
     group = at_rest(after(led(), Propose(1), ChangeMember(1, "voter", 4)))
-    assert words(group, 4) == words(group, 1) == ["1/1 -", "1/2 v1", "1/3 v4"]
+    assert (
+        words(group, 4)
+        == words(group, 1)
+        == ["(index 1, term 1: empty)", "(index 2, term 1: v1)", "(index 3, term 1: add voter 4)"]
+    )
     assert configurations(group) == {"voters=(1 2 3 4)"}
 
 
@@ -89,9 +93,9 @@ def test_the_new_majority_counts_as_soon_as_the_change_is_applied() -> None:
 def test_a_learner_receives_everything_and_never_counts() -> None:
     group = at_rest(after(led(members=2, spares=1), ChangeMember(1, "learner", 3)))
     assert configurations(group) == {"voters=(1 2) learners=(3)"}
-    assert why_not(group, TimeOut(3)) == "member 3 has no vote"
+    assert why_not(group, TimeOut(3)) == "member 3 is not a voter"
     proposed = at_rest(after(group, Propose(1)), 2)
-    assert words(proposed, 3)[-1] == "1/3 v1"
+    assert words(proposed, 3)[-1] == "(index 3, term 1: v1)"
     assert node(proposed, 1).commit == 2, "the leader and a learner are no majority of (1 2)"
 
 
@@ -127,7 +131,7 @@ def test_a_leader_that_is_removed_steps_down_once_that_is_committed() -> None:
     assert leaders(asked) == [1], "it manages the group until then"
     group = at_rest(asked)
     assert leaders(group) == []
-    assert why_not(group, Propose(1)) == "member 1 knows no leader"
+    assert why_not(group, Propose(1)) == "member 1 has no leader"
     assert leaders(at_rest(after(group, TimeOut(2)))) == [2]
 
 
@@ -145,7 +149,9 @@ def test_a_leader_that_becomes_a_learner_steps_down() -> None:
 
 def test_the_only_voter_cannot_be_removed() -> None:
     group = at_rest(after(led(members=1, spares=0), ChangeMember(1, "remove", 1)))
-    assert words(group, 1) == ["1/1 -", "1/2 r1"], "the change is in the log"
+    assert words(group, 1) == ["(index 1, term 1: empty)", "(index 2, term 1: remove member 1)"], (
+        "the change is in the log"
+    )
     assert configurations(group) == {"voters=(1)"}, "and has no meaning where it is applied"
 
 
@@ -154,7 +160,11 @@ def test_the_only_voter_cannot_be_removed() -> None:
 
 def test_a_second_change_is_refused_until_the_first_is_applied() -> None:
     asked = after(led(changes=3), ChangeMember(1, "voter", 4), ChangeMember(1, "remove", 3))
-    assert words(asked, 1) == ["1/1 -", "1/2 v4", "1/3 -"], "an empty entry takes its place"
+    assert words(asked, 1) == [
+        "(index 1, term 1: empty)",
+        "(index 2, term 1: add voter 4)",
+        "(index 3, term 1: empty)",
+    ], "an empty entry takes its place"
     group = at_rest(after(at_rest(asked), ChangeMember(1, "remove", 3)))
     assert configurations(group) == {"voters=(1 2 4)"}
 
@@ -164,23 +174,36 @@ def test_a_new_leader_refuses_changes_until_it_has_applied_what_it_inherited() -
     group = after(led(changes=3), ChangeMember(1, "voter", 4), Sync(1), Deliver(1, 2), Sync(2))
     group = elected(after(group, Crash(1)), 2, 3)
     early = after(group, ChangeMember(2, "remove", 1))
-    assert words(early, 2) == ["1/1 -", "1/2 v4", "2/3 -", "2/4 -"]
+    assert words(early, 2) == [
+        "(index 1, term 1: empty)",
+        "(index 2, term 1: add voter 4)",
+        "(index 3, term 2: empty)",
+        "(index 4, term 2: empty)",
+    ]
     late = after(at_rest(group), ChangeMember(2, "remove", 1))
-    assert words(late, 2) == ["1/1 -", "1/2 v4", "2/3 -", "2/4 r1"]
+    assert words(late, 2) == [
+        "(index 1, term 1: empty)",
+        "(index 2, term 1: add voter 4)",
+        "(index 3, term 2: empty)",
+        "(index 4, term 2: remove member 1)",
+    ]
 
 
 def test_in_a_joint_configuration_only_the_way_out_is_accepted() -> None:
     group = at_rest(after(led(changes=3), ReplaceMember(1, 4, 3, "JointExplicit")))
     refused = at_rest(after(group, ChangeMember(1, "remove", 2)))
-    assert words(refused, 1)[-1] == "1/3 -"
+    assert words(refused, 1)[-1] == "(index 3, term 1: empty)"
     assert configurations(refused) == {"voters=(1 2 4)&&(1 2 3)"}
 
 
 def test_the_way_out_is_proposed_once() -> None:
     group = at_rest(after(led(), ReplaceMember(1, 4, 3, "JointExplicit")))
     twice = after(group, LeaveJoint(1), LeaveJoint(1))
-    assert words(twice, 1)[-2:] == ["1/3 leave joint", "1/4 -"]
-    assert "1/4 -" in words(at_rest(twice), 2)
+    assert words(twice, 1)[-2:] == [
+        "(index 3, term 1: leave joint configuration)",
+        "(index 4, term 1: empty)",
+    ]
+    assert "(index 4, term 1: empty)" in words(at_rest(twice), 2)
 
 
 # -- through a joint configuration ------------------------------------------------------------
@@ -192,7 +215,11 @@ def test_one_member_takes_the_place_of_another_without_being_told_to_leave(trans
     joint = after(asked, Sync(1), Deliver(1, 2), Sync(2), Deliver(2, 1), Apply(1))
     assert node(joint, 1).configuration.sentence() == "voters=(1 2 4)&&(1 2 3) autoleave"
     group, seen = rested(joint)
-    assert words(group, 1) == ["1/1 -", "1/2 v4 r3", "1/3 leave joint"]
+    assert words(group, 1) == [
+        "(index 1, term 1: empty)",
+        "(index 2, term 1: add voter 4 and remove member 3)",
+        "(index 3, term 1: leave joint configuration)",
+    ]
     assert configurations(group) == {"voters=(1 2 4)"}, "member 3 has heard that it is none"
     assert {each.member for each in only(Applied, seen)} == {1, 2, 3, 4}
 
@@ -227,7 +254,12 @@ def test_a_leader_that_is_elected_while_joint_proposes_the_way_out() -> None:
     assert not node(group, 4).configuration.is_joint
     group = at_rest(after(group, TimeOut(2)))
     assert leaders(group) == [2]
-    assert words(group, 2) == ["1/1 -", "1/2 v4 r3", "2/3 -", "2/4 leave joint"]
+    assert words(group, 2) == [
+        "(index 1, term 1: empty)",
+        "(index 2, term 1: add voter 4 and remove member 3)",
+        "(index 3, term 2: empty)",
+        "(index 4, term 2: leave joint configuration)",
+    ]
     assert node(group, 2).configuration == Configuration((1, 2, 4))
 
 

@@ -47,7 +47,7 @@ from wavetank.model.worlds.raft import RAFT
 def test_a_link_is_cut_in_one_direction_and_keeps_what_is_on_it() -> None:
     group = after(led(), Propose(1), Cut(1, 2))
     assert flying(group, 1, 2) == ["MsgApp"]
-    assert why_not(group, Deliver(1, 2)) == "the link from 1 to 2 is cut"
+    assert why_not(group, Deliver(1, 2)) == "the link from member 1 to member 2 is cut"
     assert node(at_rest(group), 1).commit == 2, "3 has acknowledged"
     assert why_not(after(group, Heal()), Deliver(1, 2)) is None
 
@@ -172,7 +172,7 @@ def test_no_clock_is_further_ahead_than_the_bound(skew: int) -> None:
         (1, tick) for tick in range(1, skew + 1)
     ]
     assert why_not(group, Tick(1)) == (
-        f"the clock of member 1 is {skew} ticks ahead, as far as it may"
+        f"the clock of member 1 is as far ahead as clock_skew={skew} allows"
     )
     assert why_not(after(group, Tick(2)), Tick(1)) is not None, "3 is still behind"
     assert why_not(after(group, Tick(2), Tick(3)), Tick(1)) is None

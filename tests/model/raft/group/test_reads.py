@@ -118,7 +118,7 @@ def test_the_oldest_read_is_the_one_to_ask_again() -> None:
 
 def test_a_read_that_was_served_is_not_asked_again() -> None:
     group = at_rest(after(reading(), ReadIndex(2)))
-    assert why_not(group, RetryRead(2)) == "member 2 waits for no read"
+    assert why_not(group, RetryRead(2)) == "member 2 has no pending read"
 
 
 def test_an_answer_to_the_first_try_leaves_the_second_waiting() -> None:

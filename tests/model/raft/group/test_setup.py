@@ -84,7 +84,10 @@ def test_what_is_as_usual_is_left_out_of_a_file() -> None:
         ({"members": 0}, "'members' must be >= 1: 0"),
         ({"members": 8}, "'members' must be <= 7: 8"),
         ({"spares": 4}, "'spares' must be <= 3: 4"),
-        ({"clock_skew": 0}, "clock_skew must be at least 1, for clocks tick one after another: 0"),
+        (
+            {"clock_skew": 0},
+            "clock_skew must be at least 1, because clocks tick one at a time; found 0",
+        ),
         ({"read_only": "fast"}, "expected one of 'safe', 'lease-based', found 'fast'"),
         ({"pre_vote": 1}, "expected true or false, found 1"),
         ({"member": 3}, "unknown field; did you mean 'members'?"),

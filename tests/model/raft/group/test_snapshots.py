@@ -112,7 +112,7 @@ def test_a_snapshot_is_acknowledged_and_taken_over_only_once_it_is_on_disk() -> 
     assert node(taken, 3).log.compacted == 3
     assert memory(taken, 3).state == (), "the application has not got it yet"
     assert flying(taken, 3, 1) == []
-    assert why_not(taken, Compact(3)) == "member 3 is writing"
+    assert why_not(taken, Compact(3)) == "member 3 has a disk write in progress"
     synced, seen = watched(taken, Sync(3))
     assert only(Restored, seen)
     assert memory(synced, 3).state == ("v1", "v2")
@@ -159,7 +159,7 @@ def test_a_snapshot_that_comes_twice_is_taken_once() -> None:
 
 
 def test_nothing_is_reported_while_the_snapshot_is_in_flight() -> None:
-    assert why_not(asked_for(), ReportSnapshot(1, 3, True)) == "the snapshot is in flight"
+    assert why_not(asked_for(), ReportSnapshot(1, 3, True)) == "the snapshot is still in flight"
 
 
 def test_a_snapshot_that_was_lost_is_sent_again() -> None:

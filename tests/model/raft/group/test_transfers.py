@@ -87,8 +87,8 @@ def test_leadership_is_not_handed_to_learners_strangers_or_oneself() -> None:
     group = led(learners=1, spares=1)
     assert node(after(group, TransferLeadership(1, 4)), 1).transferee == NONE
     assert node(after(group, TransferLeadership(1, 5)), 1).transferee == NONE
-    assert why_not(group, TransferLeadership(1, 1)) == "member 1 leads"
-    assert why_not(group, TransferLeadership(2, 1)) == "member 1 leads"
+    assert why_not(group, TransferLeadership(1, 1)) == "member 1 is already the leader"
+    assert why_not(group, TransferLeadership(2, 1)) == "member 1 is already the leader"
 
 
 def test_a_transferee_that_crashes_ends_nothing() -> None:
@@ -103,7 +103,7 @@ def test_a_transferee_that_crashes_ends_nothing() -> None:
 def test_a_follower_forgets_its_leader_and_hears_of_it_again() -> None:
     group = after(led(forgets=1), ForgetLeader(2))
     assert node(group, 2).leader == NONE
-    assert why_not(group, Propose(2)) == "member 2 knows no leader"
+    assert why_not(group, Propose(2)) == "member 2 has no leader"
     assert node(after(group, Tick(1), Deliver(1, 2)), 2).leader == 1
 
 
@@ -122,6 +122,6 @@ def test_with_lease_reads_a_leader_is_not_forgotten() -> None:
 
 def test_only_followers_forget() -> None:
     group = led(forgets=1)
-    assert why_not(group, ForgetLeader(1)) == "member 1 does not follow"
-    assert why_not(after(group, TimeOut(2)), ForgetLeader(2)) == "member 2 knows no leader"
+    assert why_not(group, ForgetLeader(1)) == "member 1 is not a follower"
+    assert why_not(after(group, TimeOut(2)), ForgetLeader(2)) == "member 2 has no leader"
     assert node(group, 1).role is Role.LEADER

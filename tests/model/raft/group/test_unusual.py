@@ -15,7 +15,7 @@ from wavetank.model.raft.node import Role
 
 
 def test_an_election_timeout_must_be_above_the_heartbeat() -> None:
-    with pytest.raises(ValueError, match="must be greater than the heartbeat's 1 tick"):
+    with pytest.raises(ValueError, match=r"must be greater than the heartbeat timeout \(1 tick\)"):
         RaftConfig(election_timeout=1)
     assert RaftConfig(election_timeout=2).election_timeout == 2
 

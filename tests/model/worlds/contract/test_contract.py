@@ -177,12 +177,12 @@ def lamp_layer(*rules: Any) -> Layer[Lamp]:
 
 
 def test_two_kinds_of_one_name_are_refused_when_the_layer_is_made() -> None:
-    with pytest.raises(ValueError, match="two kinds of action called 'switch'"):
+    with pytest.raises(ValueError, match="two action types named 'switch'"):
         lamp_layer(Rule(Switch, switched), Rule(Blink, switched, name="switch"))
 
 
 def test_two_rows_for_one_class_are_refused() -> None:
-    with pytest.raises(ValueError, match="two rows for Switch"):
+    with pytest.raises(ValueError, match="two rules for Switch"):
         lamp_layer(Rule(Switch, switched), Rule(Switch, switched))
 
 
@@ -193,7 +193,7 @@ def test_a_lifted_rule_has_the_name_of_the_part_before_its_own() -> None:
 
 def test_a_rule_that_is_not_allowed_says_so() -> None:
     layer = lamp_layer(Rule(Switch, switched, allowed=lambda lamp: False))
-    assert layer.why_not(Lamp(), Switch()) == "the configuration of this world does not allow it"
+    assert layer.why_not(Lamp(), Switch()) == "this configuration does not allow the action"
     assert list(layer.enabled(Lamp())) == []
 
 
@@ -214,4 +214,4 @@ def test_a_spent_fault_lists_nothing_and_says_why() -> None:
     spent = blow.step(Lamp(), Switch()).world
     assert list(blow.enabled(Lamp())) == [Switch()]
     assert list(blow.enabled(spent)) == []
-    assert blow.why_not(spent, Switch()) == "the budget of 'blow' faults is spent"
+    assert blow.why_not(spent, Switch()) == "no 'blow' faults are left in this run"

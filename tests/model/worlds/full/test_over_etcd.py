@@ -113,8 +113,8 @@ def port() -> Port:
 def test_a_write_takes_effect_when_etcd_has_applied_it(port: Port) -> None:
     port.do(Reconcile(DEPLOYMENTS), Send(DEPLOYMENTS))
     assert port.sets() == []
-    assert port.why_not(Send(DEPLOYMENTS)) == "it waits for an answer"
-    assert port.why_not(ReceiveAnswer(DEPLOYMENTS)) == "no answer is under way to it"
+    assert port.why_not(Send(DEPLOYMENTS)) == "the request has already been sent"
+    assert port.why_not(ReceiveAnswer(DEPLOYMENTS)) == "no response is in flight"
     port.do(Replicate())
     assert len(port.sets()) == 1
     port.do(ReceiveAnswer(DEPLOYMENTS))
@@ -180,7 +180,7 @@ def test_an_api_server_loses_what_it_waits_for_with_its_member(port: Port) -> No
 
 def test_events_arrive_one_by_one(port: Port) -> None:
     port.do(Reconcile(DEPLOYMENTS), Send(DEPLOYMENTS), Replicate())
-    assert port.why_not(ServerReceives("api-1")) == "etcd has nothing for it"
+    assert port.why_not(ServerReceives("api-1")) == "etcd has no pending events for the API server"
     port.do(FillStream("api-1", "objects"))
     assert port.why_not(Receive("replicaset-controller/ReplicaSet")) is not None
     port.do(ServerReceives("api-1"), Receive("replicaset-controller/ReplicaSet"))
@@ -259,7 +259,10 @@ def test_a_server_that_works_for_nobody_any_more_may_stop(port: Port, then: Acti
 def test_what_a_server_does_for_nobody_any_more_is_named_and_can_time_out(port: Port) -> None:
     port.do(Reconcile(DEPLOYMENTS), LoseAnswer(DEPLOYMENTS))
     given_up = TimeOutWrite(DEPLOYMENTS, "given up 1")
-    assert port.why_not(TimeOutWrite(DEPLOYMENTS, "given up 2")) == "it waits for no write"
+    assert (
+        port.why_not(TimeOutWrite(DEPLOYMENTS, "given up 2"))
+        == "the process has no request pending in etcd"
+    )
     port.do(given_up)
     assert not port.world.plane.servers["api-1"].handling
 

@@ -103,5 +103,5 @@ def test_an_object_that_the_api_server_refuses_is_an_error_at_the_start() -> Non
 
 
 def test_a_controller_that_does_not_exist_is_an_error_at_the_start() -> None:
-    with pytest.raises(KeyError, match="no controller 'nobody'"):
+    with pytest.raises(KeyError, match="unknown controller 'nobody'"):
         KUBE.start(KubeConfig(controllers=("nobody",)))

@@ -67,7 +67,10 @@ def test_one_process_of_each_controller_leads_and_the_pods_are_made() -> None:
 
 def test_the_others_have_warm_caches_and_do_not_work() -> None:
     waits = after(SETTLED, Crash(FIRST), PassTime(1))
-    assert KUBE.why_not(waits, Reconcile(SECOND)) in ("it does not lead", "its queue is empty")
+    assert KUBE.why_not(waits, Reconcile(SECOND)) in (
+        "the process is not the leader",
+        "the work queue is empty",
+    )
     assert len(waits.informers["Pod"][SECOND].objects) == 3
 
 
@@ -98,7 +101,7 @@ def test_time_does_not_pass_over_the_leaders_heads() -> None:
 def test_without_replicas_nobody_is_elected() -> None:
     plane = KUBE.start(KubeConfig())
     assert all(process.candidacy is None for process in plane.processes.values())
-    assert KUBE.why_not(plane, Campaign(FIRST)) == "nobody is elected for what it does"
+    assert KUBE.why_not(plane, Campaign(FIRST)) == "the process does not use leader election"
 
 
 def test_a_user_asks_for_at_least_one_process() -> None:

@@ -53,7 +53,7 @@ def test_with_it_the_set_is_left_alone_and_the_reason_is_told() -> None:
     plane, notes = after(KubeConfig(), *SILENCE)
     assert pods(plane) == 3
     assert notes[-1] == (
-        "left alone, it does not see its own write of 14, its cache of ReplicaSet is at 10"
+        "skipped because its ReplicaSet cache is at resourceVersion 10, behind its own write at 14"
     )
 
 
@@ -64,7 +64,9 @@ def test_it_goes_on_as_soon_as_its_caches_have_come_as_far() -> None:
             if KUBE.why_not(plane, Receive(f"{SETS}/{stream}")) is None:
                 plane = KUBE.step(plane, Receive(f"{SETS}/{stream}")).world
     moved = KUBE.step(plane, CatchUp(SETS))
-    assert [e.note for e in moved.observed if isinstance(e, ReconcileRan)] == ["3 of 3 pods"]
+    assert [e.note for e in moved.observed if isinstance(e, ReconcileRan)] == [
+        "its cache showed 3 of 3 desired pods"
+    ]
 
 
 def test_after_a_restart_nothing_is_remembered() -> None:
