@@ -1,0 +1,188 @@
+"""Runs the code blocks of the README and the manual. Select one page with ``-k NAME``.
+
+The blocks of a page run in order, in one temporary project folder.
+
+- A block whose first line is ``# some/file.ext`` is written to that file.
+- Any other ``python`` block is a complete program, and must succeed.
+- In a ``console`` block, each ``$`` command runs in a shell and must print the output shown.
+  ``...`` matches any lines, or within a line any text. Durations and rates may differ.
+- ``sh`` blocks are not run, but their wavetank commands must parse, like those in sentences.
+"""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.docs.pages import PAGES, Block, blocks, commands, prose
+from tests.paths import ROOT
+from wavetank.cli import COMMANDS, _parse_arguments
+from wavetank.support.errors import BadInput
+
+PROJECT = "/home/you/project"
+"""Stands for the project folder in the output shown."""
+
+VERDICTS = (0, 1, 3)
+"""Any other exit code is an error, which ``...`` must not hide."""
+
+each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
+
+
+def normalized(line: str) -> str:
+    """Return the line without durations, rates and the padding of pytest's banners."""
+    line = re.sub(r"\d[\d.,]*( ?m?s| \w+/s)\b( \(\d+:\d\d:\d\d\))?", r"N\1", line)
+    return re.sub(r"([=_-])\1{2,}", r"\1\1\1", re.sub(r" +(\[ *\d+%\])", r" \1", line)).rstrip()
+
+
+def matches(shown: str, printed: str) -> bool:
+    """Return whether the output shown describes the output printed."""
+    lines = [normalized(line) for line in printed.strip("\n").splitlines()]
+    positions = {0}
+    for line in shown.strip("\n").splitlines():
+        if line.strip() == "...":
+            positions = set(range(min(positions), len(lines) + 1))
+            continue
+        pattern = re.compile(".*".join(map(re.escape, normalized(line).split("..."))))
+        positions = {at + 1 for at in positions if at < len(lines) and pattern.fullmatch(lines[at])}
+        if not positions:
+            return False
+    return len(lines) in positions
+
+
+def run(command: str, project: Path) -> tuple[int, str]:
+    """Run a shell command in the project. Return its exit code and all of its output."""
+    environment = {
+        "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
+        "PYTHONPATH": str(ROOT),
+        "PYTHONUNBUFFERED": "1",
+        "PYTHONUTF8": "1",
+        "HOME": str(project.parent),
+        "COLUMNS": "100",
+    }
+    done = subprocess.run(
+        ["bash", "-o", "pipefail", "-c", command],
+        cwd=project,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        encoding="utf-8",
+        check=False,
+    )
+    return done.returncode, done.stdout.replace(str(project), PROJECT)
+
+
+def copy_named_files(text: str, project: Path) -> None:
+    """Copy the examples, traces and test data that a block names from the repository."""
+    if "examples/" in text and not (project / "examples").exists():
+        shutil.copytree(ROOT / "examples", project / "examples")
+    for name in re.findall(r"\b(?:tests|traces|benchmarks)/\w[\w./*-]*", text):
+        for source in ROOT.glob(name):
+            target = project / source.relative_to(ROOT)
+            if not target.exists():
+                target.parent.mkdir(parents=True, exist_ok=True)
+                (shutil.copytree if source.is_dir() else shutil.copy)(source, target)
+
+
+def problems_of(block: Block, project: Path) -> Iterator[str]:
+    """Write or run one block, and yield what differs from the page."""
+    if block.file_name is not None:
+        path = project / block.file_name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(block.text, encoding="utf-8")
+        copy_named_files(block.text, project)
+        if block.language == "python":
+            compile(block.text, block.place, "exec")
+    elif block.language == "python":
+        copy_named_files(block.text, project)
+        (project / "snippet.py").write_text(block.text, encoding="utf-8")
+        code, printed = run("python snippet.py", project)
+        if code:
+            yield f"{block.place}: the program failed:\n{printed}"
+    elif block.language == "console":
+        for command, shown in commands(block):
+            copy_named_files(command, project)
+            code, printed = run(command, project)
+            if not matches(shown, printed):
+                yield f"{block.place}: $ {command}\nprints something else:\n{printed}"
+            elif code not in VERDICTS and not re.search(r"(?im)^wavetank: |error", shown):
+                yield f"{block.place}: $ {command}\nexits with {code}:\n{printed}"
+
+
+@each_page
+def test_blocks_run_as_shown(page: Path, tmp_path: Path) -> None:
+    project = tmp_path.resolve() / "project"
+    project.mkdir()
+    problems = [each for block in blocks(page) for each in problems_of(block, project)]
+    if problems:
+        pytest.fail("\n".join(problems), pytrace=False)
+
+
+def wavetank_arguments(line: str) -> Iterator[list[str]]:
+    """Yield the arguments of each wavetank command in a line of shell."""
+    if "wavetank " not in line:
+        return
+    lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
+    lexer.whitespace_split = True
+    pipeline: list[list[str]] = [[]]
+    for word in lexer:
+        if set(word) <= set("|&;<>") and word:
+            pipeline.append([])
+        else:
+            pipeline[-1].append(word)
+    for words in pipeline:
+        if words[1:] and words[0] in ("wavetank", ".venv/bin/wavetank"):
+            yield words[1:]
+
+
+def why_not_parsed(arguments: list[str]) -> str | None:
+    try:
+        _parse_arguments(arguments)
+    except BadInput as error:
+        return str(error)
+    except SystemExit as error:
+        return f"exit code {error.code}" if error.code else None
+    return None
+
+
+@each_page
+def test_commands_parse(page: Path) -> None:
+    """A command that a sentence only names may lack its arguments."""
+    typed = [
+        line for block in blocks(page) for line, _ in commands(block) if block.language == "sh"
+    ]
+    named = re.findall(r"`(wavetank [^`\n]+)`", prose(page))
+    problems = [
+        f"{line}: {why}"
+        for line in (*typed, *named)
+        for arguments in wavetank_arguments(line)
+        if line in typed or arguments[0] != "COMMAND"
+        if (why := why_not_parsed(arguments))
+        if line in typed or arguments[0] not in COMMANDS or not re.search("required|expected", why)
+    ]
+    assert not problems
+
+
+@pytest.mark.parametrize(
+    ("shown", "printed", "expected"),
+    [
+        ("a\nb\n", "a\nb\n", True),
+        ("a\n", "a\nb\n", False),
+        ("", "a\n", False),
+        ("a\n...\nd\n", "a\nb\nc\nd\n", True),
+        ("a\n...\nb\n", "a\nb\n", True),
+        ("...\nc\n...\nb\n...\n", "a\nb\nc\nd\n", False),
+        ("saved ....json\n", "saved x.json\n", True),
+        ("a ... d\n", "a b\nc d\n", False),
+        ("3 runs, 1.5 s (900 steps/s)\n", "3 runs, 12 s (1,200 steps/s)\n", True),
+        ("3 runs, 20 steps\n", "3 runs, 21 steps\n", False),
+    ],
+)
+def test_output_matching(shown: str, printed: str, expected: bool) -> None:
+    assert matches(shown, printed) == expected

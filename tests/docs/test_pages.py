@@ -1,0 +1,68 @@
+"""The manual's links resolve, its examples use the public API, and it stays short."""
+
+import ast
+import re
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from tests.docs.pages import MANUAL, PAGES, README, REFERENCE, blocks, prose
+
+PUBLIC_MODULES = ("wavetank", "wavetank.stateful", "wavetank.strategies")
+MAX_README_WORDS = 900
+MAX_MANUAL_WORDS = 30_000
+
+
+def links(page: Path) -> list[tuple[Path, str]]:
+    """Return the file and the anchor of each link within the repository."""
+    targets = re.findall(r"\]\((?!\w+:)([^)\s]+)\)", re.sub(r"`[^`\n]*`", "", prose(page)))
+    parts = (target.partition("#") for target in targets)
+    return [((page.parent / name).resolve() if name else page, anchor) for name, _, anchor in parts]
+
+
+def anchors(page: Path) -> set[str]:
+    """Return the anchors of a page's headings, as GitHub names them."""
+    headings = re.findall(r"(?m)^#+ (.*)$", prose(page))
+    return {re.sub(r"[^\w\- ]", "", each.lower()).replace(" ", "-") for each in headings}
+
+
+def word_count(page: Path) -> int:
+    return len(page.read_text(encoding="utf-8").split())
+
+
+@pytest.mark.parametrize("page", [*PAGES, *REFERENCE], ids=lambda page: page.stem)
+def test_links_resolve(page: Path) -> None:
+    broken = [
+        f"{target.name}#{anchor}"
+        for target, anchor in links(page)
+        if not target.exists() or (anchor and anchor not in anchors(target))
+    ]
+    assert not broken
+
+
+def test_readme_links_to_every_page() -> None:
+    assert {page.resolve() for page in MANUAL + REFERENCE} <= {each for each, _ in links(README)}
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
+def test_examples_import_only_public_names(page: Path) -> None:
+    programs = (ast.parse(block.text) for block in blocks(page) if block.language == "python")
+    for node in (node for program in programs for node in ast.walk(program)):
+        if isinstance(node, ast.Import):
+            imports = {alias.name: [] for alias in node.names}
+        elif isinstance(node, ast.ImportFrom):
+            imports = {node.module or "": [alias.name for alias in node.names]}
+        else:
+            continue
+        for module, names in imports.items():
+            if module.partition(".")[0] in ("wavetank", "model", "invariants"):
+                assert module in PUBLIC_MODULES
+                public = {*import_module(module).__all__, "stateful", "strategies", "__version__"}
+                assert set(names) <= public
+
+
+def test_word_limits() -> None:
+    """Code blocks and tables count too; the generated reference does not."""
+    assert word_count(README) <= MAX_README_WORDS
+    assert sum(map(word_count, MANUAL)) <= MAX_MANUAL_WORDS
