@@ -20,9 +20,9 @@ def check(root, script):
     )
 
 
-@pytest.mark.parametrize("script", ["cli_reference.py", "catalogue_reference.py"])
-def test_the_pages_are_current(script):
-    done = check(ROOT, script)
+@pytest.mark.parametrize("subject", ["cli", "catalogue", "guarantees", "detection"])
+def test_the_pages_are_current(subject):
+    done = check(ROOT, f"{subject}_reference.py")
     assert done.returncode == 0, done.stdout + done.stderr
 
 
