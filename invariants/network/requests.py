@@ -148,7 +148,7 @@ def every_service_with_a_ready_pod_answers(
             continue
         pods = backend_pods(service, plane.objects(Pod.kind))
         if any(endpoint_conditions(service, pod)[1] for pod in pods):
-            yield seen.sentence()
+            yield f"{seen.sentence()}, although Service {seen.service} has a serving pod"
 
 
 def _has_restricted_backends(service: Service, seen: Requested) -> bool:
