@@ -71,7 +71,7 @@ def test_a_list_of_now_from_a_cache_that_lags_is_not_linearizable() -> None:
 @pytest.mark.parametrize(
     ("trace", "options", "code", "words"),
     [
-        ("full-E20-", [], 1, "cannot all be right"),
+        ("full-E20-", [], 1, "contradict each other in every order"),
         ("full-E8-", [], 0, ": linearizable"),
         ("full-E8-", ["--watch-cache"], 1, "process api-"),
         ("raft-R11-", [], 2, "has no API server"),

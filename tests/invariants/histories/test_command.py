@@ -68,8 +68,8 @@ def test_a_history_that_holds_has_a_witness(
     ("line", "told"),
     [
         ("[1]", "line 1: expected a Jepsen log line"),
-        ('{"process": 0', "line 1: no JSON"),
-        ('{"process": 0, "type": "invoke"}', "line 1: f: expected a text or a number"),
+        ('{"process": 0', "line 1: invalid JSON"),
+        ('{"process": 0, "type": "invoke"}', "line 1: f: expected a string or a number"),
     ],
 )
 def test_what_is_no_history_is_told(

@@ -154,15 +154,24 @@ def test_key_value_histories_have_the_verdict_in_their_name(path: Path) -> None:
     [
         ("", "no operations"),
         ("hello\n", "line 1: expected a Jepsen log line"),
-        ("INFO  jepsen.util - 0\t:ok\t:read\tnil\n", "line 1: process 0 asked nothing"),
-        ("INFO  jepsen.util - 0\t:invoke\t:jump\tnil\n", "line 1: a register has no operation"),
+        (
+            "INFO  jepsen.util - 0\t:ok\t:read\tnil\n",
+            "line 1: process 0 completes an operation that it did not invoke",
+        ),
+        ("INFO  jepsen.util - 0\t:invoke\t:jump\tnil\n", "line 1: unknown register operation"),
         ("INFO  jepsen.util - 0\t:invoke\t:cas\t[1 2 3]\n", "line 1: cas .* expected two values"),
-        ("{:process 0, :type :okay, :f :read}\n", "line 1: unknown type :okay; there are: invoke"),
+        (
+            "{:process 0, :type :okay, :f :read}\n",
+            "line 1: unknown type :okay; choose from: invoke",
+        ),
         ("0 :invoke :read [1 nil]\n0 :ok :read 3\n", "line 2: read 3: expected .key value."),
-        ('{"process": 0, "type": "invoke", "f": "put", "value": 3}\n', "put 3: expected a text"),
+        (
+            '{"process": 0, "type": "invoke", "f": "put", "value": 3}\n',
+            "put 3: expected a quoted string",
+        ),
         (
             "{:process 0, :type :invoke, :f :write, :value 3}\n{:process 0, :type :ok, :f :read}\n",
-            "line 2: process 0 asked :write in line 1, and is answered :read",
+            "line 2: process 0 invoked :write on line 1, but completes :read",
         ),
     ],
 )

@@ -34,8 +34,8 @@ def test_a_pre_vote_is_not_granted_to_an_older_log() -> None:
     asked, granted = Message(Type.PRE_VOTE, 3, 2, 3, 1, 5), Message(Type.PRE_VOTE_RESP, 2, 3, 3)
     assert holds("no_vote_for_an_older_log", *given(ALONE, asked))
     assert said("no_vote_for_an_older_log", *given(ALONE, asked, after_append=(granted,))) == [
-        "member 2 grants 3->2 MsgPreVote term 3 log 1/5, although its own log is more up to "
-        "date: it ends at index 2 (term 2)"
+        "member 2 grants 3->2 MsgPreVote term=3 index=5 logTerm=1, although its own log is more "
+        "up to date: it ends at index 2 (term 2)"
     ]
 
 

@@ -141,7 +141,7 @@ def test_nobody_is_bound_into_the_room_of_a_more_important_pod(
         if isinstance(seen, MakesRoom | ReconcileBegan | Asked):
             rooms = drain_generator(room_that_is_made_is_kept(rooms, seen), sentences)
     words = (
-        "bind Pod default/successor to n1, which takes capacity that preemption freed for the "
+        "bind Pod default/successor to node n1, which takes capacity that preemption freed for the "
         "nominated pod default/late"
     )
     assert (words in "; ".join(sentences)) is not remembers
