@@ -47,7 +47,7 @@ def test_it_is_told_once_and_check_ends(
 ) -> None:
     monkeypatch.setattr(program, "ASKS_MOST", 500)
     for module in (days, hunt, replay):
-        monkeypatch.setattr(module, "watched", lambda _=0: hang_watchdog(0.5))
+        monkeypatch.setattr(module, "hang_watchdog", lambda _=0: hang_watchdog(0.5))
     (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
     done = wavetank("check", PORT, "--with", "mine.py", "--budget", "60")
     assert done.returncode == 1, done.stdout + done.stderr

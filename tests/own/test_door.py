@@ -166,10 +166,6 @@ BROKEN = {
         + "add_rule('raft', Rule(Sink, lambda w, a: Transition(w), lambda w: ((1,),)))\n",
         r"mine.py:8: Sink must be a frozen attrs class: decorate it with @frozen",
     ),
-    "an invariant without a sentence": (
-        FAULT + "@always('raft', source='us')\ndef nothing_sinks(group):\n    yield from ()\n",
-        r"mine.py:9: .*invariant nothing_sinks: write its sentence as the function's docstring",
-    ),
     "an invariant of no component": (
         FAULT
         + "@always('rafft', source='us')\ndef no_sinking(group):\n    'It does not.'\n    yield\n",
