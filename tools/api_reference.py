@@ -121,7 +121,8 @@ def fields(cls: type[Any]) -> list[str]:
 
 def describe_class(name: str, cls: type[Any]) -> Iterator[str]:
     """Yield the paragraphs about a class: its fields, docstring, options and methods."""
-    bases = [base for base in cls.__bases__ if base.__module__.startswith("wavetank.")]
+    public = {each for names in sections().values() for each in names}
+    bases = [base for base in cls.__bases__ if base.__name__ in public]
     if issubclass(cls, Enum):
         yield ", ".join(f"`{name}.{member.name}`" for member in cls)
     elif attrs.has(cls):

@@ -26,6 +26,26 @@ def test_an_example_is_found_and_finds_something(
     assert broken in done.stdout
 
 
+@pytest.mark.parametrize(
+    ("invariant", "operations", "code"),
+    [
+        ("web_has_a_ready_endpoint", "none", 0),
+        ("web_has_a_ready_endpoint", "scale", 1),
+        ("ready_web_pods_are_on_different_nodes", "scale", 1),
+    ],
+)
+def test_the_kubernetes_invariants(
+    wavetank: Callable[..., Any], invariant: str, operations: str, code: int
+) -> None:
+    done = wavetank(
+        *("hunt", "--model", "kube", "--plain", "--with", "examples/kube_invariant.py"),
+        *("--start-converged", "--faults", "none", "--user-operations", operations),
+        *("--invariant", invariant, "--budget", "2000" if code else "200", "--no-save"),
+        folder=ROOT,
+    )
+    assert done.returncode == code, done.stdout + done.stderr
+
+
 @pytest.mark.parametrize("name", ["own_invariant", "own_ghost", "own_fault", "own_controller"])
 def test_an_example_takes_under_20_lines_without_its_docstring_and_imports(name: str) -> None:
     import ast
