@@ -1,177 +1,161 @@
 "use strict";
-// Sequence chart: one row per step, one column per lane. Only rows near the viewport are drawn.
+// The sequence diagram. Every arrow and note has a line of its own, so labels cannot overlap.
+const MIN_LANE_WIDTH = 86; // pixels; lanes that do not fit share the last column
+const MIN_FOLD = 3; // shorter runs of closed steps are listed
+const WINDOW = 40; // open steps drawn on each side of the selected one
+const OTHERS = "\0others";
+const TAG_SYMBOLS = { lost: "✕", rejected: "⊘", delayed: "◷", flying: "…", doubled: "×2" };
 
-const ROW = 64, HEAD = 46, AROUND = 24;
-const chart = byId("chart");
-const head = make("div", { class: "lanes-head", role: "presentation" });
-const grid = make("div", { class: "grid", role: "presentation" }, head);
-const rows = new Map();  // step -> its element
-let columns = [], canvas = make("svg"), drawnFrom = -1, drawnTo = -1;
-chart.append(grid);
-
-// Lanes with more text are wider. The lanes fill the viewport, or scroll if they do not fit.
-const weights = lanes.map(({ number, busy }) => {
-  const sizes = busy.slice(0, 200).flatMap((step) => changesOf(step, number)).filter(({ fact }) => !fact[MINOR])
-    .map(({ fact }) => Math.min(38, fact[BRIEF_LABEL].length + fact[BRIEF].length));
-  const mean = sizes.reduce((sum, size) => sum + size, 0) / (sizes.length || 1);
-  return Math.max(0.8, Math.min(1.5, mean / 19));
-});
-
-function layOut() {
-  const say = parseFloat(getComputedStyle(document.documentElement).getPropertyValue("--say"));
-  const order = shown.order();
-  const sum = order.reduce((all, lane) => all + weights[lane], 0);
-  const unit = Math.max(142, Math.min(270, (chart.clientWidth - say) / sum));
-  let left = 0;
-  columns = order.map((lane) => {
-    const width = Math.floor(unit * weights[lane]);
-    left += width;
-    return { lane, left: left - width, width, middle: left - width / 2 };
-  });
-  document.documentElement.style.setProperty("--columns", `${say}px ${columns.map(({ width }) => `${width}px`).join(" ")}`);
-  grid.style.width = `${say + left}px`;
-  grid.style.height = `${HEAD + ROW * shown.steps.length + 12}px`;
-  for (const old of head.querySelectorAll(".lane")) old.remove();
-  head.append(...columns.map(({ lane }) => laneHead(lanes[lane])));
-  clear();
-  draw();
-  sideways();
+function levelOf(number) {
+  if (view.levels.has(number)) return view.levels.get(number);
+  const isOpen = data.steps[number].key || byId("all").checked || view.search || number === view.step;
+  return isOpen ? SUMMARY : CLOSED;
 }
 
-function laneHead({ title, named, number }) {
-  const words = title.split("-").flatMap((part, at, all) => [at < all.length - 1 ? `${part}-` : part, make("wbr")]);
-  const button = make("button", { class: named ? "lane named" : "lane", "aria-pressed": String(shown.lane === number),
-    title: `${title}${named ? ": the evidence is about this" : ""}\nclick: only the steps that touch it` }, ...words);
-  button.onclick = () => { shown.lane = shown.lane === number ? null : number; ask(); };
-  return button;
+// Return the lines of a step: {id, essential} for an event, {text} for a small step's title.
+function linesOf(number) {
+  const step = data.steps[number], level = levelOf(number);
+  if (view.flow !== null && level !== EXPANDED) return eventsOf(step).filter(inFlow).map((id) => ({ id }));
+  if (level === CLOSED) return [];
+  if (level === SUMMARY) return step.summary.map(([id, essential]) => ({ id, essential }));
+  const small = step.small.flatMap(([text, events]) => [step.count ? { text } : null, ...events.map((id) => ({ id }))]);
+  return [...small.filter(Boolean), ...step.changes.map((id) => ({ id }))];
 }
 
-function clear() {
-  for (const row of rows.values()) row.remove();
-  rows.clear();
-  drawnFrom = drawnTo = -1;
-}
-
-// Draw the rows near the viewport and the arrows between them.
-function draw(everything) {
-  const first = Math.max(0, Math.floor(chart.scrollTop / ROW) - AROUND);
-  const end = Math.min(shown.steps.length, Math.ceil((chart.scrollTop + chart.clientHeight) / ROW) + AROUND);
-  const [from, to] = everything ? [0, shown.steps.length] : [first, end];
-  if (!everything && from >= drawnFrom && to <= drawnTo && drawnTo - drawnFrom < 6 * AROUND + (to - from)) return;
-  drawnFrom = from;
-  drawnTo = to;
-  const wanted = new Set(shown.steps.slice(from, to));
-  for (const [step, row] of rows) if (!wanted.has(step)) { row.remove(); rows.delete(step); }
-  for (const step of wanted) {
-    if (rows.has(step)) continue;
-    const row = rowOf(step);
-    rows.set(step, row);
-    grid.append(row);
+// Return the rows to draw: {number, lines} for a step, {fold: [numbers]} for hidden steps.
+function planRows() {
+  let numbers = data.steps.map((_, number) => number);
+  if (view.flow !== null) numbers = numbers.filter((n) => eventsOf(data.steps[n]).some(inFlow));
+  else if (view.search) numbers = numbers.filter(matchesSearch);
+  const isFiltered = numbers.length < data.steps.length;
+  const open = numbers.filter((n) => isFiltered || levelOf(n) !== CLOSED);
+  const nearest = open.findIndex((n) => n >= view.step), centre = nearest < 0 ? open.length : nearest;
+  const near = new Set(open.slice(Math.max(centre - WINDOW, 0), centre + WINDOW));
+  const isShortTrace = data.steps.filter((step) => step.phase === "trace").length <= WINDOW;
+  const rows = [];
+  let hidden = [];
+  const flush = () => {
+    if (hidden.length >= MIN_FOLD) rows.push({ fold: hidden });
+    else rows.push(...hidden.map((number) => ({ number, lines: linesOf(number) })));
+    hidden = [];
+  };
+  for (const number of numbers) {
+    const isListed = near.has(number) || view.unfolded.has(number) || view.levels.has(number) || number === view.step;
+    if (isListed || (isShortTrace && data.steps[number].phase === "trace")) {
+      flush();
+      rows.push({ number, lines: linesOf(number) });
+    } else hidden.push(number);
   }
-  drawArrows(from, to);
+  flush();
+  return rows;
 }
 
-function rowOf(step) {
-  const told = step ? data.steps[step - 1] : { say: "the start", moved: null, broken: false, phase: "trace" };
-  const number = told.phase === "trace" ? String(step) : told.phase === "cycle" ? "⟳" : "…";
-  const small = told.moved || "";
-  const row = make("div", { class: `row ${told.phase}${told.broken ? " broken" : ""}`, "data-step": step, role: "button", id: `row-${step}`,
-    tabindex: step === current ? 0 : -1, "aria-current": step === current ? "step" : null,
-    style: `top: ${HEAD + ROW * shown.place[step]}px` },
-  make("div", { class: "say" }, make("span", { class: "n" }, number),
-    make("div", { class: "text" }, make("span", { title: told.say }, told.say),
-      told.broken ? make("span", { class: "mark" }, `✗ ${data.invariant}`) : small && make("small", { title: small }, small))));
-  for (const { lane } of columns) row.append(make("div", { class: "cell" }, pill(step, lane)));
-  row.onclick = () => go(step);
-  return row;
-}
-
-// Show a step's changes to a lane: facts named in the evidence first, minor facts omitted.
-function pill(step, lane) {
-  const changes = changesOf(step, lane).filter(({ fact }) => !fact[MINOR]).sort((a, b) => b.fact[NAMED] - a.fact[NAMED]);
-  if (!changes.length) return null;
-  const most = changes.length > 3 ? 2 : 3;
-  const size = changes.length === 1 ? "pill one" : changes.length === 2 ? "pill two" : "pill";
-  const said = changes.map(({ label, was, now }) => `${label}: ${was ? whole(was) : "none"} → ${now ? whole(now) : "none"}`);
-  return make("div", { class: size, title: said.join("\n") },
-    ...changes.slice(0, most).map(({ fact, now }) => make("div", {},
-      make(now ? "b" : "s", { class: fact[NAMED] ? "named" : null }, fact[BRIEF_LABEL]), now ? ` ${fact[BRIEF]}` : "")),
-    changes.length > most ? make("div", {}, make("i", {}, `and ${changes.length - most} more`)) : null);
-}
-
-function drawArrows(from, to) {
-  const width = columns.reduce((sum, column) => sum + column.width, 0);
-  const next = make("svg", { width, height: ROW * shown.steps.length, "aria-hidden": "true" },
-    make("defs", {}, make("marker", { id: "tip", viewBox: "0 0 10 10", refX: 9, refY: 5, markerWidth: 9, markerHeight: 9,
-      markerUnits: "userSpaceOnUse", orient: "auto" }, make("path", { d: "M0 0.5 L10 5 L0 9.5 Z", fill: "context-stroke" }))));
-  const y = (place) => ROW * (place + 0.5);
-  columns.forEach(({ lane, middle }) => {
-    let begin = from;
-    const standing = (place) => states[shown.steps[place]][lane][0];
-    for (let place = from + 1; place <= to; place += 1) {
-      if (place < to && standing(place) === standing(begin)) continue;
-      const y2 = place === shown.steps.length ? y(place - 1) + 22 : y(place);
-      next.append(make("line", { class: `life ${standing(begin)}`, x1: middle, x2: middle, y1: y(begin), y2 }));
-      begin = place;
+// Return the IDs of the lanes to draw, left to right.
+function planLanes(rows) {
+  const weight = new Map();
+  for (const { id, essential } of rows.flatMap((row) => row.lines || [])) {
+    if (id === undefined) continue;
+    for (const lane of [data.events[id].from, data.events[id].to].filter(Boolean)) {
+      weight.set(lane, (weight.get(lane) || 0) + (essential ? 1000 : lanes.get(lane).named ? 100 : 1));
     }
-  });
-  const at = new Map(columns.map((column, number) => [column.lane, { ...column, number }]));
-  for (const flight of flights) {
-    const ended = flight.ended === null ? flight.sent : flight.ended;
-    if (shown.place[ended] < from || shown.place[flight.sent] >= to || !at.has(flight.source) || !at.has(flight.target)) continue;
-    if (!shown.all() && !(shown.isAsked(flight.sent) && shown.isAsked(ended))) continue;
-    next.append(arrow(flight, at.get(flight.source), at.get(flight.target), y));
   }
-  canvas.replaceWith(next);
-  if (!next.isConnected) grid.append(next);
-  canvas = next;
-  mark();
+  const room = Math.max(Math.floor(byId("chart").clientWidth / MIN_LANE_WIDTH), 3);
+  const ranked = [...weight.keys()].sort((a, b) => weight.get(b) - weight.get(a));
+  const kept = new Set(ranked.length > room ? ranked.slice(0, room - 1) : ranked);
+  const columns = data.lanes.map((lane) => lane.id).filter((id) => kept.has(id));
+  return ranked.length > room ? [...columns, OTHERS] : columns;
 }
 
-// Return how far a lane's box at a step extends from the lane's line.
-function reach(step, number) {
-  const row = rows.get(step);
-  const box = row && row.children[1 + number].firstElementChild;
-  return box ? box.offsetWidth / 2 + 2 : 3;
+let columns = [];
+const columnOf = (lane) => (columns.includes(lane) ? columns.indexOf(lane) : columns.length - 1);
+const xOf = (lane) => (lane ? ((columnOf(lane) + 0.5) * 100) / columns.length : 50);
+
+function drawEvent({ id, essential }, number) {
+  const event = data.events[id];
+  const from = xOf(event.from), to = event.to ? xOf(event.to) : from;
+  const isArrow = from !== to;
+  const isMerged = [event.from, event.to].some((lane) => lane && !columns.includes(lane));
+  const ends = [event.from, event.to].filter(Boolean).map(laneTitle).join(" → ");
+  const showEnds = isMerged || (event.to && !isArrow);
+  const canFollow = event.flows && view.flow === null && event.kind === "request";
+  const label = make("div", { class: "label", style: `--x:${(from + to) / 2}` },
+    ends && make("span", { class: showEnds ? "ends" : "unseen" }, `${ends}: `),
+    event.tag && make("span", { class: "tag" }, `${TAG_SYMBOLS[event.fate]} ${event.tag}`),
+    event.warning && make("span", { class: "tag" }, "!"),
+    make("span", { class: event.named ? "text named" : "text" }, event.text),
+    event.reply && make("span", { class: "aside" }, ` ⇠ ${event.reply}`),
+    event.sent && make("span", { class: "aside" }, ` (sent in step ${event.sent})`),
+    canFollow && make("button", { class: "link follow", onclick: () => follow(event.flows[0], number) }, "follow"),
+    event.detail && make("div", { class: "detail" }, event.detail));
+  const span = `left:${Math.min(from, to)}%;width:${Math.abs(to - from)}%`;
+  const wire = (kind, right) => make("div", { class: classes("wire", kind, right ? "right" : "left"), style: span });
+  const kind = classes("line", isArrow ? "arrow" : "note", event.fate, event.warning && "warning", essential && "essential");
+  return make("div", { class: kind }, label, isArrow && wire(event.kind, to > from), isArrow && event.reply && wire("response", to < from));
 }
 
-function arrow(flight, from, to, y) {
-  const flying = flight.ended === null, lost = flight.fate === "lost";
-  const way = Math.sign(to.middle - from.middle) || 1;
-  const x1 = from.middle + way * reach(flight.sent, from.number), y1 = y(shown.place[flight.sent]);
-  let x2 = to.middle, y2 = y1 + 26;
-  if (flying) x2 = x1 + (x2 - x1) * 0.35;
-  else {
-    y2 = y(shown.place[flight.ended]);
-    x2 = lost ? x1 + (x2 - x1) * 0.6 : x2 - way * reach(flight.ended, to.number);
-  }
-  const kind = flying ? "flying" : lost ? "lost" : "";
-  const shape = make("g", {}, make("line", { class: `flight ${kind}`, x1, y1, x2, y2, "data-sent": flight.sent, "data-ended": flying ? -1 : flight.ended,
-    "marker-end": lost || flying ? null : "url(#tip)" }, make("title", {}, `${flight.message}: ${flight.fate}`)));
-  if (lost) {
-    for (const turn of [1, -1]) shape.append(make("line", { class: "cross", x1: x2 - 5, y1: y2 - 5 * turn, x2: x2 + 5, y2: y2 + 5 * turn }));
-  }
-  if (!flying && Math.abs(x2 - x1) > 7 * flight.word.length + 16) {
-    shape.append(make("text", { x: (x1 + x2) / 2, y: (y1 + y2) / 2 - 4 }, flight.word));
-  }
-  return shape;
+function drawStep({ number, lines }, standings) {
+  const step = data.steps[number], level = levelOf(number);
+  const hasMore = step.count || eventsOf(step).length > step.summary.length;
+  const toggle = level === CLOSED && step.summary.length ? ["▸ open", SUMMARY]
+    : level === EXPANDED ? ["▾ collapse", SUMMARY]
+    : hasMore ? [`▸ ${step.count ? count(step.count, "small step") : "all events"}`, EXPANDED] : null;
+  const isFirstDifference = data.divergence && data.divergence[0] === number;
+  const title = make("div", { class: "title" },
+    make("span", { class: "number" }, String(number)),
+    make("span", { class: "say" }, step.say, " ",
+      [...new Set(step.faults)].map((fault) => make("span", { class: "badge fault" }, `fault: ${fault}`)),
+      isFirstDifference && make("span", { class: "badge differs" }, "≠ first difference")),
+    toggle && make("button", { class: "link toggle", tabindex: "-1", "aria-expanded": String(level === EXPANDED), onclick: () => setLevel(number, toggle[1]) }, toggle[0]));
+  const lifelines = columns.map((lane) => make("i", { class: classes("lifeline", standings.get(lane)), style: `left:${xOf(lane)}%` }));
+  const body = lines.map((line) => (line.text ? make("div", { class: "small" }, make("span", {}, line.text)) : drawEvent(line, number)));
+  return make("div", {
+    class: classes("row", step.phase, step.key && "key", step.broken && "broken"), "data-step": number,
+    "aria-current": number === view.step && "step", onclick: (click) => click.target.closest("button") || !getSelection().isCollapsed || select(number, false),
+  }, title, body.length && make("div", { class: "lines" }, lifelines, body),
+  step.broken && make("div", { class: "violation" }, `✗ ${data.invariant} ${data.verdict}`));
 }
 
-// Highlight the arrows of the current step.
-function mark() {
-  for (const line of canvas.querySelectorAll(".flight")) {
-    line.classList.toggle("now", current > 0 && (Number(line.dataset.sent) === current || Number(line.dataset.ended) === current));
-  }
+function drawFold(numbers) {
+  const first = numbers[0], last = numbers[numbers.length - 1];
+  const unfold = () => {
+    for (const number of last < view.step ? numbers.slice(-2 * WINDOW) : numbers.slice(0, 2 * WINDOW)) view.unfolded.add(number);
+    drawChart();
+    byId("chart").focus();
+  };
+  return make("button", { class: "fold", onclick: unfold }, `▸ ${count(numbers.length, "step")} collapsed (${first} to ${last})`);
 }
 
-// Show how many lanes are scrolled out of view on each side.
-function sideways() {
-  const say = head.firstElementChild.offsetWidth;
-  const seen = [chart.scrollLeft, chart.scrollLeft + chart.clientWidth - say];
-  const left = columns.filter(({ middle }) => middle < seen[0]), right = columns.filter(({ middle }) => middle > seen[1]);
-  for (const [id, hidden, words] of [["more-left", left, (words) => `◂ ${words}`], ["more-right", right, (words) => `${words} ▸`]]) {
-    byId(id).hidden = hidden.length === 0;
-    byId(id).textContent = words(hidden.length === 1 ? lanes[hidden[0].lane].title : `${hidden.length} more`);
-    byId(id).title = hidden.map(({ lane }) => lanes[lane].title).join("\n");
+const PHASE_TITLES = {
+  calm: "Recovery phase: faults stop, and every component runs in turn",
+  cycle: "These rounds repeat forever",
+  trace: "Further steps",
+};
+
+function drawLaneHeads() {
+  const lag = new Map([...stateAt("caches", view.step).values()].map((cache) => [cache.lane, cache.lag]));
+  byId("lanes").replaceChildren(...columns.map((id) => {
+    const isNamed = id !== OTHERS && lanes.get(id).named;
+    return make("div", { class: classes("lane", isNamed && "named") },
+      make("div", {}, isNamed && "◆\u00a0", id === OTHERS ? "other components" : laneTitle(id)),
+      lag.has(id) && make("div", { class: "lag" }, lag.get(id)));
+  }));
+}
+
+function drawChart() {
+  const rows = planRows(), standings = new Map(), drawn = [];
+  columns = planLanes(rows);
+  let applied = 0, phase = "trace", call = null;
+  for (const row of rows) {
+    const number = row.fold ? row.fold[0] : row.number, step = data.steps[number];
+    for (; applied <= number; applied += 1) {
+      for (const [lane, card] of Object.entries(data.steps[applied].now)) standings.set(lane, card && card[0]);
+    }
+    if (step.phase !== phase) drawn.push(make("div", { class: "phase" }, PHASE_TITLES[step.phase]));
+    if (step.call && step.call !== call && !row.fold) drawn.push(make("div", { class: "phase call" }, step.call));
+    [phase, call] = [step.phase, row.fold ? null : step.call];
+    drawn.push(row.fold ? drawFold(row.fold) : drawStep(row, standings));
   }
+  if (!drawn.length) drawn.push(make("p", { class: "empty" }, "No step matches the search."));
+  byId("chart").replaceChildren(make("div", { id: "lanes" }), make("div", { id: "rows" }, drawn));
+  drawLaneHeads();
 }

@@ -42,7 +42,7 @@ def render_conflict(operations: Sequence[Operation], against: Sequence[Operation
     ]
     marked = dict.fromkeys(against, "against")
     caption = (
-        f"Lines {first} to {last}: the red answers cannot all be right. Dashed: no answer came."
+        f"Lines {first} to {last}: the red responses cannot all be correct. Dashed: no response."
     )
     return f"<p>{caption}</p>" + _render_lanes(
         [*against, *concurrent[-MAX_OPERATIONS_SHOWN:]], marked, {}
@@ -53,7 +53,7 @@ def render_linearization(order: Sequence[Operation]) -> str:
     """Render the first operations of a valid linearization, numbered."""
     shown = order[:MAX_OPERATIONS_SHOWN]
     numbers = {each: f"{number}. " for number, each in enumerate(shown, 1)}
-    caption = f"An order that explains every answer, key by key: {len(shown)} of {len(order)}."
+    caption = f"A valid linearization, key by key: {len(shown)} of {len(order)} operations."
     return f"<p>{caption}</p>" + _render_lanes(shown, {}, numbers)
 
 

@@ -1,15 +1,16 @@
 """Tracks each message from the step that sends it to the step that delivers or drops it.
 
-A scene that lists its in-flight messages gets slanted arrows across steps. Other scenes draw each
-message within a single step.
+For a scene that lists its in-flight messages, this tells how long each was delayed, and finds those
+that a crash or a partition discarded.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from copy import copy
 from typing import Any
 
-from attrs import define
+from attrs import define, evolve
 
 from wavetank.views.scene import Arrow, Fate
 
@@ -48,22 +49,34 @@ class MessageTracker:
         """Discard messages both sent and ended in ``step``; they would overcrowd its row."""
         self._all = [each for each in self._all if not each.sent == each.ended == step]
 
-    def follow(self, step: int, world: Any, moved: Arrow | None) -> None:
-        """Update from the state after ``step``. ``moved`` is the message that the step acted on."""
-        if moved is not None and moved.fate is not Fate.DOUBLED:
-            self._arrive(step, moved)
-        self._depart(step, world)
+    def follow(self, step: int, world: Any, moved: Arrow | None) -> list[TrackedMessage]:
+        """Update from the state after ``step``. ``moved`` is the message that the step acted on.
 
-    def _arrive(self, step: int, moved: Arrow) -> None:
+        Returns the messages that ended: ``moved``, unless it was duplicated, then any lost ones.
+        """
+        arrives = moved is not None and moved.fate is not Fate.DOUBLED
+        arrived = [self._arrive(step, moved)] if moved is not None and arrives else []
+        return arrived + self._depart(step, world)
+
+    def copy(self) -> MessageTracker:
+        """Return an independent tracker that knows only the messages still in flight."""
+        other = copy(self)
+        other._links = {link: list(map(evolve, queue)) for link, queue in self._links.items() if queue}
+        other._all = [each for queue in other._links.values() for each in queue]
+        return other
+
+    def _arrive(self, step: int, moved: Arrow) -> TrackedMessage:
         queue = self._links.get((moved.source, moved.target), [])
         for flight in queue:
             if flight.arrow.message == moved.message:
                 queue.remove(flight)
                 flight.ended, flight.fate = step, moved.fate
-                return
+                return flight
         self._all.append(TrackedMessage(moved, step, step, moved.fate))
+        return self._all[-1]
 
-    def _depart(self, step: int, world: Any) -> None:
+    def _depart(self, step: int, world: Any) -> list[TrackedMessage]:
+        lost: list[TrackedMessage] = []
         now: dict[Link, list[Arrow]] = {}
         for arrow in self._in_flight(world):
             now.setdefault((arrow.source, arrow.target), []).append(arrow)
@@ -72,7 +85,9 @@ class MessageTracker:
             if [flight.arrow for flight in known] != arrows[: len(known)]:
                 for flight in known:
                     flight.ended, flight.fate = step, Fate.LOST
+                lost += known
                 known = []
             fresh = [TrackedMessage(arrow, step) for arrow in arrows[len(known) :]]
             self._all.extend(fresh)
             self._links[link] = [*known, *fresh]
+        return lost

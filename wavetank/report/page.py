@@ -22,8 +22,14 @@ def render_page(trace: Trace) -> str:
     """Return the complete HTML page for a trace."""
     data = build_page_data(trace)
     defect = f" with {trace.defect}" if trace.defect else ""
+    return render_html(f"{trace.invariant} · {trace.layer}{defect}", data)
+
+
+def render_html(title: str, data: dict[str, Any], *, interactive: bool = False) -> str:
+    """Return the page for the data of a trace or a run. Only an interactive page may connect."""
     return Template(_read_asset("page.html")).substitute(
-        title=escape(f"{trace.invariant} · {trace.layer}{defect}"),
+        title=escape(title),
+        connect="'self'" if interactive else "'none'",
         style=_read_asset("page.css"),
         script=_bundle_scripts(),
         data=_embed_json(data),
@@ -38,8 +44,8 @@ def write_page(trace: Trace, path: Path) -> None:
     write_atomically(path, render_page(trace))
 
 
-SCRIPTS = ("page.js", "chart.js", "steps.js")
-"""The scripts in load order: trace data, chart drawing, user interaction."""
+SCRIPTS = ("page.js", "chart.js", "yaml.js", "panels.js", "branch.js", "headline.js", "steps.js")
+"""The scripts in load order: the data, its views, and last the navigation, which starts the page."""
 
 
 def _bundle_scripts() -> str:

@@ -1,7 +1,7 @@
-"""Builds the JSON data for a trace's HTML page: lanes, steps, messages and the violation.
+"""Builds the JSON data for a trace's HTML page: the headline, the lanes and the steps.
 
-The page recomputes nothing. Each distinct line of text is stored once, in ``facts``. A step holds
-the line numbers for the lanes that it changed.
+Facts and events are stored once each, in tables that only grow, and steps refer to them by index.
+A step holds only the parts of the state that it changed.
 """
 
 from __future__ import annotations
@@ -10,70 +10,87 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
-from attrs import evolve, frozen
-
 from wavetank.defects.bank import put_back
+from wavetank.defects.defect import Anomaly
 from wavetank.extensions import invariants_for
 from wavetank.invariants.plurals import format_count
-from wavetank.model.world import Action, Transition
-from wavetank.report.message_tracking import MessageTracker, TrackedMessage
-from wavetank.report.relevance import MAX_LANES_UNFILTERED, Relevance, order_lanes
-from wavetank.report.settings import describe_config
-from wavetank.report.terminal import describe_cycle
-from wavetank.runs.calm import CalmResult
+from wavetank.report.focus import Focus, current_evidence
+from wavetank.report.relevance import Relevance, order_lanes
+from wavetank.report.settings import describe_config, summarize_config
+from wavetank.report.terminal import VERDICT_TEXT as VERDICT_TEXT
+from wavetank.report.terminal import describe_calm_phase
+from wavetank.report.timeline import FATE_TEXT, Step, Timeline
+from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
 from wavetank.runs.run import state_after
 from wavetank.traces.drift import DriftDetector
-from wavetank.traces.replay import ReplayStep, defect_of, replay, replay_steps
+from wavetank.traces.replay import defect_of, replay
 from wavetank.traces.trace import Trace
-from wavetank.views import scene_of
-from wavetank.views.scene import Arrow, Card, Fact, Lane
-from wavetank.worlds import layer_named
+from wavetank.views.scene import Arrow, Card, Event, Fact, Traffic
 
-VERDICT_TEXT = {
-    "violated": "is broken",
-    "livelock": "is not reached, and the state repeats",
-    "not_reached": "is not reached within its bound",
-    "held": "held all the time",
-}
-"""Display text for each trace verdict."""
+MAX_SUBSTEPS_SHOWN = 500
+"""Maximum number of small steps listed for one compound action; the last ones are kept."""
 
 
 def build_page_data(trace: Trace) -> dict[str, Any]:
     """Replay ``trace`` with its defect injected and return all the data for its page."""
-    defect = defect_of(trace)
-    with put_back(defect):
-        builder = _PageDataBuilder(trace)
-        for moment in replay_steps(trace):
-            builder.add(moment)
-    known = {inv.name: inv for inv in invariants_for(layer_named(trace.layer), None)}
-    invariant = known.get(trace.invariant)
+    focus = Focus.of(trace)
     return {
-        "layer": trace.layer,
-        "invariant": trace.invariant,
-        "says": "" if invariant is None else invariant.doc,
-        "source": "" if invariant is None else invariant.source,
-        "verdict": VERDICT_TEXT[trace.verdict],
-        "length": builder.length(),
-        "evidence": list(trace.evidence),
-        "defect": None
-        if defect is None
-        else {"id": defect.id, "name": defect.name, "title": defect.title, "source": defect.source},
-        "settings": [list(pair) for pair in describe_config(trace.config)],
-        "about": _provenance_rows(trace),
-        "warning": _drift_warning(trace, builder),
-        **builder.data(),
+        **describe_outcome(trace, focus),
+        "warning": _drift_warning(trace, focus.timeline),
+        **StepEncoder(focus).encode_from(0),
     }
 
 
+def describe_outcome(trace: Trace, focus: Focus) -> dict[str, Any]:
+    """Return the headline of a page: the violation, the injected bug and the configuration."""
+    timeline, defect, first = focus.timeline, defect_of(trace), focus.divergence
+    known = {inv.name: inv for inv in invariants_for(timeline.layer, None)}
+    invariant = None if trace.verdict == "held" else known.get(trace.invariant)
+    return {
+        "layer": trace.layer,
+        "invariant": trace.invariant,
+        "says": "" if invariant is None else invariant.doc.partition("\n\n")[0],
+        "source": "" if invariant is None else invariant.source,
+        "verdict": VERDICT_TEXT[trace.verdict],
+        "held": trace.verdict == "held",
+        "length": describe_length(timeline),
+        "evidence": list(current_evidence(trace, timeline)),
+        "defect": None
+        if defect is None
+        else {
+            "id": defect.id,
+            "label": "Known behavior" if isinstance(defect, Anomaly) else "Injected bug",
+            "title": defect.title,
+            "source": defect.source,
+        },
+        "divergence": None if first is None else [first.step, *first.sides()],
+        "configuration": summarize_config(trace.config),
+        "settings": [list(pair) for pair in describe_config(trace.config)],
+        "about": _provenance_rows(trace),
+        "named": sorted(focus.objects),
+        "related": sorted(focus.related),
+        "legend": timeline.scene.legend,
+        "cluster": timeline.scene.cluster is not None,
+    }
+
+
+def describe_length(timeline: Timeline) -> str:
+    """Describe the length of a run in steps and recovery rounds."""
+    text = format_count(sum(step.phase == "trace" for step in timeline.steps[1:]), "step")
+    if timeline.calm is None:
+        return text
+    return f"{text}, then recovery without faults: {describe_calm_phase(timeline.calm)}"
+
+
 def _provenance_rows(trace: Trace) -> list[list[str]]:
-    about = [["world", trace.layer]]
+    about = [["model", trace.layer]]
     if trace.manifests:
-        about.append(["made from", ", ".join(trace.manifests)])
+        about.append(["manifests", ", ".join(trace.manifests)])
     if trace.driver:
         about.append(["found by", describe_driver(trace.driver)])
     if trace.seed is not None:
         about.append(["seed", str(trace.seed)])
-    about.extend([f"made by {name}", version] for name, version in sorted(trace.made_by.items()))
+    about.extend([name.replace("_", " "), version] for name, version in sorted(trace.made_by.items()))
     return about
 
 
@@ -89,20 +106,25 @@ def describe_driver(driver: str) -> str:
     return driver + times
 
 
-def _drift_warning(trace: Trace, builder: _PageDataBuilder) -> str:
+def _drift_warning(trace: Trace, timeline: Timeline) -> str:
     """Return a warning if the current model no longer reproduces the saved trace, else ""."""
-    if builder.is_broken:
-        drifted = _find_drift(trace, builder.worlds)
+    steps = [step for step in timeline.steps if step.phase == "trace"]
+    if timeline.findings or (trace.verdict == "held" and len(steps) > len(trace.actions)):
+        states = [step.world for step in steps]
+        if steps[-1].violated and steps[-1].action is not None and trace.digests:
+            with put_back(defect_of(trace)):
+                states[-1] = state_after(timeline.layer, states[-2], steps[-1].action)
+        drifted = _find_drift(trace, states)
         if drifted is None:
             return ""
-        return f"The model has changed: from step {drifted} on the states differ from the saved."
+        return f"The model has changed: from step {drifted}, states differ from the saved ones."
     outcome = replay(trace)
     if outcome.outcome == "not_enabled":
         return (
-            f"Step {outcome.step} is not possible in the model of today: {outcome.why}. "
+            f"Step {outcome.step} is not enabled in the current model: {outcome.why}. "
             "The page ends before it."
         )
-    return f"With the model of today the trace ends otherwise: {outcome.why}."
+    return f"The violation does not reproduce in the current model: {outcome.why}."
 
 
 def _find_drift(trace: Trace, states: Sequence[Any]) -> int | None:
@@ -125,7 +147,7 @@ def _find_drift(trace: Trace, states: Sequence[Any]) -> int | None:
 
 
 class _FactTable:
-    """A table of distinct text lines, each referenced by its index."""
+    """A table of distinct card lines, each referenced by its index."""
 
     def __init__(self, relevance: Relevance) -> None:
         self._relevance = relevance
@@ -137,245 +159,140 @@ class _FactTable:
         number = self._numbers.get(fact)
         if number is None:
             number = self._numbers[fact] = len(self.rows)
-            named = self._relevance.of_fact(fact)
-            fact = evolve(fact, text=self._relevance.text_of(fact))
-            brief = [fact.brief_label or fact.label, fact.brief or fact.words]
             entries = None if fact.entries is None else list(fact.entries)
-            self.rows.append([fact.label, fact.text, entries, *brief, int(fact.minor), int(named)])
+            text, named = self._relevance.text_of(fact), self._relevance.of_fact(fact)
+            self.rows.append([fact.label, text, entries, int(named)])
         return number
 
 
-LAST_ROUNDS_SHOWN = 3
-"""The number of rounds shown step by step before a liveness bound was reached."""
+class StepEncoder:
+    """Encodes the steps of a timeline. It can be called again after the timeline has changed."""
 
-MAX_SUBSTEPS_SHOWN = 40
-"""Maximum number of substeps of one compound action that are listed individually."""
+    def __init__(self, focus: Focus) -> None:
+        self._focus, self._timeline = focus, focus.timeline
+        self._facts = _FactTable(focus.relevance)
+        self._events: dict[tuple[Any, ...], int] = {}
+        self._event_rows: list[dict[str, Any]] = []
+        self._flows: dict[str, int] = {}
+        self._flow_count = 0
+        self._views: dict[str, tuple[Any, dict[str, Any]]] = {}
 
-
-@frozen
-class _Phase:
-    """The part of a counterexample that a step is in: the trace, or the fair rounds after it.
-
-    - ``name``: ``trace``, ``calm`` or ``cycle``.
-    - ``where``: the step's position, as display text.
-    """
-
-    name: str
-    where: str
-
-
-class _PageDataBuilder:
-    """Collects the steps of one counterexample and their effect on each lane."""
-
-    def __init__(self, trace: Trace) -> None:
-        self.layer = layer_named(trace.layer)
-        self.scene = scene_of(trace.layer)
-        self.world: Any = self.layer.start(trace.config)
-        self.relevance = Relevance(trace.evidence)
-        self.facts = _FactTable(self.relevance)
-        self.lanes: dict[Lane, int] = {}
-        self.hidden: set[Lane] = set()
-        self.shown: dict[Lane, Card] = {}
-        self.busy: set[Lane] = set()
-        self.start = self._changed(self.scene.cards(self.world))
-        self.steps: list[dict[str, Any]] = []
-        self.acted: list[str] = []
-        self.flights = MessageTracker(self.scene.in_flight, self.world)
-        self.own_steps = len(trace.actions)
-        self.worlds = [self.world]
-        self.is_broken = False
-        self.calm: CalmResult[Any] | None = None
-
-    def length(self) -> str:
-        """Describe the length of the counterexample in steps and fair rounds."""
-        text = format_count(self.own_steps, "step")
-        if self.calm is None:
-            return text
-        rounds = format_count(self.calm.rounds, "fair round")
-        text += f", then {rounds} without faults ({format_count(len(self.calm.actions), 'step')})"
-        if self.calm.cycle:
-            text += f"; {describe_cycle(self.calm)}"
-        return text
-
-    def add(self, moment: ReplayStep | CalmResult[Any]) -> None:
-        """Add the next step, or the final calm phase."""
-        self.is_broken = self.is_broken or bool(moment.findings)
-        if isinstance(moment, ReplayStep):
-            self.worlds.append(
-                state_after(self.layer, moment.before, moment.action)
-                if moment.findings
-                else moment.transition.world
-            )
-            phase = _Phase("trace", f"step {moment.number} of {self.own_steps}")
-            self.acted.extend(self.scene.actors(moment.action))
-            self._step(phase, moment.action, moment.small, broken=bool(moment.findings))
-        else:
-            self._calm(moment)
-
-    def _calm(self, verdict: CalmResult[Any]) -> None:
-        """Add the fair rounds: the repeating or final ones step by step, earlier ones as one
-        row.
-        """
-        self.calm = verdict
-        shown = verdict.cycle or LAST_ROUNDS_SHOWN
-        first = max(verdict.rounds - shown, 0) if verdict.findings else verdict.rounds
-        ends = (0, *verdict.round_ends)
-        before = ends[min(first, len(ends) - 1)]
-        if before:
-            world = self.world
-            for action in verdict.actions[:before]:
-                world = self.layer.step(world, action).world
-            summary = (
-                f"the faults end: {format_count(first, 'fair round')}, "
-                f"{format_count(before, 'step')}"
-            )
-            where = "fair round 1" if first == 1 else f"fair rounds 1 to {first}"
-            self._row(_Phase("calm", where), summary, "calm", world)
-            self.flights.follow(len(self.steps), world, None)
-        for number in range(first, len(ends) - 1):
-            name = "cycle" if verdict.cycle else "calm"
-            phase = _Phase(name, f"fair round {number + 1} of {verdict.rounds}")
-            for action in verdict.actions[ends[number] : ends[number + 1]]:
-                small = tuple(self.layer.transitions(self.world, action))
-                self._step(phase, action, small, broken=False)
-        if verdict.findings and self.steps:
-            self.steps[-1]["broken"] = True
-
-    def _step(
-        self,
-        phase: _Phase,
-        action: Action,
-        small: Sequence[tuple[Action, Transition[Any]]],
-        *,
-        broken: bool,
-    ) -> None:
-        """Add one action and the substeps that it expands to."""
-        is_plain = len(small) == 1 and small[0][0] == action
-        moved = self.scene.arrow(self.world, action) if is_plain else None
-        number = len(self.steps) + 1
-        world = self.world
-        seen: list[list[str]] = []
-        is_short = 1 < len(small) <= MAX_SUBSTEPS_SHOWN
-        if len(small) > MAX_SUBSTEPS_SHOWN:
-            seen.append(["small", format_count(len(small), "small step")])
-        for each, transition in small:
-            if is_short:
-                seen.append(["small", self.scene.told(world, each)])
-            sentences = filter(None, map(self.scene.said, transition.observed))
-            seen.extend(["seen", sentence] for sentence in sentences)
-            self.flights.follow(number, transition.world, self.scene.arrow(world, each))
-            world = transition.world
-        if not is_plain:
-            self.flights.forget_within(number)
-        kind = action.kind()
-        self._row(phase, action.sentence(), kind, world, seen=seen, moved=moved, broken=broken)
-
-    def _row(
-        self,
-        phase: _Phase,
-        say: str,
-        kind: str,
-        world: Any,
-        *,
-        seen: Sequence[list[str]] = (),
-        moved: Arrow | None = None,
-        broken: bool = False,
-    ) -> None:
-        now = self._changed(self.scene.cards(world))
-        self.world = world
-        self.steps.append(
-            {
-                "say": say,
-                "kind": kind,
-                "phase": phase.name,
-                "where": phase.where,
-                "seen": list(_collapse_repeats(seen)),
-                "moved": None if moved is None else moved.message,
-                "broken": broken,
-                "now": now,
-            }
-        )
-
-    def _changed(self, cards: tuple[Card, ...]) -> dict[str, Any]:
-        """Return the new content of each lane that changed, keyed by lane index."""
-        changed: dict[str, Any] = {}
-        removed = dict(self.shown)
-        for card in cards:
-            number = self.lanes.setdefault(card.lane, len(self.lanes))
-            if not card.drawn:
-                self.hidden.add(card.lane)
-            before = removed.pop(card.lane, None)
-            if before is not None and _visible_content(before) != _visible_content(card):
-                self.busy.add(card.lane)
-            if before != card:
-                facts = [self.facts.number(fact) for fact in card.facts]
-                changed[str(number)] = [card.standing.value, facts]
-                self.shown[card.lane] = card
-        for lane in removed:
-            self.busy.add(lane)
-            changed[str(self.lanes[lane])] = ["", []]
-            del self.shown[lane]
-        return changed
-
-    def data(self) -> dict[str, Any]:
-        """Return the lanes, facts, steps and messages."""
-        lanes = list(self.lanes)
-        links = {end for each in self.flights for end in (each.arrow.source, each.arrow.target)}
-        named = {lane.identity for lane in lanes if self._is_named(lane)}
-        order = order_lanes(lanes, named, self.acted)
-        touched = {*named, *links, *self.acted, *(lane.identity for lane in self.busy)}
-        many = len(lanes) > MAX_LANES_UNFILTERED
-        drawn = [
-            at
-            for at in order
-            if lanes[at] not in self.hidden and (lanes[at].identity in touched or not many)
-        ]
+    def encode_from(self, first: int) -> dict[str, Any]:
+        """Return the steps from ``first`` on, the lanes, and the table rows that are new."""
+        facts, events = len(self._facts.rows), len(self._event_rows)
+        steps = [self._step(number) for number in range(first, len(self._timeline.steps))]
         return {
-            "legend": self.scene.legend,
-            "lanes": [[lane.title, int(lane.identity in named)] for lane in lanes],
-            "order": order,
-            "drawn": drawn,
-            "facts": self.facts.rows,
-            "start": self.start,
-            "steps": self.steps,
-            "flights": list(self._flights()),
+            "first": first,
+            "steps": steps,
+            "facts": self._facts.rows[facts:],
+            "events": self._event_rows[events:],
+            "lanes": self._lanes(),
         }
 
-    def _is_named(self, lane: Lane) -> bool:
-        if self.calm is None and self.acted and lane.identity == self.acted[-1]:
-            return True
-        card = self.shown.get(lane)
-        facts = () if card is None else card.facts
-        return self.relevance.of_lane(lane) or any(map(self.relevance.of_fact, facts))
+    def _lanes(self) -> list[dict[str, Any]]:
+        timeline, named = self._timeline, self._focus.lanes
+        lanes = list(timeline.lanes.values())
+        actions = (step.action for step in timeline.steps[-50:] if step.action is not None)
+        acted = [lane for action in actions for lane in timeline.scene.actors(action)]
+        rank = {at: n for n, at in enumerate(order_lanes(lanes, named, acted))}
+        return [
+            {"id": lane.identity, "title": lane.title, "named": lane.identity in named, "rank": rank[at]}
+            for at, lane in sorted(enumerate(lanes), key=lambda each: each[1].column)
+        ]
 
-    def _flights(self) -> Iterator[list[Any]]:
-        """Yield [from, to, message, word, sent, ended, fate] per message, with lanes as indexes."""
-        numbers = {lane.identity: number for lane, number in self.lanes.items()}
-        for flight in self.flights:
-            if {flight.arrow.source, flight.arrow.target} <= numbers.keys():
-                yield _encode_message(flight, numbers)
+    def _step(self, number: int) -> dict[str, Any]:
+        step = self._timeline.steps[number]
+        before = self._timeline.steps[number - 1] if number else None
+        indexes = {id(event): self._event(event) for event in step.events()}
+        summary = self._focus.summary(number)
+        return {
+            "say": step.text,
+            "phase": step.phase,
+            "round": step.round,
+            "faults": list(step.faults),
+            "broken": step.violated,
+            "key": self._focus.is_key(number, summary),
+            "summary": [
+                [indexes[id(h.event)] if id(h.event) in indexes else self._event(h.event), int(h.is_essential)]
+                for h in summary
+            ],
+            "count": len(step.small) if step.is_compound else 0,
+            "small": list(_small_steps(step, indexes)),
+            "changes": [indexes[id(note)] for note in step.changes],
+            "now": self._changed_cards(() if before is None else before.cards, step.cards),
+            **self._cluster(before, step),
+        }
+
+    def _event(self, event: Event) -> int:
+        """Return the event's index, adding it if it is new."""
+        flows = self._flow_numbers(event)
+        number = self._events.get((event, flows))
+        if number is None:
+            row: dict[str, Any] = {"text": event.message, "detail": event.detail}
+            if isinstance(event, Arrow):
+                ends = {"from": event.source, "to": event.target}
+                row |= {**ends, "kind": event.traffic.value, "reply": event.reply, "sent": event.sent}
+                row |= {"fate": event.fate.name.lower(), "tag": FATE_TEXT[event.fate]}
+            else:
+                ends = {"from": event.lane}
+                row |= {**ends, "warning": event.warning}
+            for lane in filter(None, ends.values()):
+                self._timeline.lane(lane)
+            row |= {"named": self._focus.names(event), "flows": list(flows), "about": list(event.about[:1])}
+            number = self._events[event, flows] = len(self._event_rows)
+            self._event_rows.append({name: value for name, value in row.items() if value})
+        return number
+
+    def _flow_numbers(self, event: Event) -> tuple[int, ...]:
+        """Number an event's flows. Flow IDs recur, so each new request gets a new number."""
+        if event.flows and isinstance(event, Arrow) and event.traffic is Traffic.REQUEST:
+            first, *others = event.flows
+            if not others or first not in self._flows:
+                self._flow_count += 1
+                self._flows[first] = self._flow_count
+            self._flows.update(dict.fromkeys(others, self._flows[first]))
+            if event.reply:
+                return ()
+        return tuple(dict.fromkeys(self._flows[each] for each in event.flows if each in self._flows))
+
+    def _changed_cards(self, before: Sequence[Card], after: Sequence[Card]) -> dict[str, Any]:
+        """Return the new content of each lane that changed, by lane ID; None if it is gone."""
+        old = {card.lane.identity: card for card in before}
+        changed: dict[str, Any] = {}
+        for card in after:
+            if old.pop(card.lane.identity, None) != card:
+                facts = [self._facts.number(fact) for fact in card.facts]
+                changed[card.lane.identity] = [card.standing.value, facts]
+        return changed | dict.fromkeys(old)
+
+    def _cluster(self, before: Step | None, step: Step) -> dict[str, Any]:
+        """Return the objects, nodes and caches that a step changed."""
+        cluster = self._timeline.scene.cluster
+        if cluster is None:
+            return {}
+        from wavetank.views.cluster import cache_status, changed_objects, nodes_with_pods
+
+        old, plane = before and cluster(before.world), cluster(step.world)
+        data = {"objects": changed_objects(old, plane), "clock": plane.clock}
+        for name, view, inputs in (
+            ("nodes", nodes_with_pods, ("store", "machines", "cut", "processes")),
+            ("caches", cache_status, ("store", "servers", "informers", "connections")),
+        ):
+            if old is None or any(getattr(old, each) is not getattr(plane, each) for each in inputs):
+                known, was = self._views.get(name, (None, {}))
+                if old is not known:
+                    was = {} if old is None else view(old)
+                now = view(plane)
+                data[name] = {key: now.get(key) for key in {**now, **was} if was.get(key) != now.get(key)}
+                self._views[name] = plane, now
+            elif name in self._views and self._views[name][0] is old:
+                self._views[name] = plane, self._views[name][1]
+        return data
 
 
-def _collapse_repeats(seen: Sequence[list[str]]) -> Iterator[list[str]]:
-    """Collapse consecutive identical lines into one with a count."""
-    for (kind, text), run in groupby(seen):
-        times = len(list(run))
-        yield [kind, text if times == 1 else f"{text} ({times} times)"]
-
-
-def _visible_content(card: Card) -> tuple[Any, ...]:
-    """Return the parts of a card that the chart shows."""
-    return card.standing, tuple(fact for fact in card.facts if not fact.minor)
-
-
-def _encode_message(flight: TrackedMessage, numbers: dict[str, int]) -> list[Any]:
-    arrow = flight.arrow
-    return [
-        numbers[arrow.source],
-        numbers[arrow.target],
-        arrow.message,
-        arrow.word,
-        flight.sent,
-        flight.ended,
-        flight.fate.value,
-    ]
+def _small_steps(step: Step, indexes: dict[int, int]) -> Iterator[list[Any]]:
+    """Yield [text, events] for each small step. Repeats of one action are listed once."""
+    for text, run in groupby(step.small[-MAX_SUBSTEPS_SHOWN:], key=lambda each: each.text):
+        repeats = list(run)
+        label = text if len(repeats) == 1 else f"{text} ({len(repeats)} times)"
+        yield [label, [indexes[id(event)] for each in repeats for event in each.events]]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from enum import Enum
+from itertools import islice
 from typing import Any
 
 import attrs
@@ -21,19 +22,19 @@ from wavetank.views.objects import brief_name
 FIELD_LABELS = {
     "edits": "objects that users may apply",
     "images": "images that users may roll out",
-    "scales": "replicas that users may ask for",
-    "wishes": "changes that users make in a run",
-    "faults": "faults in a run, at most",
-    "watch_window": "events that an API server keeps for watches",
-    "warm_up": "fair rounds before anything else",
+    "scales": "replica counts that users may set",
+    "wishes": "maximum user operations",
+    "faults": "fault limits",
+    "watch_window": "watch cache size, in events",
+    "warm_up": "warm-up rounds",
     "spare_nodes": "nodes that may be added",
-    "taints": "taints that users may put on a node",
-    "terms": "terms in a run, at most",
-    "proposals": "proposals in a run, at most",
-    "reads": "reads in a run, at most",
-    "changes": "changes of the membership in a run, at most",
-    "transfers": "transfers of the leadership in a run, at most",
-    "snapshots": "snapshots in a run, at most",
+    "taints": "taints that users may add to a node",
+    "terms": "maximum terms",
+    "proposals": "maximum proposals",
+    "reads": "maximum reads",
+    "changes": "maximum membership changes",
+    "transfers": "maximum leadership transfers",
+    "snapshots": "maximum snapshots",
 }
 """Display labels for fields whose names are unclear to a reader who does not know the model."""
 
@@ -54,6 +55,26 @@ def describe_config(config: Any) -> Iterator[tuple[str, str]]:
         else:
             yield name, _format_value(value)
     yield from defaults
+
+
+MAX_SUMMARIZED = 3
+"""Maximum number of objects in the one-line summary."""
+
+
+def summarize_config(config: Any) -> str:
+    """Summarize a configuration in one line: its members, nodes and objects."""
+    cluster, raft = getattr(config, "kube", config), getattr(config, "raft", config)
+    parts = []
+    if isinstance(nodes := getattr(cluster, "nodes", None), tuple) and hasattr(cluster, "objects"):
+        objects = [_format_item(each) for each in cluster.objects[:MAX_SUMMARIZED]]
+        more = len(cluster.objects) - len(objects)
+        parts += [format_count(len(nodes), "node"), *objects]
+        parts += [format_count(more, "more object")] if more else []
+    if isinstance(members := getattr(raft, "members", None), int):
+        parts.append(format_count(members, "Raft member"))
+    if not parts:
+        parts = [f"{name}: {text}" for name, text in islice(describe_config(config), MAX_SUMMARIZED)]
+    return ", ".join(parts)
 
 
 def _is_default(f: attrs.Attribute[Any], value: Any) -> bool:

@@ -24,7 +24,7 @@ def scene_of(name: str) -> Scene:
 
 def default_cards(world: Any) -> tuple[Card, ...]:
     """Return a single card that lists the fields of the state."""
-    lane = Lane("world", "world")
+    lane = Lane("world", "state")
     if not attrs.has(type(world)):
         return (Card(lane, (Fact("state", str(world)),)),)
     facts = (

@@ -14,6 +14,7 @@ from wavetank.model.etcd.watch import Cancelled, Progress
 from wavetank.model.etcd.watch_actions import OpenWatch, ReceiveWatch
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action
+from wavetank.views.etcd_events import EtcdEvents
 from wavetank.views.raft import (
     LEGEND,
     member_lane,
@@ -65,7 +66,7 @@ def _server_facts(world: EtcdWorld, number: MemberId) -> tuple[Fact, ...]:
         facts.append(Fact("backend on disk", on_disk))
     waiting = [*server.writes, *server.reads]
     if waiting:
-        facts.append(Fact("waiting", ", ".join(waiting)))
+        facts.append(Fact("pending requests", ", ".join(waiting), minor=True))
     return tuple(facts)
 
 
@@ -75,9 +76,9 @@ def _format_value(value: Any) -> str:
 
 def _client_card(world: EtcdWorld, name: str) -> Card:
     client = world.clients[name]
-    facts = [Fact("waits for", ", ".join(client.calls) or "nothing")]
+    facts = [Fact("pending requests", ", ".join(client.calls) or "none", minor=True)]
     for watch_id, known in client.watches.items():
-        facts.append(Fact("has seen revision", str(known.seen)))
+        facts.append(Fact("last seen revision", str(known.seen)))
         found = world.watch_of(name, watch_id)
         if found is not None:
             watch = found[1]
@@ -86,7 +87,7 @@ def _client_card(world: EtcdWorld, name: str) -> Card:
             if watch.stream:
                 facts.append(
                     Fact(
-                        "on the stream", " | ".join(_format_watch_response(r) for r in watch.stream)
+                        "watch stream", " | ".join(_format_watch_response(r) for r in watch.stream)
                     )
                 )
     return Card(client_lane(name), tuple(facts))
@@ -127,4 +128,4 @@ def etcd_actors(action: Action) -> tuple[str, ...]:
     return (*asking, *raft_actors(action))
 
 
-SCENE = Scene(etcd_cards, etcd_arrow, etcd_in_flight, etcd_actors, etcd_said, LEGEND)
+SCENE = Scene(etcd_cards, etcd_arrow, etcd_in_flight, etcd_actors, etcd_said, LEGEND, EtcdEvents(client_lane).of_step)

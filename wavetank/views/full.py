@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Iterator
+
+from attrs import evolve
 
 from wavetank.model.etcd.observed import Executed, Invoked, Returned
 from wavetank.model.etcd.requests import (
@@ -16,13 +18,16 @@ from wavetank.model.etcd.requests import (
     TxnReply,
 )
 from wavetank.model.raft.group.observed import Applied, Committed, Promised
-from wavetank.model.world import Action, Observation
+from wavetank.model.world import Action, Observation, Transition
 from wavetank.model.worlds.full_world import FullWorld
 from wavetank.views.etcd import client_lane, etcd_actors, etcd_arrow, etcd_cards
+from wavetank.views.etcd_events import EtcdEvents
 from wavetank.views.kube import describe_kube_observation, kube_actors, kube_arrow, kube_cards
-from wavetank.views.objects import object_name
-from wavetank.views.raft import LEGEND, raft_in_flight
-from wavetank.views.scene import Arrow, Card, Scene
+from wavetank.views.kube_events import kube_events, request_about, request_flow
+from wavetank.views.kube_lanes import server_lane
+from wavetank.views.objects import object_name, without_default_namespace
+from wavetank.views.raft import LEGEND, member_lane, raft_in_flight
+from wavetank.views.scene import Arrow, Card, Event, Fate, Scene, Traffic
 
 
 def full_cards(world: FullWorld) -> tuple[Card, ...]:
@@ -55,10 +60,12 @@ def describe_full_observation(observation: Observation) -> str:
         call = observation.request
         return (
             f"{call.client} {describe_etcd_request(call.request)}, "
-            f"through server {observation.server} of etcd"
+            f"via etcd member {observation.server}"
         )
     if isinstance(observation, Returned):
-        return f"etcd answers {observation.request.client}: {_describe_reply(observation.result)}"
+        return (
+            f"etcd responds to {observation.request.client}: {_describe_reply(observation.result)}"
+        )
     return describe_kube_observation(observation)
 
 
@@ -95,10 +102,57 @@ def _describe_reply(reply: Reply) -> str:
         case Refused():
             return reply.error
         case TxnReply(succeeded=False):
-            return f"it has changed in between, nothing is written (revision {reply.revision})"
-    return f"done, revision {reply.revision}"
+            return f"compare failed, nothing written (revision {reply.revision})"
+    return f"OK, revision {reply.revision}"
+
+
+_ETCD_EVENTS = EtcdEvents(
+    server_lane,
+    lambda request: without_default_namespace(describe_etcd_request(request)),
+    _describe_reply,
+)
+
+_BELOW_KUBERNETES = ("wavetank.model.etcd.", "wavetank.model.raft.")
+
+
+def full_events(world: FullWorld, action: Action, done: Transition[FullWorld]) -> Iterator[Event]:
+    """Yield the events of the control plane and of etcd, linked so that a write can be followed."""
+    below = tuple(o for o in done.observed if type(o).__module__.startswith(_BELOW_KUBERNETES))
+    above = tuple(o for o in done.observed if not type(o).__module__.startswith(_BELOW_KUBERNETES))
+    plane = done.world.plane
+    applied = next((each for each in below if isinstance(each, Executed)), None)
+    writer = "" if applied is None else member_lane(applied.server).identity
+    kube = list(kube_events(world.plane, action, Transition(plane, above), writer))
+    requests = [e for e in kube if isinstance(e, Arrow) and e.traffic is Traffic.REQUEST]
+    yield from requests
+    handled = {
+        handling.call: (process, handling.request)
+        for state in (world.plane, plane)
+        for server in state.servers.values()
+        for (process, _), handling in server.handling.items()
+    }
+    etcd = []
+    for event in _ETCD_EVENTS.of_step(world.etcd, action, Transition(done.world.etcd, below)):
+        if event.flows and event.flows[0] in handled:
+            process, request = handled[event.flows[0]]
+            event = evolve(event, about=request_about(request))
+            if isinstance(event, Arrow) and event.traffic is Traffic.REQUEST:
+                event = evolve(event, flows=(request_flow(process, request), *event.flows))
+        is_routine = isinstance(event, Arrow) and event.fate is Fate.DELIVERED
+        etcd.append(evolve(event, minor=True) if is_routine else event)
+    responses = [e for e in etcd if isinstance(e, Arrow) and e.traffic is Traffic.RESPONSE]
+    yield from (event for event in etcd if event not in responses)
+    yield from (event for event in kube if event not in requests)
+    yield from responses
 
 
 SCENE = Scene(
-    full_cards, full_arrow, full_in_flight, full_actors, describe_full_observation, LEGEND
+    full_cards,
+    full_arrow,
+    full_in_flight,
+    full_actors,
+    describe_full_observation,
+    LEGEND,
+    full_events,
+    lambda world: world.plane,
 )

@@ -16,18 +16,15 @@ from wavetank.model.cluster.work import ASKING, Receive, ReceiveAnswer, Relist, 
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Observation
+from wavetank.views.kube_events import kube_events
+from wavetank.views.kube_lanes import OBJECTS_LANE, is_kubelet, node_lane, process_lane, server_lane
 from wavetank.views.objects import object_fact
-from wavetank.views.scene import Arrow, Card, Fact, Fate, Lane, Scene, Standing
-
-OBJECTS_LANE = Lane("objects", "API objects")
-"""The lane for the stored objects, independent of any API server's cache."""
-
-USERS_LANE = Lane("users", "users", ("user", KUBECTL))
+from wavetank.views.scene import Arrow, Card, Fact, Fate, Scene, Standing
 
 
 def kube_cards(plane: ControlPlane) -> tuple[Card, ...]:
     """Return cards for the users, stored objects, API servers, controllers and nodes, in order."""
-    processes = [plane.processes[name] for name in plane.names if not _is_kubelet(name)]
+    processes = [plane.processes[name] for name in plane.names if not is_kubelet(name)]
     users = [_process_card(plane, each) for each in processes if each.name == KUBECTL]
     others = [_process_card(plane, each) for each in processes if each.name != KUBECTL]
     nodes = [_node_card(plane, name) for name in plane.nodes]
@@ -35,43 +32,19 @@ def kube_cards(plane: ControlPlane) -> tuple[Card, ...]:
     return (*users, Card(OBJECTS_LANE, tuple(_object_facts(plane))), *servers, *others, *nodes)
 
 
-def server_lane(name: str) -> Lane:
-    """Return the lane for an API server."""
-    return Lane(f"apiserver/{name}", f"API server {name}", (name,))
-
-
 def _server_card(plane: ControlPlane, name: str) -> Card:
     """Return an API server's card: its watch cache revision and its connected clients."""
     lane, cache = server_lane(name), plane.servers[name].cache
     clients = Fact.listing(
-        "serves", (client for client, server in plane.connections.items() if server == name)
+        "clients",
+        (client for client, server in plane.connections.items() if server == name),
+        minor=True,
     )
     if cache is None:
         return Card(lane, (Fact("process", "down"), clients), Standing.DOWN)
     behind = f", etcd is at {plane.store.revision}" if plane.is_behind(name) else ""
-    seen = Fact("has seen", f"revision {cache.revision}{behind}", minor=True)
+    seen = Fact("watch cache", f"revision {cache.revision}{behind}", minor=True)
     return Card(lane, (seen, clients))
-
-
-def process_lane(process: ProcessName) -> Lane:
-    """Return the lane for a process. A kubelet uses its node's lane."""
-    if process == KUBECTL:
-        return USERS_LANE
-    if _is_kubelet(process):
-        return node_lane(process.removeprefix(KUBELET_PREFIX))
-    return Lane(f"process/{process}", process)
-
-
-def node_lane(name: str) -> Lane:
-    """Return the lane for a node and its kubelet."""
-    return Lane(f"node/{name}", f"node {name}", (name, KUBELET_PREFIX + name))
-
-
-KUBELET_PREFIX = "kubelet-"
-
-
-def _is_kubelet(name: str) -> bool:
-    return name.startswith(KUBELET_PREFIX)
 
 
 def kube_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
@@ -94,11 +67,11 @@ def kube_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
     if isinstance(action, ReceiveAnswer):
         lane = process_lane(action.process)
         return Arrow(
-            _connected_server_lane(plane, action.process), lane.identity, "answer", "answer"
+            _connected_server_lane(plane, action.process), lane.identity, "response", "response"
         )
     if isinstance(action, ServerReceives):
         server = server_lane(action.server).identity
-        return Arrow(OBJECTS_LANE.identity, server, "what has changed in etcd", "events")
+        return Arrow(OBJECTS_LANE.identity, server, "watch event", "events")
     return None
 
 
@@ -115,13 +88,15 @@ def _watch_arrow(
     if isinstance(action, Relist):
         message, word, fate = f"list {stream}", "list", Fate.DELIVERED
     elif isinstance(action, BreakWatch):
-        message, word, fate = f"{stream} watch breaks", "breaks", Fate.LOST
+        message, word, fate = f"{stream} watch closed", "closed", Fate.LOST
     elif change is None:
         message, word, fate = stream, stream, Fate.DELIVERED
     else:
         word = "deleted" if change.deleted else "event"
-        verb = "deleted" if change.deleted else "now"
-        message = f"{change.obj.kind} {change.key} {verb} at {change.resource_version}"
+        verb = "deleted" if change.deleted else "changed"
+        message = (
+            f"{change.obj.kind} {change.key} {verb} at resourceVersion {change.resource_version}"
+        )
         fate = Fate.DELIVERED
     return Arrow(_connected_server_lane(plane, name), lane.identity, message, word, fate)
 
@@ -129,7 +104,7 @@ def _watch_arrow(
 def _object_facts(plane: ControlPlane) -> Iterator[Fact]:
     yield Fact("clock", f"{plane.clock} s, revision {plane.store.revision}", minor=True)
     if plane.cut:
-        yield Fact.listing("cut off", plane.cut)
+        yield Fact.listing("partitioned nodes", plane.cut, minor=True)
     for kv in plane.store.keys.values():
         if not isinstance(kv.value, Lease):
             yield object_fact(kv.value)
@@ -145,16 +120,16 @@ def _process_facts(plane: ControlPlane, process: Process) -> Iterator[Fact]:
         yield Fact("process", "down")
     if process.candidacy is not None:
         yield Fact(
-            "leads", f"until {process.candidacy.until} s" if process.candidacy.leads else "no"
+            "leader", f"until {process.candidacy.until} s" if process.candidacy.leads else "no"
         )
     if process.queue:
-        yield Fact.listing("queue", map(str, process.queue))
+        yield Fact.listing("queue", map(str, process.queue), minor=True)
     unsent = [describe(each.request) for each in process.running.values() if not each.sent]
     waits = [describe(each.request) for each in process.running.values() if each.sent]
     if unsent:
-        yield Fact("to send", "; ".join(unsent))
+        yield Fact("next request", "; ".join(unsent), minor=True)
     if waits:
-        yield Fact("waits for", f"the answer to: {'; '.join(waits)}")
+        yield Fact("awaiting response", "; ".join(waits), minor=True)
     if process.skew:
         yield Fact("clock", f"{process.skew} s ahead")
     for stream, watching in plane.informers.items():
@@ -172,7 +147,7 @@ def _process_facts(plane: ControlPlane, process: Process) -> Iterator[Fact]:
 def _node_card(plane: ControlPlane, name: str) -> Card:
     process = plane.processes[kubelet_of(name)]
     machine = plane.machines[name]
-    facts = [Fact("network", "cut off")] if name in plane.cut else []
+    facts = [Fact("network", "partitioned")] if name in plane.cut else []
     for sandbox in machine.pods.values():
         state = [sandbox.state, "ready" if sandbox.ready else "not ready"]
         if not sandbox.healthy:
@@ -220,4 +195,11 @@ def describe_kube_observation(observation: Observation) -> str:
     return observation.sentence()
 
 
-SCENE = Scene(kube_cards, kube_arrow, actors=kube_actors, said=describe_kube_observation)
+SCENE = Scene(
+    kube_cards,
+    kube_arrow,
+    actors=kube_actors,
+    said=describe_kube_observation,
+    events=kube_events,
+    cluster=lambda plane: plane,
+)

@@ -11,15 +11,16 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import AskFromOutside, Browse
 from wavetank.model.machines.forwarding import Chain
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
-from wavetank.model.services.outcome import Resolved
+from wavetank.model.services.outcome import ANSWERED, LOST, Continued, Requested, Resolved
 from wavetank.model.services.proxy import KUBE_PROXY
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action, Observation
+from wavetank.model.world import Action, Observation, Transition
 from wavetank.views.kube import SCENE as KUBE
-from wavetank.views.kube import node_lane, process_lane
-from wavetank.views.scene import Arrow, Card, Fact, Lane
+from wavetank.views.kube_events import kube_events
+from wavetank.views.kube_lanes import node_lane, process_lane
+from wavetank.views.scene import Arrow, Card, Event, Fact, Fate, Lane, Traffic
 
-EXTERNAL_CLIENTS_LANE = Lane("clients", "clients outside", ("client",))
+EXTERNAL_CLIENTS_LANE = Lane("clients", "external clients", ("client",))
 
 
 def network_cards(plane: ControlPlane) -> tuple[Card, ...]:
@@ -39,16 +40,16 @@ def network_cards(plane: ControlPlane) -> tuple[Card, ...]:
 def _forwarding_facts(plane: ControlPlane, node: str) -> Iterator[Fact]:
     proxy = plane.processes[ProcessName(KUBE_PROXY + node)]
     if not proxy.up:
-        yield Fact("proxy", "down")
+        yield Fact("kube-proxy", "down")
     behind = sum(plane.behind(proxy.name, each) for each in ("Service", "EndpointSlice"))
     if behind:
-        yield Fact("proxy", f"{format_count(behind, 'event')} behind", minor=True)
+        yield Fact("kube-proxy", f"{format_count(behind, 'event')} behind", minor=True)
     for at, chain in plane.machines[node].forwarding.chains.items():
-        yield Fact(f"sends {at} to", _format_backends(chain), about=chain.service)
+        yield Fact(f"endpoints of {at}", _format_backends(chain), about=chain.service)
 
 
 def _format_backends(chain: Chain) -> str:
-    return ", ".join(f"{each.address}:{each.port}" for each in chain.backends) or "nobody"
+    return ", ".join(f"{each.address}:{each.port}" for each in chain.backends) or "no endpoints"
 
 
 def network_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
@@ -82,10 +83,43 @@ def describe_network_observation(observation: Observation) -> str:
     return "" if isinstance(observation, Resolved) else KUBE.said(observation)
 
 
+def network_events(
+    plane: ControlPlane, action: Action, done: Transition[ControlPlane]
+) -> Iterator[Event]:
+    """Yield the ``kube`` events, and an arrow for each request to a Service."""
+    others = (
+        each for each in done.observed if not isinstance(each, Requested | Continued | Resolved)
+    )
+    yield from kube_events(plane, action, Transition(done.world, tuple(others)))
+    for each in done.observed:
+        if isinstance(each, Requested | Continued):
+            yield _service_request(plane, each)
+
+
+def _service_request(plane: ControlPlane, request: Requested | Continued) -> Arrow:
+    outcome = request.outcome
+    inside = request.client in plane.nodes
+    source = (node_lane(request.client) if inside else EXTERNAL_CLIENTS_LANE).identity
+    node = outcome.node or getattr(request, "entry", "")
+    target = node_lane(node).identity if node else source
+    return Arrow(
+        source,
+        target,
+        f"request to {request.to}",
+        fate=_SERVICE_FATES.get(outcome.fate, Fate.REJECTED),
+        traffic=Traffic.REQUEST,
+        detail=str(outcome),
+        about=(f"Service {request.service}", *([f"Pod {outcome.pod}"] if outcome.pod else [])),
+    )
+
+
+_SERVICE_FATES = {ANSWERED: Fate.DELIVERED, LOST: Fate.LOST}
+
 SCENE = evolve(
     KUBE,
     cards=network_cards,
     arrow=network_arrow,
     actors=network_actors,
     said=describe_network_observation,
+    events=network_events,
 )

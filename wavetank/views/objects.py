@@ -1,11 +1,13 @@
-"""One-line summaries of API objects."""
+"""One-line summaries of API objects, and of the differences between two versions."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.plurals import format_count
+from wavetank.model.api.objects import encode_object
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -29,21 +31,119 @@ def object_fact(obj: Any) -> Fact:
     """Return the object's summary as one line of a card."""
     words = [word for word in _summarize_object(obj) if word]
     if obj.metadata.deletion_timestamp is not None:
-        words.append(f"deleting at {obj.metadata.deletion_timestamp} s")
+        words.append(f"Terminating, deletionTimestamp {obj.metadata.deletion_timestamp} s")
     brief = ", ".join(words[:3])
     return Fact(
         label=object_name(obj),
         text="; ".join([*words, obj.metadata.uid]),
         about=key_of(obj),
         brief_label=brief_name(obj),
-        brief=brief or "there",
+        brief=brief or "exists",
+        minor=True,
     )
+
+
+def summarize(obj: Any) -> str:
+    """Return the main fields of an object: ``on n1, Running, ready``."""
+    return ", ".join(word for word in _summarize_object(obj) if word)
+
+
+def without_default_namespace(text: str) -> str:
+    """Shorten the names in a label: ``Pod default/web-1`` becomes ``Pod web-1``."""
+    return text.replace(" default/", " ")
+
+
+_MAX_MANIFESTS_CACHED = 4096
+_manifests: dict[int, tuple[Any, dict[str, Any]]] = {}
+
+
+def manifest_of(obj: Any) -> dict[str, Any]:
+    """Return the object as JSON data, which is cached and must not be modified."""
+    if id(obj) not in _manifests:
+        if len(_manifests) >= _MAX_MANIFESTS_CACHED:
+            _manifests.clear()
+        _manifests[id(obj)] = obj, encode_object(obj)
+    return _manifests[id(obj)][1]
+
+
+MAX_FIELDS_SHOWN = 3
+"""Maximum number of changed fields in one label."""
+
+_MAX_VALUE_LENGTH = 48
+_BOOKKEEPING = ("generation", "Generation", "Time", "startedAt", "fullyLabeledReplicas")
+_LIST_KEYS = ("type", "name", "key")
+
+
+def describe_changes(before: Any, after: Any) -> str:
+    """Describe the fields that differ between two versions: ``spec.replicas: 3 → 2``."""
+    changes = sorted(
+        _changed_fields("", manifest_of(before), manifest_of(after)),
+        key=lambda each: (
+            each[0].endswith(_BOOKKEEPING),
+            each[0].startswith("status"),
+            "[" in each[0],
+        ),
+    )
+    major = [each for each in changes if not each[0].endswith(_BOOKKEEPING)] or changes
+    parts = [
+        f"{path}: {_short_value(now)}"
+        if was is None
+        else f"{path}: {_short_value(was)} → {_short_value(now)}"
+        for path, was, now in major[:MAX_FIELDS_SHOWN]
+    ]
+    if len(major) > MAX_FIELDS_SHOWN:
+        parts.append(format_count(len(major) - MAX_FIELDS_SHOWN, "more field"))
+    return "; ".join(parts)
+
+
+def _changed_fields(path: str, was: Any, now: Any) -> Iterator[tuple[str, Any, Any]]:
+    if was == now:
+        return
+    if isinstance(was or {}, dict) and isinstance(now or {}, dict) and (was or now):
+        old, new = was or {}, now or {}
+        for name in {**new, **old}:
+            yield from _changed_fields(f"{path}.{name}".lstrip("."), old.get(name), new.get(name))
+    elif (old := _keyed(was)) is not None and (new := _keyed(now)) is not None and (old or new):
+        for name in {**new, **old}:
+            one, two = old.get(name), new.get(name)
+            if path.endswith("conditions"):
+                one, two = (each and each.get("status") for each in (one, two))
+            if one is None or two is None:
+                yield from [(f"{path}[{name}]", one, two)] if one != two else ()
+            else:
+                yield from _changed_fields(f"{path}[{name}]", one, two)
+    else:
+        yield path, was, now
+
+
+def _keyed(items: Any) -> dict[str, Any] | None:
+    """Index a list of records by the field that identifies them, or return None."""
+    if items is None:
+        return {}
+    if not isinstance(items, list) or not all(isinstance(each, dict) for each in items):
+        return None
+    for key in _LIST_KEYS:
+        found = {str(each[key]): each for each in items if key in each}
+        if len(found) == len(items):
+            return found
+    return None
+
+
+def _short_value(value: Any) -> str:
+    if value is None:
+        return "(unset)"
+    if isinstance(value, dict) and ("effect" in value or "uid" in value):
+        return str(value.get("effect") or value["uid"])
+    text = value if isinstance(value, str) else json.dumps(value).replace('"', "")
+    if len(text) <= _MAX_VALUE_LENGTH:
+        return text
+    return format_count(len(value), "item") if isinstance(value, list) else "(set)"
 
 
 def _summarize_object(obj: Any) -> Iterator[str]:
     match obj:
         case Pod():
-            yield f"on {obj.spec.node_name or 'no node'}"
+            yield f"on {obj.spec.node_name}" if obj.spec.node_name else "unscheduled"
             yield obj.status.phase
             yield "ready" if obj.status.ready else "not ready"
             yield ", ".join(container.image for container in obj.spec.containers)
@@ -53,13 +153,13 @@ def _summarize_object(obj: Any) -> Iterator[str]:
             yield f"{obj.status.available_replicas} available"
         case ReplicaSet():
             yield f"{format_count(obj.spec.replicas, 'replica')}"
-            yield f"{obj.status.replicas} counted"
+            yield f"{obj.status.replicas} current"
             yield f"{obj.status.available_replicas} available"
         case Node():
-            yield "ready" if obj.status.ready == "True" else f"Ready {obj.status.ready}"
+            yield "Ready" if obj.status.ready == "True" else f"Ready={obj.status.ready}"
             yield from (f"taint {taint.key}:{taint.effect}" for taint in obj.spec.taints)
             yield "cordoned" if obj.spec.unschedulable else ""
         case EndpointSlice():
-            yield ", ".join(e.pod for e in obj.endpoints if e.ready) or "nobody ready"
+            yield ", ".join(e.pod for e in obj.endpoints if e.ready) or "no ready endpoints"
         case PodDisruptionBudget():
             yield f"{format_count(obj.status.disruptions_allowed, 'disruption')} allowed"

@@ -6,31 +6,31 @@ from collections.abc import Iterator
 
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.group.observed import Handled, Promised
+from wavetank.model.raft.group.observed import Applied, Committed, Handled, Promised
 from wavetank.model.raft.group.rules import Deliver, Drop, Duplicate, Reorder
 from wavetank.model.raft.log import Log
-from wavetank.model.raft.message import Message
+from wavetank.model.raft.message import Message, is_local_target
 from wavetank.model.raft.node import Node, Role, Stable
-from wavetank.model.world import Action, Observation
-from wavetank.views.scene import Arrow, Card, Fact, Fate, Lane, Scene, Standing
+from wavetank.model.world import Action, Observation, Transition
+from wavetank.views.scene import Arrow, Card, Event, Fact, Fate, Lane, Note, Scene, Standing
 
 NETWORK_LANE = Lane("network", "network")
 
 
 def member_lane(number: int) -> Lane:
     """Return the lane for a member."""
-    return Lane(f"member/{number}", f"member {number}")
+    return Lane(f"member/{number}", f"member {number}", (f"server {number}", f"leader {number}"), 5)
 
 
 def raft_cards(group: RaftGroup) -> tuple[Card, ...]:
     """Return a card for each member, and one for the messages in flight."""
     members = tuple(member_card(number, member) for number, member in group.members.items())
     flying = tuple(
-        Fact(f"{source} to {target}", " | ".join(message.sentence() for message in queue))
+        Fact(f"{source} to {target}", " | ".join(message.words() for message in queue))
         for (source, target), queue in group.network.queues.items()
     )
     cut = ", ".join(f"{source} to {target}" for source, target in group.network.cut)
-    facts = (*flying, *((Fact("cut", cut),) if cut else ()))
+    facts = (*flying, *((Fact("partitioned", cut),) if cut else ()))
     return (*members, Card(NETWORK_LANE, facts, drawn=False))
 
 
@@ -45,7 +45,7 @@ def member_card(number: int, member: Member) -> Card:
         )
     memory = member.memory
     node = memory.node
-    waiting = [message.sentence() for write in memory.writes for message in write.messages]
+    waiting = [_held_message(message) for write in memory.writes for message in write.messages]
     facts = (
         Fact("role", _role(node)),
         Fact("term", str(node.term)),
@@ -54,14 +54,19 @@ def member_card(number: int, member: Member) -> Card:
         Fact("not synced", ", ".join(_unsynced(written, synced))),
         Fact("vote", str(node.vote or "")),
         Fact("leader", str(node.leader or "")),
-        Fact("hands over to", str(node.transferee or "")),
+        Fact("leadTransferee", str(node.transferee or "")),
         Fact("members", node.configuration.sentence()),
-        Fact("waits for sync", " | ".join(waiting)),
-        Fact("told by its disk", " | ".join(m.sentence() for m in memory.told)),
+        Fact("sent after sync", " | ".join(waiting), minor=True),
+        Fact("storage responses", " | ".join(m.words() for m in memory.told), minor=True),
         Fact("reads", ", ".join(memory.asked.values())),
     )
     standing = Standing.LEADS if node.role is Role.LEADER else Standing.PLAIN
     return Card(lane, tuple(fact for fact in facts if fact.text or fact.entries), standing)
+
+
+def _held_message(message: Message) -> str:
+    is_local = is_local_target(message.source) or message.source == message.target
+    return message.words() + ("" if is_local else f" to member {message.target}")
 
 
 def _role(node: Node) -> str:
@@ -69,14 +74,11 @@ def _role(node: Node) -> str:
 
 
 def _format_log(log: Log) -> Iterator[str]:
-    """Yield ``..3`` for a log compacted to index 3, then each entry's term and data or conf
-    change.
-    """
+    """Yield ``..3`` for a log compacted to index 3, then each entry."""
     if log.compacted:
         yield f"..{log.compacted}"
     for entry in log.entries:
-        change = "" if entry.change is None else entry.change.sentence() or "leave joint"
-        yield f"{entry.term}:{entry.data or change.replace(' ', ',') or '-'}"
+        yield entry.sentence()
 
 
 def _unsynced(written: Stable, synced: Stable) -> list[str]:
@@ -88,16 +90,22 @@ def _unsynced(written: Stable, synced: Stable) -> list[str]:
     ]
 
 
-def raft_arrow(group: RaftGroup, action: Action) -> Arrow | None:
-    """Return the arrow for the message that the action delivers, drops or duplicates."""
+def message_of(group: RaftGroup, action: Action) -> Message | None:
+    """Return the message that the action delivers, drops or duplicates, if any."""
     if not isinstance(action, Deliver | Reorder | Drop | Duplicate):
         return None
     queue = group.network.waiting(action.source, action.target)
     position = action.position if isinstance(action, Reorder) else 0
-    if position >= len(queue):
+    return queue[position] if position < len(queue) else None
+
+
+def raft_arrow(group: RaftGroup, action: Action) -> Arrow | None:
+    """Return the arrow for the message that the action delivers, drops or duplicates."""
+    message = message_of(group, action)
+    if message is None or not isinstance(action, Deliver | Reorder | Drop | Duplicate):
         return None
     fate = {Drop: Fate.LOST, Duplicate: Fate.DOUBLED}.get(type(action), Fate.DELIVERED)
-    return _message_arrow(action.source, action.target, queue[position], fate)
+    return _message_arrow(action.source, action.target, message, fate)
 
 
 def raft_in_flight(group: RaftGroup) -> Iterator[Arrow]:
@@ -128,9 +136,25 @@ def describe_raft_observation(observation: Observation) -> str:
     return "" if isinstance(observation, Promised | Handled) else observation.sentence()
 
 
-LEGEND = "entries: 2/5 x has term 2, index 5, data x; 2/5 - is an empty one"
+def raft_events(group: RaftGroup, action: Action, done: Transition[RaftGroup]) -> Iterator[Event]:
+    """Yield the message that a small step acts on, and a note for each observation."""
+    if (moved := raft_arrow(group, action)) is not None:
+        yield moved
+    for observation in done.observed:
+        if text := describe_raft_observation(observation):
+            routine = isinstance(observation, Applied | Committed)
+            yield Note(observed_member_lane(observation), text, minor=routine)
+
+
+def observed_member_lane(observation: Observation) -> str:
+    """Return the lane ID of the member that an observation is about, or "" if there is none."""
+    number = getattr(observation, "member", getattr(observation, "server", None))
+    return member_lane(number).identity if isinstance(number, int) else ""
+
+
+LEGEND = "Log entry 2/5 x: term 2, index 5, data x (- if empty)"
 """Explains the notation for log entries in messages and evidence."""
 
 SCENE = Scene(
-    raft_cards, raft_arrow, raft_in_flight, raft_actors, describe_raft_observation, LEGEND
+    raft_cards, raft_arrow, raft_in_flight, raft_actors, describe_raft_observation, LEGEND, raft_events
 )

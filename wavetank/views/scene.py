@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterable, Iterator
 from enum import Enum
 from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 
-from wavetank.model.world import Action, Observation
+from wavetank.model.world import Action, Observation, Transition
 
 
 class Standing(Enum):
@@ -33,6 +33,17 @@ class Fate(Enum):
     DELIVERED = "delivered"
     DOUBLED = "doubled"
     LOST = "lost"
+    DELAYED = "delayed"
+    REJECTED = "rejected"
+
+
+class Traffic(Enum):
+    """The kind of a message, which determines how its arrow is drawn."""
+
+    MESSAGE = "message"
+    REQUEST = "request"
+    RESPONSE = "response"
+    WATCH = "watch"
 
 
 @frozen
@@ -42,11 +53,13 @@ class Lane:
     - ``identity``: an ID that is unique in the model and stable across states (``member/1``).
     - ``title``: the display name.
     - ``names``: other names that messages and evidence use for it.
+    - ``column``: lanes with a lower number are drawn further left; ties keep the cards' order.
     """
 
     identity: str
     title: str
     names: tuple[str, ...] = ()
+    column: int = field(default=0, eq=False)
 
 
 @frozen
@@ -73,17 +86,17 @@ class Fact:
     listed: tuple[str, ...] = ()
 
     @classmethod
-    def listing(cls, label: str, names: Iterable[str]) -> Fact:
+    def listing(cls, label: str, names: Iterable[str], *, minor: bool = False) -> Fact:
         """Return a fact that lists any number of names."""
         listed = tuple(names)
-        return cls(label, ", ".join(listed), listed=listed)
+        return cls(label, ", ".join(listed), minor=minor, listed=listed)
 
     @property
     def words(self) -> str:
         """The entries and the text, as one line."""
         if self.entries is None:
             return self.text
-        return " ".join(word for word in (f"[{' '.join(self.entries)}]", self.text) if word)
+        return " ".join(word for word in (f"[{', '.join(self.entries)}]", self.text) if word)
 
 
 @frozen
@@ -106,9 +119,17 @@ class Arrow:
 
     - ``source``, ``target``: lane IDs.
     - ``message``: the full text of the message.
-    - ``word``: the message type, used as the arrow's label.
+    - ``word``: the message type.
     - ``fate``: the delivery status.
     - ``is_news``: whether the step's description omits the message's content.
+    - ``traffic``: the kind of message.
+    - ``detail``: a second line, such as the fields that a request changed.
+    - ``reply``: a successful response that arrived in the same step.
+    - ``about``: the objects that it concerns, as ``Pod default/web-1``.
+    - ``flows``: IDs shared by all events of one request, so that it can be followed. A request
+      with one ID starts a flow; one with several continues the first under the other IDs.
+    - ``minor``: whether the summary of a compound action omits it.
+    - ``sent``: the step that sent it, if that was an earlier one.
     """
 
     source: str
@@ -117,6 +138,34 @@ class Arrow:
     word: str = ""
     fate: Fate = Fate.DELIVERED
     is_news: bool = False
+    traffic: Traffic = Traffic.MESSAGE
+    detail: str = ""
+    reply: str = ""
+    about: tuple[str, ...] = ()
+    flows: tuple[str, ...] = ()
+    minor: bool = False
+    sent: int | None = None
+
+
+@frozen
+class Note:
+    """Something that happens on one lane, or on none if ``lane`` is empty.
+
+    ``warning`` marks an abnormal condition, such as a stale cache. For the other fields, see
+    :class:`Arrow`.
+    """
+
+    lane: str
+    message: str
+    detail: str = ""
+    warning: bool = False
+    about: tuple[str, ...] = ()
+    flows: tuple[str, ...] = ()
+    minor: bool = False
+
+
+Event = Arrow | Note
+"""One line of the sequence diagram."""
 
 
 @frozen
@@ -166,6 +215,9 @@ class Scene:
     - ``actors``: returns the IDs of the lanes that perform an action or are affected by it.
     - ``said``: describes an observation in a counterexample, or returns "" to omit it.
     - ``legend``: explains the notation to new readers.
+    - ``events``: returns the arrows and notes of one small step, given the state before it, its
+      action and its transition. If None, they are derived from ``arrow`` and ``said``.
+    - ``cluster``: returns the ``ControlPlane`` in a state. None for models without Kubernetes.
     """
 
     cards: Callable[[Any], tuple[Card, ...]]
@@ -174,6 +226,18 @@ class Scene:
     actors: Callable[[Action], tuple[str, ...]] = no_actors
     said: Callable[[Observation], str] = describe_observation
     legend: str = ""
+    events: Callable[[Any, Action, Transition[Any]], Iterable[Event]] | None = None
+    cluster: Callable[[Any], Any] | None = None
+
+    def events_of(self, world: Any, action: Action, done: Transition[Any]) -> Iterator[Event]:
+        """Yield the arrows and notes of one small step, in order."""
+        if self.events is not None:
+            yield from self.events(world, action, done)
+            return
+        if (moved := self.arrow(world, action)) is not None:
+            yield moved
+        lane = moved.target if moved else next(iter(self.actors(action)), "")
+        yield from (Note(lane, text) for text in map(self.said, done.observed) if text)
 
     def told(self, world: Any, action: Action) -> str:
         """Describe an action, including the message that it carries in the given state."""

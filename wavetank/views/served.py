@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
 from attrs import evolve
 
-from wavetank.model.cluster.clients import Bookmark, Call, Deliver, HangUp, watches_of
+from wavetank.model.cluster.clients import (
+    Bookmark,
+    Call,
+    Deliver,
+    Delivered,
+    HangUp,
+    Responded,
+    watches_of,
+)
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.world import Action, Transition
 from wavetank.views.kube import SCENE as KUBE
-from wavetank.views.kube import process_lane, server_lane
-from wavetank.views.scene import Arrow
+from wavetank.views.kube_events import kube_events, status_line, watch_arrows
+from wavetank.views.kube_lanes import process_lane, server_lane
+from wavetank.views.scene import Arrow, Event, Fate, Traffic
 
 EXTERNAL_CLIENTS_ID = process_lane(CLIENTS).identity
 
@@ -37,4 +49,37 @@ def served_actors(action: Action) -> tuple[str, ...]:
     return (EXTERNAL_CLIENTS_ID,) if isinstance(action, CLIENT_ACTIONS) else KUBE.actors(action)
 
 
-SCENE = evolve(KUBE, arrow=served_arrow, actors=served_actors)
+def client_events(
+    plane: ControlPlane,
+    action: Action,
+    done: Transition[Any],
+    inner: Callable[[Transition[Any]], Iterable[Event]],
+) -> Iterator[Event]:
+    """Yield an external client's request, the ``inner`` events of the cluster, and the response."""
+    moved = served_arrow(plane, action) if isinstance(action, CLIENT_ACTIONS) else None
+    server = server_lane(getattr(action, "server", "") or plane.connections[CLIENTS]).identity
+    if moved is not None and isinstance(action, Call):
+        yield evolve(moved, traffic=Traffic.REQUEST)
+    others = (each for each in done.observed if not isinstance(each, Responded | Delivered))
+    yield from inner(Transition(done.world, tuple(others)))
+    for each in done.observed:
+        if isinstance(each, Delivered):
+            yield from watch_arrows(
+                moved.source if moved else server, EXTERNAL_CLIENTS_ID, each.events
+            )
+        elif isinstance(each, Responded):
+            code = each.response.code
+            fate = Fate.DELIVERED if code < 400 else Fate.REJECTED
+            yield Arrow(
+                server, EXTERNAL_CLIENTS_ID, status_line(code), fate=fate, traffic=Traffic.RESPONSE
+            )
+
+
+def served_events(
+    plane: ControlPlane, action: Action, done: Transition[ControlPlane]
+) -> Iterator[Event]:
+    """Yield the events of a small step, including those of external clients."""
+    return client_events(plane, action, done, lambda rest: kube_events(plane, action, rest))
+
+
+SCENE = evolve(KUBE, arrow=served_arrow, actors=served_actors, events=served_events)

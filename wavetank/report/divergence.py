@@ -1,0 +1,115 @@
+"""Finds the first step at which a run with an injected bug differs from the correct model.
+
+The same actions are taken in the correct model. The first difference in the events or in the
+displayed state is reported. If there is none, the first difference in any state field is.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from itertools import islice, zip_longest
+from typing import Any
+
+import attrs
+from attrs import frozen
+
+from wavetank.defects.defect import Anomaly
+from wavetank.report.timeline import Step, Timeline, describe_event
+from wavetank.runs.run import why_not_enabled
+from wavetank.traces.replay import defect_of
+from wavetank.traces.trace import Trace
+from wavetank.views.scene import Event, diff_cards
+
+_MAX_LINES = 2
+_MAX_VALUE_LENGTH = 60
+
+
+@frozen
+class Divergence:
+    """The first difference from the correct model.
+
+    - ``step``: the step's number.
+    - ``buggy``, ``correct``: what happens with the bug and without it; empty if nothing does.
+    - ``events``: the step's events that occur only with the bug.
+    """
+
+    step: int
+    buggy: tuple[str, ...]
+    correct: tuple[str, ...]
+    events: tuple[Event, ...] = ()
+
+    def sides(self) -> tuple[str, str]:
+        """Describe what happens with the bug, and what happens in the correct model."""
+        buggy, correct = ("; ".join(each[:_MAX_LINES]) for each in (self.buggy, self.correct))
+        return buggy or "this does not happen", correct or "this does not happen"
+
+
+def find_divergence(trace: Trace, buggy: Timeline) -> Divergence | None:
+    """Compare a trace's timeline with the correct model. The defect must not be injected.
+
+    Returns None if the trace has no injected bug, or if the runs are equal.
+    """
+    defect = defect_of(trace)
+    if defect is None or isinstance(defect, Anomaly):
+        return None
+    correct = Timeline(trace.layer, trace.config)
+    for number, step in enumerate(buggy.steps):
+        if number:
+            if step.action is None:
+                break
+            why = why_not_enabled(correct.layer, correct.world, step.action)
+            if why is not None:
+                return Divergence(number, (step.text,), (f"this step is not possible: {why}",))
+            done = correct.layer.transitions(correct.world, step.action)
+            is_cut_short = step.violated and step.small and step.phase == "trace"
+            correct.add(step.action, list(islice(done, len(step.small) if is_cut_short else None)))
+        if (found := _visible_difference(number, buggy, step, correct)) is not None:
+            return found
+    for number, (one, two) in enumerate(zip(buggy.steps, correct.steps, strict=False)):
+        for path, was, wanted in _different_fields("state", one.world, two.world):
+            return Divergence(number, (f"{path}: {was}",), (f"{path}: {wanted}",))
+    return None
+
+
+def _visible_difference(number: int, buggy: Timeline, step: Step, correct: Timeline) -> Divergence | None:
+    other = correct.steps[-1]
+    for one, two in zip_longest(step.small, other.small):
+        mine = {describe_event(buggy, e): e for e in one.events} if one else {}
+        theirs = [describe_event(correct, e) for e in two.events] if two else []
+        extra = {text: event for text, event in mine.items() if text not in theirs}
+        missing = tuple(text for text in theirs if text not in mine)
+        if extra or missing:
+            return Divergence(number, tuple(extra)[::-1], missing[::-1], tuple(extra.values()))
+    changes = sorted(diff_cards(other.cards, step.cards), key=lambda c: all(f is None or f.minor for f in (c.was, c.now)))
+    if not changes:
+        return None
+    mine_, theirs_ = (
+        tuple(f"{c.lane.title} {c.label}: {'none' if f is None else f.words}" for c, f in side)
+        for side in ([(c, c.now) for c in changes], [(c, c.was) for c in changes])
+    )
+    lanes = {change.lane.identity for change in changes}
+    return Divergence(number, mine_, theirs_, tuple(n for n in step.changes if n.lane in lanes))
+
+
+def _different_fields(path: str, one: Any, two: Any) -> Iterator[tuple[str, str, str]]:
+    """Yield the path and both values of each field that differs, ignoring functions."""
+    if one is two or callable(one) or one == two:
+        return
+    if type(one) is type(two) and attrs.has(type(one)):
+        for field in attrs.fields(type(one)):
+            if field.eq:
+                values = getattr(one, field.name), getattr(two, field.name)
+                yield from _different_fields(f"{path}.{field.name}", *values)
+    elif isinstance(one, Mapping) and isinstance(two, Mapping):
+        for key in (*one, *(key for key in two if key not in one)):
+            yield from _different_fields(f"{path}[{key}]", one.get(key), two.get(key))
+    elif isinstance(one, tuple) and isinstance(two, tuple):
+        for index, values in enumerate(zip_longest(one, two)):
+            yield from _different_fields(f"{path}[{index}]", *values)
+    else:
+        yield path, _short(one), _short(two)
+
+
+def _short(value: Any) -> str:
+    text = "none" if value is None else str(value)
+    return text if len(text) <= _MAX_VALUE_LENGTH and not attrs.has(type(value)) else "set"

@@ -1,0 +1,195 @@
+"""Selects the steps and events of a counterexample that explain its violation.
+
+An object is *named* if the evidence mentions it or the violating action touches it, and *related*
+if it is named or is connected to a named object by owner references. The result affects only what
+is emphasised and what is collapsed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.defects.bank import put_back
+from wavetank.report.divergence import Divergence, find_divergence
+from wavetank.report.relevance import Relevance
+from wavetank.report.timeline import Step, Timeline
+from wavetank.traces.replay import defect_of
+from wavetank.traces.trace import Trace
+from wavetank.views.scene import Arrow, Event, Fact, Fate, Note, Traffic
+
+MAX_EVENTS_PER_STEP = 5
+"""The number of lines in the summary of a step, apart from those of the violation itself."""
+
+_ESSENTIAL = 100
+_NAMED = 4
+_SHOWN_BY_DEFAULT = 5
+_MAX_MERGED = 4
+
+
+@frozen
+class Highlight:
+    """An event in a step's summary, and its ``score``; a higher one is more important."""
+
+    event: Event
+    score: int
+
+    @property
+    def is_essential(self) -> bool:
+        """Whether it is part of the violation or of the first difference from the correct model."""
+        return self.score >= _ESSENTIAL
+
+
+class Focus:
+    """Ranks the events of a timeline by their relevance to its evidence."""
+
+    def __init__(self, timeline: Timeline, evidence: Sequence[str], divergence: Divergence | None = None) -> None:
+        self.timeline, self.divergence = timeline, divergence
+        self.relevance = Relevance(evidence)
+        self._has_evidence = bool(evidence)
+        self._is_named: dict[str, bool] = {}
+        self.lanes = {lane.identity for lane in timeline.lanes.values() if self.relevance.of_lane(lane)}
+        last = timeline.steps[-1]
+        is_safety = last.violated and last.small and last.phase == "trace"
+        self._final = last.small[-1].events if is_safety else ()
+        owners = self._owners() if evidence else {}
+        self.objects = {name for name in owners if self._names(name)}
+        if not self.objects:
+            self.objects = {n for e in self._final if not _is_staleness(e) for n in e.about}
+        self.related = _connected(self.objects, owners)
+
+    @classmethod
+    def of(cls, trace: Trace) -> Focus:
+        """Replay a trace with its defect and without it, and rank its events."""
+        with put_back(defect_of(trace)):
+            timeline = Timeline.of(trace)
+        return cls(timeline, current_evidence(trace, timeline), find_divergence(trace, timeline))
+
+    def _owners(self) -> dict[str, set[str]]:
+        """Return the owners of every object that ever existed."""
+        owners: dict[str, set[str]] = {}
+        cluster = self.timeline.scene.cluster
+        if cluster is None:
+            return owners
+        seen: Any = None
+        for step in self.timeline.steps:
+            keys = cluster(step.world).store.keys
+            stored = keys.values() if seen is None else (each[2] for each in keys.changes_from(seen))
+            for obj in (kv.value for kv in stored if kv is not None):
+                meta = obj.metadata
+                prefix = f"{meta.namespace}/" if meta.namespace else ""
+                owners.setdefault(f"{obj.kind} {prefix}{meta.name}", set()).update(
+                    f"{each.kind} {prefix}{each.name}" for each in meta.owner_references
+                )
+            seen = keys
+        return owners
+
+    def _names(self, name: str) -> bool:
+        if name not in self._is_named:
+            key = name.rpartition(" ")[2]
+            self._is_named[name] = self.relevance.of_fact(Fact(name, about=key))
+        return self._is_named[name]
+
+    def names(self, event: Event) -> bool:
+        """Return whether an event concerns a named object."""
+        return any(name in self.objects or (" " not in name and self._names(name)) for name in event.about)
+
+    def _score(self, step: Step, number: int, event: Event) -> int:
+        """Return an event's importance; 0 leaves it out of the summary."""
+        is_unrelated = bool(self.related and event.about) and not self.names(event) and self.related.isdisjoint(event.about)
+        if step.violated and any(event is each for each in self._final):
+            return 0 if is_unrelated and _is_staleness(event) else _ESSENTIAL + 1
+        first = self.divergence
+        if first and first.step == number and any(event is each for each in first.events[-2:]):
+            return _ESSENTIAL
+        if event.minor and step.is_compound:
+            return 0
+        if _is_staleness(event) and is_unrelated:
+            return 0
+        lanes = (event.source, event.target) if isinstance(event, Arrow) else (event.lane,)
+        score = _base_score(event) + _NAMED * self.names(event) + 2 * (not self.lanes.isdisjoint(lanes))
+        if step.is_compound and self.timeline.scene.cluster and isinstance(event, Note) and not (event.about or event.warning or step.faults):
+            return 1
+        return max(score - 3, 1) if is_unrelated else score
+
+    def summary(self, number: int) -> list[Highlight]:
+        """Return the most important events of a step, in order, with similar ones merged."""
+        step = self.timeline.steps[number]
+        scored = (Highlight(event, self._score(step, number, event)) for event in step.events())
+        merged = list(_merge([each for each in scored if each.score]))
+        ranked = sorted(range(len(merged)), key=lambda at: (-merged[at].score, -at))
+        essential = sum(each.is_essential for each in merged)
+        chosen = ranked[: max(MAX_EVENTS_PER_STEP, min(essential, 2 * MAX_EVENTS_PER_STEP) + 2)]
+        if self._has_evidence and ranked and merged[ranked[0]].score >= _SHOWN_BY_DEFAULT:
+            chosen = [at for at in chosen if merged[at].score > 1 or not step.is_compound]
+        return [merged[at] for at in sorted(chosen)]
+
+    def is_key(self, number: int, summary: Sequence[Highlight]) -> bool:
+        """Return whether the evidence depends on a step, as far as names and owners show."""
+        step = self.timeline.steps[number]
+        if step.violated or step.faults or (self.divergence and self.divergence.step == number):
+            return True
+        if not self._has_evidence or not (self.objects or self.lanes):
+            return step.phase != "calm" or any(each.score >= _SHOWN_BY_DEFAULT for each in summary)
+        if self.timeline.scene.cluster is None:
+            return bool(summary) and (step.phase != "calm" or number + 20 > len(self.timeline.steps))
+        least = _SHOWN_BY_DEFAULT if step.phase == "trace" else _SHOWN_BY_DEFAULT + 1
+        return any(each.score >= least or getattr(each.event, "source", "") == "users" for each in summary)
+
+
+def current_evidence(trace: Trace, timeline: Timeline) -> tuple[str, ...]:
+    """Return the evidence of the replay if the violation reproduces, else the saved evidence."""
+    found = (each.evidence for each in timeline.findings if each.invariant.name == trace.invariant)
+    return next(found, trace.evidence)
+
+
+def _is_staleness(event: Event) -> bool:
+    if isinstance(event, Note):
+        return event.warning and bool(event.detail)
+    return event.traffic is Traffic.WATCH and event.fate is Fate.DELAYED
+
+
+def _base_score(event: Event) -> int:
+    if isinstance(event, Note):
+        return 4 if event.warning else 3 if event.flows else 2
+    if event.fate is not Fate.DELIVERED:
+        return 3 if _is_staleness(event) else 5
+    return 1 if event.traffic is Traffic.WATCH else 3
+
+
+def _connected(named: set[str], owners: dict[str, set[str]]) -> set[str]:
+    """Return the named objects with their owners and their dependents, transitively."""
+    dependents: dict[str, set[str]] = {}
+    for name, its_owners in owners.items():
+        for owner in its_owners:
+            dependents.setdefault(owner, set()).add(name)
+    found = set(named)
+    for edges in (owners, dependents):
+        pending = list(found)
+        while pending:
+            new = edges.get(pending.pop(), set()) - found
+            found |= new
+            pending.extend(new)
+    return found
+
+
+def _merge(highlights: Sequence[Highlight]) -> Iterator[Highlight]:
+    """Merge consecutive watch events on one link that have the same fate."""
+    run: list[Highlight] = []
+    for each in (*highlights, None):
+        if run and (each is None or _link(each.event) is None or _link(each.event) != _link(run[0].event)):
+            texts = list(dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score)))
+            more = [f"and {len(texts) - _MAX_MERGED:,} more"] if len(texts) > _MAX_MERGED else []
+            about = tuple(dict.fromkeys(name for h in run for name in h.event.about))
+            event = evolve(run[0].event, message=", ".join(texts[:_MAX_MERGED] + more), about=about)
+            yield run[0] if len(run) == 1 else Highlight(event, max(h.score for h in run))
+            run = []
+        if each is not None:
+            run.append(each)
+
+
+def _link(event: Event) -> tuple[str, str, Fate] | None:
+    is_watch = isinstance(event, Arrow) and event.traffic is Traffic.WATCH
+    return (event.source, event.target, event.fate) if is_watch and isinstance(event, Arrow) else None

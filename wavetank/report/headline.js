@@ -1,0 +1,47 @@
+"use strict";
+// The headline of a trace, and the list of findings in the report of a whole run.
+const MAX_EVIDENCE_LINES = 2;
+const MAX_FAULTS_LISTED = 4;
+
+const stepLink = (number, text) => make("button", { class: "link", onclick: () => select(number) }, text || `step ${number}`);
+
+function drawEvidence() {
+  const lines = data.evidence.map((text) => make("p", {}, text)), more = lines.slice(MAX_EVIDENCE_LINES);
+  return lines.length && make("div", { class: "evidence" }, lines.slice(0, MAX_EVIDENCE_LINES), more.length && disclosure(`${more.length} more`, () => more, false));
+}
+
+function drawFaults() {
+  const faults = data.steps.flatMap((step, number) => step.faults.map((fault) => [number, fault]));
+  const links = faults.slice(0, MAX_FAULTS_LISTED).map(([number, fault], at) => [at > 0 && ", ", stepLink(number, `${fault} (step ${number})`)]);
+  return faults.length ? [links, faults.length > MAX_FAULTS_LISTED && `, and ${faults.length - MAX_FAULTS_LISTED} more`] : "none";
+}
+
+function drawHeadline() {
+  const fact = (name, ...value) => make("p", {}, make("b", {}, name), " ", ...value);
+  const title = data.held ? "No violation" : [make("code", {}, data.invariant), " ", make("span", { class: "verdict" }, data.verdict)];
+  const [step, buggy, correct] = data.divergence || [];
+  const focused = document.activeElement.id;
+  byId("headline").replaceChildren(...[
+    make("div", {},
+      source.findings && make("button", { id: "findings", class: "link", onclick: () => { location.hash = ""; } }, "← All findings"),
+      make("h1", {}, title), data.says && make("p", { class: "aside" }, data.says), drawEvidence(),
+      make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawFaults())),
+    data.defect && make("div", { class: "cause" },
+      fact(`${data.defect.label} ${data.defect.id}:`, data.defect.title),
+      data.divergence && make("div", { class: "difference" },
+        fact("≠ First difference from the correct model:", stepLink(step)),
+        make("dl", {}, make("div", {}, make("dt", {}, "with the bug"), make("dd", {}, buggy)), make("div", {}, make("dt", {}, "correct"), make("dd", {}, correct))))),
+    data.warning && make("p", { class: "drift", role: "alert" }, data.warning),
+    data.session && drawCommands(),
+  ].filter(Boolean));
+  byId("legend").textContent = data.legend;
+  if (focused && document.activeElement === document.body) byId(focused)?.focus();
+}
+
+function drawReport() {
+  const drawFinding = (finding, at) => make("article", {},
+    make("h2", {}, make("span", { class: "badge fault" }, finding.severity), " ", finding.title),
+    finding.lines.map((text) => make("p", {}, text)),
+    finding.trace ? make("a", { href: `#finding=${at + 1}` }, `Open the trace (${finding.trace.length})`) : make("p", { class: "aside" }, "This finding has no trace."));
+  byId("report").replaceChildren(make("h1", {}, source.title), ...source.summary.map((text) => make("p", {}, text)), ...source.findings.map(drawFinding));
+}

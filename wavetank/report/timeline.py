@@ -1,0 +1,275 @@
+"""A run as a sequence of steps, each with its arrows and notes.
+
+The HTML page, the terminal summary and the exports are all rendered from a :class:`Timeline`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.plurals import format_count
+from wavetank.model.world import Action, Transition
+from wavetank.report.message_tracking import MessageTracker
+from wavetank.runs.calm import CalmResult
+from wavetank.traces.replay import ReplayStep, replay_steps
+from wavetank.traces.trace import Trace
+from wavetank.variants.restrictions import fault_label
+from wavetank.views import scene_of
+from wavetank.views.scene import (
+    Arrow,
+    Card,
+    Event,
+    FactChange,
+    Fate,
+    Lane,
+    Note,
+    diff_cards,
+    none_in_flight,
+)
+from wavetank.worlds import layer_named
+
+LAST_ROUNDS_SHOWN = 3
+"""The number of final rounds of a recovery phase that are always shown step by step."""
+
+MAX_RECOVERY_STEPS = 300
+"""The number of steps shown from the start of a recovery phase. Later rounds become one step."""
+
+_MAX_LOG_ENTRIES = 4
+_MAX_OLD_VALUE = 24
+
+Done = Sequence[tuple[Action, Transition[Any]]]
+"""The small steps of one action, each with its transition."""
+
+
+@frozen
+class SmallStep:
+    """One primitive action within a step: its description, its events and its fault, if any."""
+
+    action: Action
+    text: str
+    events: tuple[Event, ...]
+    fault: str = ""
+
+
+@frozen(eq=False)
+class Step:
+    """One action of a run.
+
+    - ``action``: None for the initial state, and for several rounds that are shown as one step.
+    - ``phase``: ``trace``, ``calm`` (the recovery phase) or ``cycle`` (rounds that repeat forever).
+    - ``round``: the round of the recovery phase, or 0.
+    - ``small``: its primitive actions, up to the violation.
+    - ``changes``: a note for each lane whose state changed.
+    - ``world``, ``cards``: the state after it.
+    - ``violated``: whether the run ends here with a violation.
+    """
+
+    action: Action | None
+    text: str
+    world: Any
+    cards: tuple[Card, ...]
+    phase: str = "trace"
+    round: int = 0
+    small: tuple[SmallStep, ...] = ()
+    changes: tuple[Note, ...] = ()
+    faults: tuple[str, ...] = ()
+    violated: bool = False
+
+    @property
+    def is_compound(self) -> bool:
+        """Whether the action expands to other actions."""
+        return any(each.action != self.action for each in self.small)
+
+    def events(self) -> Iterator[Event]:
+        """Yield all events in order, then the state changes."""
+        for small in self.small:
+            yield from small.events
+        yield from self.changes
+
+
+class Timeline:
+    """The steps of a run; ``steps[0]`` is the initial state. Any defect must be injected.
+
+    ``findings`` are the violations at the last step, and ``calm`` is the recovery phase, if any.
+    """
+
+    def __init__(self, model: str, config: Any) -> None:
+        self.layer = layer_named(model)
+        self.scene = scene_of(model)
+        world = self.layer.start(config)
+        self.steps = [Step(None, "initial state", world, self.scene.cards(world))]
+        self.findings: tuple[Finding, ...] = ()
+        self.calm: CalmResult[Any] | None = None
+        self.lanes: dict[str, Lane] = {card.lane.identity: card.lane for card in self.steps[0].cards}
+        self._trackers = [MessageTracker(self.scene.in_flight, world)]
+
+    @classmethod
+    def of(cls, trace: Trace, *, every_round: bool = False) -> Timeline:
+        """Replay a trace. With ``every_round``, a long recovery phase is not abridged."""
+        timeline = cls(trace.layer, trace.config)
+        for moment in replay_steps(trace):
+            if isinstance(moment, ReplayStep):
+                timeline.add(moment.action, moment.small)
+            else:
+                timeline.add_recovery(moment, every_round=every_round)
+            timeline.end_with(moment.findings)
+        return timeline
+
+    @property
+    def world(self) -> Any:
+        """The state after the last step."""
+        return self.steps[-1].world
+
+    def lane(self, identity: str) -> Lane:
+        """Return the lane with this ID. One without a card is named after its ID."""
+        if identity not in self.lanes:
+            self.lanes[identity] = Lane(identity, identity.rpartition("/")[2], column=2)
+        return self.lanes[identity]
+
+    def end_with(self, findings: tuple[Finding, ...]) -> None:
+        """Record the violations, if any, at the last step."""
+        if findings:
+            self.findings = findings
+            self.steps[-1] = evolve(self.steps[-1], violated=True)
+
+    def truncate(self, last: int) -> None:
+        """Remove the steps after step ``last``."""
+        if last < len(self.steps) - 1:
+            del self.steps[last + 1 :], self._trackers[last + 1 :]
+            self.findings, self.calm = (), None
+
+    def add(self, action: Action, done: Done, phase: str = "trace", round: int = 0) -> None:
+        """Append an action, given its small steps."""
+        world, tracker = self.world, self._trackers[-1].copy()
+        small = []
+        for each, transition in done:
+            events = tuple(self._events(tracker, world, each, transition))
+            small.append(SmallStep(each, each.sentence(), events, self._fault(each)))
+            world = transition.world
+        faults = [each.fault for each in small if each.fault] or filter(None, [self._fault(action)])
+        self._append(tracker, action, action.sentence(), world, phase=phase, round=round, small=tuple(small), faults=tuple(faults))
+
+    def add_recovery(self, calm: CalmResult[Any], *, every_round: bool = False) -> None:
+        """Append the rounds of a recovery phase."""
+        self.calm = calm
+        ends = (0, *calm.round_ends)
+        total = len(ends) - 1
+        cycle = calm.cycle if calm.findings else 0
+        final = total - (cycle or LAST_ROUNDS_SHOWN)
+        omitted = [n for n in range(max(final, 0)) if ends[n] >= MAX_RECOVERY_STEPS and not every_round]
+        for number in range(total):
+            if number not in omitted:
+                phase = "cycle" if cycle and number >= final else "calm"
+                for action in calm.actions[ends[number] : ends[number + 1]]:
+                    self.add(action, self._small_steps(action, calm), phase, number + 1)
+            elif number == omitted[0]:
+                actions = calm.actions[ends[number] : ends[final]]
+                world = self.world
+                for action in actions:
+                    world = self.layer.step(world, action).world
+                text = f"rounds {number + 1} to {final} ({format_count(len(actions), 'step')})"
+                tracker = MessageTracker(self.scene.in_flight, world)
+                self._append(tracker, None, text, world, phase="calm", round=final)
+
+    def _small_steps(self, action: Action, calm: CalmResult[Any]) -> Done:
+        """Return the small steps of a recovery action. The last one may have raised an error."""
+        done: list[tuple[Action, Transition[Any]]] = []
+        try:
+            for each in self.layer.transitions(self.world, action):
+                done.append(each)
+        except Exception:
+            if calm.verdict != "violated":
+                raise
+        return done
+
+    def _append(self, tracker: MessageTracker, action: Action | None, text: str, world: Any, **fields: Any) -> None:
+        before = self.steps[-1]
+        cards = before.cards if world is before.world else self.scene.cards(world)
+        for card in cards:
+            self.lanes.setdefault(card.lane.identity, card.lane)
+        changes = tuple(_change_notes(before.cards, cards))
+        self.steps.append(Step(action, text, world, cards, changes=changes, **fields))
+        self._trackers.append(tracker)
+
+    def _fault(self, action: Action) -> str:
+        rule = self.layer.rule_of(action)
+        return fault_label(rule.fault) if rule is not None and rule.fault else ""
+
+    def _events(self, tracker: MessageTracker, world: Any, action: Action, done: Transition[Any]) -> Iterator[Event]:
+        """Yield a small step's events, with the step that sent each message and any lost ones."""
+        events = self.scene.events_of(world, action, done)
+        if self.scene.in_flight is none_in_flight:
+            yield from events
+            return
+        number, moved = len(self.steps), self.scene.arrow(world, action)
+        ended = tracker.follow(number, done.world, moved)
+        own = ended.pop(0) if moved is not None and moved.fate is not Fate.DOUBLED else None
+        for event in events:
+            if own and own.sent < number and isinstance(event, Arrow) and event.message == own.arrow.message:
+                event = evolve(event, sent=own.sent)
+            yield event
+        for lost in ended:
+            yield evolve(lost.arrow, fate=Fate.LOST, sent=lost.sent if lost.sent < number else None)
+
+
+def _change_notes(before: Iterable[Card], after: Sequence[Card]) -> Iterator[Note]:
+    """Yield one note for each drawn lane whose major facts changed."""
+    drawn = {card.lane for card in after if card.drawn}
+    was = {card.lane: card for card in before}
+    for card in after:
+        old = was.get(card.lane)
+        if card.lane not in drawn or old is None or old == card:
+            continue
+        facts = [(each, each.now or each.was) for each in diff_cards((old,), (card,))]
+        major = [(change, fact) for change, fact in facts if fact is not None and not fact.minor]
+        if major:
+            text = " · ".join(_describe_change(change) for change, _ in major)
+            about = tuple(fact.about for _, fact in major if fact.about)
+            yield Note(card.lane.identity, text, about=about)
+
+
+def _describe_change(change: FactChange) -> str:
+    was, now = change.was, change.now
+    if now is None:
+        return f"{(was and was.brief_label) or change.label}: none"
+    label, text = now.brief_label or now.label, now.brief or now.words
+    if now.entries is not None:
+        earlier = ["…"] if len(now.entries) > _MAX_LOG_ENTRIES else []
+        return f"{label}: [{', '.join((*earlier, *now.entries[-_MAX_LOG_ENTRIES:]))}]"
+    old = "" if was is None else was.brief or was.words
+    if was is not None and old == text:
+        old, text = was.words, now.words
+    return f"{label}: {old} → {text}" if 0 < len(old) <= _MAX_OLD_VALUE else f"{label}: {text}"
+
+
+FATE_TEXT = {
+    Fate.FLYING: "not sent yet",
+    Fate.DELIVERED: "",
+    Fate.DOUBLED: "duplicated",
+    Fate.LOST: "lost",
+    Fate.DELAYED: "delayed",
+    Fate.REJECTED: "rejected",
+}
+"""The tag on an arrow for each fate."""
+
+
+def event_label(event: Event) -> str:
+    """Return an event's text on one line, without its lanes."""
+    text = event.message
+    if isinstance(event, Arrow):
+        text += f" [{FATE_TEXT[event.fate]}]" if FATE_TEXT[event.fate] else ""
+    detail = event.detail.replace("\n", "; ")
+    return f"{text} ({detail})" if detail else text
+
+
+def describe_event(timeline: Timeline, event: Event) -> str:
+    """Return an event's text on one line, with its lanes."""
+    if isinstance(event, Arrow):
+        source, target = timeline.lane(event.source), timeline.lane(event.target)
+        return f"{source.title} → {target.title}: {event_label(event)}"
+    lane = f"{timeline.lane(event.lane).title}: " if event.lane else ""
+    return lane + event_label(event)
