@@ -90,7 +90,7 @@ function drawEvent({ id, essential }, number) {
   const span = `left:${Math.min(from, to)}%;width:${Math.abs(to - from)}%`;
   const wire = (kind, right) => make("div", { class: classes("wire", kind, right ? "right" : "left"), style: span });
   const kind = classes("line", isArrow ? "arrow" : "note", event.fate, event.warning && "warning", essential && "essential");
-  return make("div", { class: kind }, label, isArrow && wire(event.kind, to > from), isArrow && event.reply && wire("response", to < from));
+  return make("div", { class: kind }, label, !isArrow && event.from && make("i", { class: "pin", style: `left:${from}%` }), isArrow && wire(event.kind, to > from), isArrow && event.reply && wire("response", to < from));
 }
 
 function drawStep({ number, lines }, standings) {

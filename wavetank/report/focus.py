@@ -15,7 +15,7 @@ from attrs import evolve, frozen
 from wavetank.defects.bank import put_back
 from wavetank.report.divergence import Divergence, find_divergence
 from wavetank.report.relevance import Relevance
-from wavetank.report.timeline import Step, Timeline
+from wavetank.report.timeline import Step, Timeline, event_lanes
 from wavetank.traces.replay import defect_of
 from wavetank.traces.trace import Trace
 from wavetank.views.scene import Arrow, Event, Fact, Fate, Note, Traffic
@@ -27,6 +27,7 @@ _ESSENTIAL = 100
 _NAMED = 4
 _SHOWN_BY_DEFAULT = 5
 _MAX_MERGED = 4
+_SHORT_TRACE = 12
 
 
 @frozen
@@ -89,7 +90,9 @@ class Focus:
     def _names(self, name: str) -> bool:
         if name not in self._is_named:
             key = name.rpartition(" ")[2]
-            self._is_named[name] = self.relevance.of_fact(Fact(name, about=key))
+            if key.startswith("kube-node-lease/"):  # named after its node, which is what is meant
+                key = name
+            self._is_named[name] = self.relevance.names(key) if key == name and " " in name else self.relevance.of_fact(Fact(name, about=key))
         return self._is_named[name]
 
     def names(self, event: Event) -> bool:
@@ -103,15 +106,18 @@ class Focus:
             return 0 if is_unrelated and _is_staleness(event) else _ESSENTIAL + 1
         first = self.divergence
         if first and first.step == number and any(event is each for each in first.events[-2:]):
-            return _ESSENTIAL
+            is_sent_later = step.is_compound and getattr(event, "fate", None) is Fate.FLYING
+            return 0 if is_sent_later else _ESSENTIAL
         if event.minor and step.is_compound:
             return 0
         if _is_staleness(event) and is_unrelated:
             return 0
-        lanes = (event.source, event.target) if isinstance(event, Arrow) else (event.lane,)
+        lanes = event_lanes(event)
         score = _base_score(event) + _NAMED * self.names(event) + 2 * (not self.lanes.isdisjoint(lanes))
-        if step.is_compound and self.timeline.scene.cluster and isinstance(event, Note) and not (event.about or event.warning or step.faults):
+        if step.is_compound and self.timeline.scene.cluster and not (event.about or step.faults) and any(event is each for each in step.changes):
             return 1
+        if is_unrelated and step.phase != "trace" and score < _SHOWN_BY_DEFAULT:
+            return 0
         return max(score - 3, 1) if is_unrelated else score
 
     def summary(self, number: int) -> list[Highlight]:
@@ -135,6 +141,8 @@ class Focus:
             return step.phase != "calm" or any(each.score >= _SHOWN_BY_DEFAULT for each in summary)
         if self.timeline.scene.cluster is None:
             return bool(summary) and (step.phase != "calm" or number + 20 > len(self.timeline.steps))
+        if summary and not step.is_compound and len(self.timeline.steps) <= _SHORT_TRACE:
+            return True
         least = _SHOWN_BY_DEFAULT if step.phase == "trace" else _SHOWN_BY_DEFAULT + 1
         return any(each.score >= least or getattr(each.event, "source", "") == "users" for each in summary)
 
@@ -153,7 +161,7 @@ def _is_staleness(event: Event) -> bool:
 
 def _base_score(event: Event) -> int:
     if isinstance(event, Note):
-        return 4 if event.warning else 3 if event.flows else 2
+        return 4 + (not event.detail) if event.warning else 3 if event.flows else 2
     if event.fate is not Fate.DELIVERED:
         return 3 if _is_staleness(event) else 5
     return 1 if event.traffic is Traffic.WATCH else 3

@@ -20,14 +20,16 @@ function drawHeadline() {
   const fact = (name, ...value) => make("p", {}, make("b", {}, name), " ", ...value);
   const title = data.held ? "No violation" : [make("code", {}, data.invariant), " ", make("span", { class: "verdict" }, data.verdict)];
   const [step, buggy, correct] = data.divergence || [];
+  const setting = make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawFaults());
+  const isBalanced = Boolean(data.divergence); // the first difference fills the right column
   const focused = document.activeElement.id;
   byId("headline").replaceChildren(...[
     make("div", {},
       source.findings && make("button", { id: "findings", class: "link", onclick: () => { location.hash = ""; } }, "← All findings"),
-      make("h1", {}, title), data.says && make("p", { class: "aside" }, data.says), drawEvidence(),
-      make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawFaults())),
-    data.defect && make("div", { class: "cause" },
-      fact(`${data.defect.label} ${data.defect.id}:`, data.defect.title),
+      make("h1", {}, title), data.says && make("p", { class: "aside" }, data.says.split(/(?<=\.)\s+(?=[A-Z])/)[0]), drawEvidence(), isBalanced && setting),
+    make("div", {},
+      !isBalanced && setting,
+      data.defect && fact(`${data.defect.label} ${data.defect.id}:`, data.defect.title),
       data.divergence && make("div", { class: "difference" },
         fact("≠ First difference from the correct model:", stepLink(step)),
         make("dl", {}, make("div", {}, make("dt", {}, "with the bug"), make("dd", {}, buggy)), make("div", {}, make("dt", {}, "correct"), make("dd", {}, correct))))),

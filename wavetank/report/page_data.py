@@ -36,7 +36,7 @@ def build_page_data(trace: Trace) -> dict[str, Any]:
     focus = Focus.of(trace)
     return {
         **describe_outcome(trace, focus),
-        "warning": _drift_warning(trace, focus.timeline),
+        "warning": drift_warning(trace, focus.timeline),
         **StepEncoder(focus).encode_from(0),
     }
 
@@ -49,7 +49,7 @@ def describe_outcome(trace: Trace, focus: Focus) -> dict[str, Any]:
     return {
         "layer": trace.layer,
         "invariant": trace.invariant,
-        "says": "" if invariant is None else invariant.doc.partition("\n\n")[0],
+        "says": "" if invariant is None else invariant.doc,
         "source": "" if invariant is None else invariant.source,
         "verdict": VERDICT_TEXT[trace.verdict],
         "held": trace.verdict == "held",
@@ -106,7 +106,7 @@ def describe_driver(driver: str) -> str:
     return driver + times
 
 
-def _drift_warning(trace: Trace, timeline: Timeline) -> str:
+def drift_warning(trace: Trace, timeline: Timeline) -> str:
     """Return a warning if the current model no longer reproduces the saved trace, else ""."""
     steps = [step for step in timeline.steps if step.phase == "trace"]
     if timeline.findings or (trace.verdict == "held" and len(steps) > len(trace.actions)):
@@ -196,7 +196,7 @@ class StepEncoder:
         acted = [lane for action in actions for lane in timeline.scene.actors(action)]
         rank = {at: n for n, at in enumerate(order_lanes(lanes, named, acted))}
         return [
-            {"id": lane.identity, "title": lane.title, "named": lane.identity in named, "rank": rank[at]}
+            {"id": lane.identity, "title": lane.heading or lane.title, "named": lane.identity in named, "rank": rank[at]}
             for at, lane in sorted(enumerate(lanes), key=lambda each: each[1].column)
         ]
 
@@ -207,6 +207,7 @@ class StepEncoder:
         summary = self._focus.summary(number)
         return {
             "say": step.text,
+            "call": step.call,
             "phase": step.phase,
             "round": step.round,
             "faults": list(step.faults),

@@ -36,7 +36,7 @@ function drawCaches() {
   return make("section", {}, make("h2", {}, "Stale caches"),
     !all.length && make("p", { class: "aside" }, "Every cache matches etcd."),
     first.map((each) => drawCache(each, true)),
-    others.length && disclosure(`${count(others.length, first.length ? "other cache" : "cache")} behind etcd`, () => others.map((each) => drawCache(each, false)), false));
+    others.length && disclosure(`${count(others.length, first.length ? "other stale cache" : "stale cache")}`, () => others.map((each) => drawCache(each, false)), false));
 }
 
 function drawNode(name, node, before) {
@@ -109,8 +109,8 @@ function drawComponents() {
 
 function drawSettings() {
   const list = (rows) => make("dl", {}, rows.map(([name, text]) => make("div", {}, make("dt", {}, name), make("dd", {}, text))));
-  const sources = [["invariant", data.source], ["bug", data.defect && data.defect.source]].filter(([, text]) => text);
-  return [["Configuration", data.settings], ["Sources", sources], ["Trace", data.about]].map(([title, rows]) => rows.length && make("section", { class: "card" }, make("h2", {}, title), list(rows)));
+  const sources = [["definition", data.says], ["invariant", data.source], ["bug", data.defect && data.defect.source]].filter(([, text]) => text);
+  return [["Configuration", data.settings], ["Invariant and sources", sources], ["Trace", data.about]].map(([title, rows]) => rows.length && make("section", { class: "card" }, make("h2", {}, title), list(rows)));
 }
 
 function availableTabs() {

@@ -28,7 +28,8 @@ class Relevance:
     def __init__(self, evidence: Iterable[str]) -> None:
         self._evidence = "\n".join(evidence)
 
-    def _names(self, name: str) -> bool:
+    def names(self, name: str) -> bool:
+        """Return whether the evidence contains the name as a whole word."""
         bounded = rf"(?<![\w/.-]){re.escape(name)}(?![\w/-])"
         return bool(name) and re.search(bounded, self._evidence) is not None
 
@@ -38,7 +39,7 @@ class Relevance:
 
     def _names_object(self, key: str) -> bool:
         namespace, _, name = key.rpartition("/")
-        return self._names(key) or (bool(namespace) and self._names(name))
+        return self.names(key) or (bool(namespace) and self.names(name))
 
     def text_of(self, fact: Fact) -> str:
         """Return the fact's text. A long list becomes a count and a sample, relevant names
@@ -53,7 +54,7 @@ class Relevance:
 
     def of_lane(self, lane: Lane) -> bool:
         """Return whether the evidence names the lane."""
-        return any(self._names(name) for name in (lane.title, *lane.names))
+        return any(self.names(name) for name in (lane.title, *lane.names))
 
 
 def order_lanes(lanes: Sequence[Lane], named: Iterable[str], acted: Sequence[str]) -> list[int]:

@@ -27,6 +27,7 @@ from wavetank.views.scene import (
     Fate,
     Lane,
     Note,
+    Standing,
     diff_cards,
     none_in_flight,
 )
@@ -66,6 +67,7 @@ class Step:
     - ``changes``: a note for each lane whose state changed.
     - ``world``, ``cards``: the state after it.
     - ``violated``: whether the run ends here with a violation.
+    - ``call``: the call of a Hypothesis machine's rule that took it, or "".
     """
 
     action: Action | None
@@ -78,6 +80,7 @@ class Step:
     changes: tuple[Note, ...] = ()
     faults: tuple[str, ...] = ()
     violated: bool = False
+    call: str = ""
 
     @property
     def is_compound(self) -> bool:
@@ -130,6 +133,11 @@ class Timeline:
             self.lanes[identity] = Lane(identity, identity.rpartition("/")[2], column=2)
         return self.lanes[identity]
 
+    def heading(self, identity: str) -> str:
+        """Return the name of a lane in diagrams."""
+        lane = self.lane(identity)
+        return lane.heading or lane.title
+
     def end_with(self, findings: tuple[Finding, ...]) -> None:
         """Record the violations, if any, at the last step."""
         if findings:
@@ -137,10 +145,10 @@ class Timeline:
             self.steps[-1] = evolve(self.steps[-1], violated=True)
 
     def truncate(self, last: int) -> None:
-        """Remove the steps after step ``last``."""
-        if last < len(self.steps) - 1:
-            del self.steps[last + 1 :], self._trackers[last + 1 :]
-            self.findings, self.calm = (), None
+        """Remove the steps after step ``last``, and forget the outcome."""
+        del self.steps[last + 1 :], self._trackers[last + 1 :]
+        self.findings, self.calm = (), None
+        self.steps[-1] = evolve(self.steps[-1], violated=False)
 
     def add(self, action: Action, done: Done, phase: str = "trace", round: int = 0) -> None:
         """Append an action, given its small steps."""
@@ -226,6 +234,8 @@ def _change_notes(before: Iterable[Card], after: Sequence[Card]) -> Iterator[Not
             continue
         facts = [(each, each.now or each.was) for each in diff_cards((old,), (card,))]
         major = [(change, fact) for change, fact in facts if fact is not None and not fact.minor]
+        if Standing.DOWN in (old.standing, card.standing):  # its volatile state goes without saying
+            major = [(c, fact) for c, fact in major if c.was and c.now] or major[:1]
         if major:
             text = " · ".join(_describe_change(change) for change, _ in major)
             about = tuple(fact.about for _, fact in major if fact.about)
@@ -235,7 +245,7 @@ def _change_notes(before: Iterable[Card], after: Sequence[Card]) -> Iterator[Not
 def _describe_change(change: FactChange) -> str:
     was, now = change.was, change.now
     if now is None:
-        return f"{(was and was.brief_label) or change.label}: none"
+        return f"{(was and was.brief_label) or change.label}: {'gone' if was and was.about else 'none'}"
     label, text = now.brief_label or now.label, now.brief or now.words
     if now.entries is not None:
         earlier = ["…"] if len(now.entries) > _MAX_LOG_ENTRIES else []
@@ -257,19 +267,27 @@ FATE_TEXT = {
 """The tag on an arrow for each fate."""
 
 
+def event_lanes(event: Event) -> tuple[str, ...]:
+    """Return the IDs of the lanes that an event touches."""
+    lanes = (event.source, event.target) if isinstance(event, Arrow) else (event.lane,)
+    return tuple(filter(None, lanes))
+
+
 def event_label(event: Event) -> str:
     """Return an event's text on one line, without its lanes."""
     text = event.message
     if isinstance(event, Arrow):
-        text += f" [{FATE_TEXT[event.fate]}]" if FATE_TEXT[event.fate] else ""
+        text += f" [{tag}]" if (tag := FATE_TEXT[event.fate]) and event.fate is not Fate.FLYING else ""
     detail = event.detail.replace("\n", "; ")
     return f"{text} ({detail})" if detail else text
 
 
 def describe_event(timeline: Timeline, event: Event) -> str:
     """Return an event's text on one line, with its lanes."""
+    if isinstance(event, Arrow) and event.fate is Fate.FLYING:
+        return f"{timeline.heading(event.source)} decides to {event_label(event)}"
     if isinstance(event, Arrow):
-        source, target = timeline.lane(event.source), timeline.lane(event.target)
-        return f"{source.title} → {target.title}: {event_label(event)}"
-    lane = f"{timeline.lane(event.lane).title}: " if event.lane else ""
+        source, target = timeline.heading(event.source), timeline.heading(event.target)
+        return f"{source} → {target}: {event_label(event)}"
+    lane = f"{timeline.heading(event.lane)}: " if event.lane else ""
     return lane + event_label(event)

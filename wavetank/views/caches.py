@@ -10,7 +10,7 @@ from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached, WatchCache,
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.sorts import ProcessName
-from wavetank.views.objects import describe_changes, summarize
+from wavetank.views.objects import describe_changes
 
 
 @frozen
@@ -33,17 +33,15 @@ class StaleObject:
         old, new = self.cached.obj, self.stored.obj
         if old.metadata.uid != new.metadata.uid:
             return f"recreated as {new.metadata.uid}, but the cache has {old.metadata.uid}"
-        return f"cache lacks {describe_changes(old, new) or 'the latest resourceVersion'}"
+        return f"has not seen {describe_changes(old, new) or 'the latest resourceVersion'}"
 
     def versions(self) -> tuple[str, str]:
-        """Summarize the cached version and the stored version."""
+        """Return the cached resourceVersion and the stored one, as text."""
         return _summarize(self.cached), _summarize(self.stored)
 
 
 def _summarize(version: Cached | None) -> str:
-    if version is None:
-        return "absent"
-    return ", ".join(filter(None, (f"rv {version.resource_version}", summarize(version.obj))))
+    return "absent" if version is None else f"rv {version.resource_version}"
 
 
 class _StoreContents:
@@ -88,6 +86,8 @@ def _compare(plane: ControlPlane, stream: str, cached: Mapping[str, Cached]) -> 
     stored = _STORED.list(plane.store, stream)
     for key in (*stored, *(key for key in cached if key not in stored)):
         old, new = cached.get(key), stored.get(key)
+        if new is None and "@" in stream:  # it may exist outside the watch's field selector
+            new = _STORED.list(plane.store, stream.partition("@")[0]).get(key)
         if (
             old is None
             or new is None

@@ -7,7 +7,7 @@ from typing import Any
 
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, key_of
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.sorts import NodeName
 from wavetank.views.caches import StaleObject, stale_in_process, stale_in_server, streams_watched
@@ -89,6 +89,7 @@ def _pods(plane: ControlPlane, node: str, pods: list[Any]) -> Iterator[dict[str,
             notes.append(f"containers {sandbox.state}")
         elif sandbox is None and phase == "Running":
             notes.append("no containers")
+        notes.extend(each.image for each in pod.spec.containers[:1])
         yield {
             "object": object_name(pod),
             "name": key_of(pod).removeprefix("default/"),
@@ -113,19 +114,17 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
     for name, server in plane.servers.items():
         if server.cache is not None and (stale := list(stale_in_server(plane, name))):
             gap = plane.store.revision - server.cache.revision
-            lag = f"{format_count(gap, 'revision')} behind etcd" if gap > 0 else "differs from etcd"
-            found[f"API server {name}"] = _cache_row(server_lane(name).identity, lag, stale)
+            lag = f"{format_count(gap, 'revision')} behind" if gap > 0 else "differs from etcd"
+            found[f"apiserver {name}"] = _cache_row(server_lane(name).identity, lag, stale)
     for process in plane.names:
-        if not plane.processes[process].up or not (stale := list(stale_in_process(plane, process))):
+        if process == KUBECTL or not plane.processes[process].up or not (stale := list(stale_in_process(plane, process))):
             continue
         streams = streams_watched(plane, process)
-        events = sum(plane.behind(process, stream) for stream in streams)
+        gap = plane.store.revision - min(plane.synced(process, stream) for stream in streams)
         if not all(plane.is_watching(process, stream) for stream in streams):
             lag = "watch closed"
-        elif events:
-            lag = f"{format_count(events, 'event')} behind"
-        elif plane.is_behind(plane.connections[process]):
-            lag = f"{plane.connections[process]} is behind"
+        elif gap > 0:
+            lag = f"{format_count(gap, 'revision')} behind"
         else:
             lag = "differs from etcd"
         found[str(process)] = _cache_row(process_lane(process).identity, lag, stale)

@@ -21,12 +21,13 @@ from wavetank.model.etcd.observed import (
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.requests import Refused, Reply, Request
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.group.observed import Applied, Committed
+from wavetank.model.raft.group.observed import Committed
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import MessageType
 from wavetank.model.world import Action, Observation, Transition
 from wavetank.views.raft import (
-    describe_raft_observation,
+    discarded_entries,
+    observation_note,
     member_lane,
     message_of,
     observed_member_lane,
@@ -55,6 +56,8 @@ class EtcdEvents:
         for observation in done.observed:
             if (event := self._of_observation(world, observation)) is not None:
                 yield event
+        for note, entries in discarded_entries(world.group, done.world.group):
+            yield evolve(note, flows=_calls_in(entries))
 
     def _of_observation(self, world: EtcdWorld, seen: Observation) -> Event | None:
         match seen:
@@ -93,10 +96,7 @@ class EtcdEvents:
             case Committed():
                 flows = _calls_in(seen.entries)
                 return Note(observed_member_lane(seen), seen.sentence(), flows=flows, minor=True)
-            case Applied():
-                return None
-        text = describe_raft_observation(seen)
-        return Note(observed_member_lane(seen), text) if text else None
+        return observation_note(seen)
 
     def _watch_response(self, world: EtcdWorld, seen: Watched | ProgressSeen | WatchCancelled) -> Event:
         fate = Fate.DELIVERED

@@ -5,7 +5,7 @@ Everything is derived from a small step's action, its observations and the state
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from http import HTTPStatus
 from typing import Any
 
@@ -25,10 +25,10 @@ from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent, Bound
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import ASKING, Relist, Send
+from wavetank.model.cluster.work import ASKING, Relist, Restart, Send
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Observation, Transition
-from wavetank.views.caches import stale_in_process, streams_watched
+from wavetank.views.caches import stale_in_process, stale_in_server, streams_watched
 from wavetank.views.kube_lanes import OBJECTS_LANE, node_lane, process_lane, server_lane
 from wavetank.views.objects import describe_changes, object_name, summarize
 from wavetank.views.objects import without_default_namespace as short
@@ -106,6 +106,8 @@ class _SmallStep:
             closed = f"{stream.partition('@')[0]} watch closed"
             self.events.append(self._watch(process, closed, Fate.LOST))
             self._undelivered(process, (stream,), Fate.LOST)
+        elif isinstance(action, Restart) and (streams := streams_watched(self.after, action.process)):
+            self._list(action.process, streams)
         elif isinstance(action, ServerReceives) and plane.etcd is None:
             self._etcd_event(action.server)
 
@@ -262,12 +264,31 @@ class _SmallStep:
                     Arrow(*ends, "response", fate=Fate.DELAYED, traffic=Traffic.RESPONSE, about=request.about, flows=request.flows)
                 )
 
+    def _list(self, process: ProcessName, streams: list[str]) -> None:
+        """Add the list requests of informers, if the API server answered them."""
+        position = min(self.after.informers[stream][process].position for stream in streams)
+        if not position:
+            return
+        kinds = ", ".join(stream.partition("@")[0] for stream in streams)
+        latest = self.after.store.revision
+        detail = f"stale: etcd is at rv {latest}" if position < latest else ""
+        ends = self._lane(process), self._server(process)
+        about = tuple(each.name for each in stale_in_process(self.after, process))
+        self.events.append(Arrow(*ends, f"list {kinds}", traffic=Traffic.REQUEST, detail=detail, reply=f"200 OK, rv {position}", about=about))
+
+    def _not_in_watch_cache(self, process: ProcessName, names: Container[str], *, minor: bool) -> None:
+        """Add an arrow for each of these objects whose change has not reached the API server."""
+        server = self.before.connections[process]
+        stale = [each for each in stale_in_server(self.before, server) if each.name in names]
+        for each in stale[:MAX_STALE_OBJECTS_SHOWN] if self.before.is_behind(server) else ():
+            word = "DELETED" if each.stored is None else "MODIFIED" if each.cached else "ADDED"
+            arrow = self._watch(process, f"{word} {short(each.name)}", Fate.DELAYED, (each.name,))
+            self.events.append(evolve(arrow, source=OBJECTS_LANE.identity, target=arrow.source, minor=minor))
+
     def _notified(self, seen: Notified) -> None:
         server, lane = self._server(seen.process), self._lane(seen.process)
         if isinstance(self.action, Relist):
-            position = self.after.informers[seen.stream][seen.process].position
-            text = f"list {seen.stream.partition('@')[0]}"
-            self.events.append(Arrow(lane, server, text, traffic=Traffic.REQUEST, reply=f"200 OK, rv {position}"))
+            self._list(seen.process, [seen.stream])
         self.events.extend(watch_arrows(server, lane, seen.events))
 
     def _reconcile(self, seen: ReconcileBegan) -> None:
@@ -277,11 +298,12 @@ class _SmallStep:
         if process not in self.before.processes:
             return
         is_idle = not any(isinstance(each, Asked) for each in self.observed)
-        self._undelivered(process, streams_watched(self.before, process), Fate.DELAYED, minor=is_idle)
         stale = list(stale_in_process(self.before, process))
         if not stale:
             self.events.append(Note(lane, text, about=self._objects_named(seen.key), minor=True))
             return
+        self._not_in_watch_cache(process, {each.name for each in stale}, minor=is_idle)
+        self._undelivered(process, streams_watched(self.before, process), Fate.DELAYED, minor=is_idle)
         by_difference: dict[str, list[str]] = {}
         for each in stale[:MAX_STALE_OBJECTS_SHOWN]:
             by_difference.setdefault(each.difference(), []).append(short(each.name))

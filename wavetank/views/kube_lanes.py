@@ -6,7 +6,7 @@ from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.sorts import ProcessName
 from wavetank.views.scene import Lane
 
-OBJECTS_LANE = Lane("objects", "API objects", column=4)
+OBJECTS_LANE = Lane("objects", "API objects", column=4, heading="etcd")
 """The lane for the stored objects, independent of any API server's cache."""
 
 USERS_LANE = Lane("users", "users", ("user", KUBECTL))
@@ -14,7 +14,7 @@ USERS_LANE = Lane("users", "users", ("user", KUBECTL))
 
 def server_lane(name: str) -> Lane:
     """Return the lane for an API server."""
-    return Lane(f"apiserver/{name}", f"API server {name}", (name,), 3)
+    return Lane(f"apiserver/{name}", f"API server {name}", (name,), 3, f"apiserver {name}")
 
 
 def process_lane(process: ProcessName) -> Lane:

@@ -12,8 +12,10 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
-from wavetank.model.api.service import EndpointSlice
+from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.batch import Job
 from wavetank.views.scene import Fact
 
 
@@ -70,7 +72,7 @@ MAX_FIELDS_SHOWN = 3
 """Maximum number of changed fields in one label."""
 
 _MAX_VALUE_LENGTH = 48
-_BOOKKEEPING = ("generation", "Generation", "Time", "startedAt", "fullyLabeledReplicas")
+_BOOKKEEPING = ("generation", "Generation", "Time", "startedAt", "podIP", "fullyLabeledReplicas")
 _LIST_KEYS = ("type", "name", "key")
 
 
@@ -79,12 +81,12 @@ def describe_changes(before: Any, after: Any) -> str:
     changes = sorted(
         _changed_fields("", manifest_of(before), manifest_of(after)),
         key=lambda each: (
-            each[0].endswith(_BOOKKEEPING),
             each[0].startswith("status"),
             "[" in each[0],
         ),
     )
     major = [each for each in changes if not each[0].endswith(_BOOKKEEPING)] or changes
+    major = [each for each in major if "containerStatuses" not in each[0]] or major
     parts = [
         f"{path}: {_short_value(now)}"
         if was is None
@@ -155,6 +157,16 @@ def _summarize_object(obj: Any) -> Iterator[str]:
             yield f"{format_count(obj.spec.replicas, 'replica')}"
             yield f"{obj.status.replicas} current"
             yield f"{obj.status.available_replicas} available"
+        case StatefulSet():
+            yield format_count(obj.spec.replicas, "replica")
+            yield ", ".join(c.image for c in obj.spec.template.spec.containers)
+            yield f"{obj.status.ready_replicas} ready"
+            yield f"{obj.status.updated_replicas} updated"
+        case Job():
+            status = obj.status
+            yield f"{status.active} active, {status.succeeded} succeeded, {status.failed} failed"
+        case Service():
+            yield obj.spec.cluster_ip
         case Node():
             yield "Ready" if obj.status.ready == "True" else f"Ready={obj.status.ready}"
             yield from (f"taint {taint.key}:{taint.effect}" for taint in obj.spec.taints)

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.group.observed import Applied, Committed, Handled, Promised
+from wavetank.model.raft.group.observed import Applied, Committed, Crashed, Handled, Promised, Restarted
 from wavetank.model.raft.group.rules import Deliver, Drop, Duplicate, Reorder
-from wavetank.model.raft.log import Log
+from wavetank.model.raft.log import Entry, Log
 from wavetank.model.raft.message import Message, is_local_target
 from wavetank.model.raft.node import Node, Role, Stable
 from wavetank.model.world import Action, Observation, Transition
@@ -50,13 +50,13 @@ def member_card(number: int, member: Member) -> Card:
         Fact("role", _role(node)),
         Fact("term", str(node.term)),
         log,
-        Fact("commit", f"{node.commit}, applied {node.applied}"),
+        Fact("commit", f"{node.commit}, applied {node.applied}", brief=f"{node.commit} (applied {node.applied})"),
         Fact("not synced", ", ".join(_unsynced(written, synced))),
         Fact("vote", str(node.vote or "")),
-        Fact("leader", str(node.leader or "")),
+        Fact("leader", str(node.leader or ""), minor=True),
         Fact("leadTransferee", str(node.transferee or "")),
         Fact("members", node.configuration.sentence()),
-        Fact("sent after sync", " | ".join(waiting), minor=True),
+        Fact("held until sync", " | ".join(waiting), minor=True),
         Fact("storage responses", " | ".join(m.words() for m in memory.told), minor=True),
         Fact("reads", ", ".join(memory.asked.values())),
     )
@@ -141,9 +141,28 @@ def raft_events(group: RaftGroup, action: Action, done: Transition[RaftGroup]) -
     if (moved := raft_arrow(group, action)) is not None:
         yield moved
     for observation in done.observed:
-        if text := describe_raft_observation(observation):
-            routine = isinstance(observation, Applied | Committed)
-            yield Note(observed_member_lane(observation), text, minor=routine)
+        if (note := observation_note(observation)) is not None:
+            yield note
+    yield from (note for note, _ in discarded_entries(group, done.world))
+
+
+def observation_note(observation: Observation) -> Note | None:
+    """Return the note for an observation, or None if the member's state already shows it."""
+    text = describe_raft_observation(observation)
+    if not text or isinstance(observation, Applied | Crashed | Restarted):
+        return None
+    return Note(observed_member_lane(observation), text, minor=isinstance(observation, Committed))
+
+
+def discarded_entries(before: RaftGroup, after: RaftGroup) -> Iterator[tuple[Note, list[Entry]]]:
+    """Yield a warning, with the entries, for each log that lost or overwrote entries."""
+    for number, old, new in after.members.changes_from(before.members):
+        if old is None or new is None or (log := new.disk.written.log) is old.disk.written.log:
+            continue
+        kept = old.disk.written.log.entries
+        if lost := [e for e in kept if e.index > log.compacted and log.at(e.index) != e]:
+            text = f"log loses [{', '.join(entry.sentence() for entry in lost)}]"
+            yield Note(member_lane(number).identity, text, warning=True), lost
 
 
 def observed_member_lane(observation: Observation) -> str:

@@ -54,12 +54,14 @@ class Lane:
     - ``title``: the display name.
     - ``names``: other names that messages and evidence use for it.
     - ``column``: lanes with a lower number are drawn further left; ties keep the cards' order.
+    - ``heading``: the name in sequence diagrams, if it differs from ``title``.
     """
 
     identity: str
     title: str
     names: tuple[str, ...] = ()
     column: int = field(default=0, eq=False)
+    heading: str = field(default="", eq=False)
 
 
 @frozen

@@ -1,0 +1,1 @@
+"""The interactive trace viewer: a run that the user steps and branches, and its HTTP server."""
