@@ -116,11 +116,11 @@ def test_replay_tells_each_step_with_what_changed(
 ) -> None:
     assert main(["replay", str(trace)]) == 1
     out = capsys.readouterr().out
-    assert "R3 append-ack-before-sync is put back" in out
+    assert "Injected bug R3 (append-ack-before-sync)" in out
     assert "  1. the election timer of member " in out
     assert "role: follower -> candidate" in out
     assert "without R3: the invariant holds" in out
-    assert "still broken" in out.splitlines()[-1]
+    assert "still violated" in out.splitlines()[-1]
 
 
 def test_replay_as_data(trace: Path, capsys: pytest.CaptureFixture[str]) -> None:

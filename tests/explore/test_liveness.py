@@ -112,5 +112,5 @@ def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_pat
     assert wavetank("explore", "polite", "--liveness", "candidates=2", *own).returncode == 1
     (saved,) = tmp_path.rglob("polite-*.json")
     replayed = wavetank("replay", str(saved), *own).stdout
-    assert "again and again: give way who=2" in replayed
-    assert "still broken" in replayed
+    assert "repeats: give way who=2" in replayed
+    assert "still violated" in replayed

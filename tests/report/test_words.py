@@ -11,6 +11,7 @@ from tests.shipped_traces import shipped_traces
 from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.servers import ServerReceives
 from wavetank.report.page_data import build_page_data, describe_driver
 from wavetank.report.relevance import Relevance, order_lanes
 from wavetank.report.settings import describe_config
@@ -54,11 +55,12 @@ def test_the_story_of_full_says_what_is_written_and_shows_no_python(of_full: Tra
 
 def test_the_page_of_full_shows_no_python_either(of_full: Trace) -> None:
     data = build_page_data(of_full)
-    texts = [text for fact in data["facts"] for text in (fact[0], fact[1], fact[3], fact[4])]
+    texts = [text for fact in data["facts"] for text in (fact[0], fact[1], fact[4])]
+    texts += [e.get(part, "") for e in data["events"] for part in ("text", "detail")]
     texts += [
         text
         for step in data["steps"]
-        for text in (step["say"], *(words for _, words in step["seen"]))
+        for text in (step["say"], *(words for words, _ in step["small"]))
     ]
     texts += [text for pair in data["settings"] for text in pair]
     assert not [text for text in texts if REPR.search(text)]
@@ -79,11 +81,11 @@ def test_a_livelock_shows_the_rounds_that_repeat_step_by_step() -> None:
     trace = read_trace(shipped_traces("kube-B5")[0])
     data = build_page_data(trace)
     cycle = [step for step in data["steps"] if step["phase"] == "cycle"]
-    own = [step for step in data["steps"] if step["phase"] == "trace"]
+    own = [step for step in data["steps"][1:] if step["phase"] == "trace"]
     assert len(own) == len(trace.actions)
     assert len(cycle) > 1
     assert data["length"].startswith(f"{len(own)} steps, then ")
-    assert data["length"].endswith("for ever")
+    assert data["length"].endswith("forever")
     assert [step["broken"] for step in data["steps"]].count(True) == 1
     assert data["steps"][-1]["broken"]
 
@@ -91,9 +93,9 @@ def test_a_livelock_shows_the_rounds_that_repeat_step_by_step() -> None:
 def test_what_is_not_reached_shows_the_last_rounds_step_by_step() -> None:
     data = build_page_data(read_trace(shipped_traces("raft-R13")[0]))
     told = [step for step in data["steps"] if step["phase"] == "calm"]
-    assert told[0]["say"].startswith("the faults end: ")
-    assert len({step["where"] for step in told[1:]}) == 3
-    assert " then 81 fair rounds without faults (501 steps)" in data["length"]
+    (abridged,) = [at for at, step in enumerate(told) if step["say"].startswith("rounds ")]
+    assert {step["round"] for step in told[abridged + 1 :]} == {79, 80, 81}
+    assert " then recovery without faults: 81 rounds (501 steps)" in data["length"]
 
 
 @pytest.mark.parametrize(
@@ -136,6 +138,8 @@ def test_a_line_that_is_too_long_is_cut_and_says_so() -> None:
 
 def test_equal_small_steps_that_follow_each_other_are_told_once() -> None:
     path = shipped_traces("kube-B1")[0]
-    seen = [step["seen"] for step in build_page_data(read_trace(path))["steps"]]
-    assert ["small", "api-1 receives its next event from etcd (4 times)"] in seen[-1]
+    seen = [
+        [text for text, _ in step["small"]] for step in build_page_data(read_trace(path))["steps"]
+    ]
+    assert f"{ServerReceives('api-1').sentence()} (4 times)" in seen[-1]
     assert all(one != after for lines in seen for one, after in pairwise(lines))

@@ -9,9 +9,10 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.operator import replay_operator
-from wavetank.cli.options import add_extension_option
-from wavetank.cli.terminal import print_line, wait_for_enter
+from wavetank.cli.options import add_extension_option, add_format_option
+from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wait_for_enter
 from wavetank.defects.bank import put_back
+from wavetank.defects.defect import Anomaly
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.report.configuration import format_configuration
@@ -40,12 +41,13 @@ from wavetank.views.scene import diff_cards
 
 EPILOG = """\
 examples:
-  wavetank replay traces/FILE.json            the story, with what changed at each step
-  wavetank replay traces/FILE.json --step     one step at each Enter
-  wavetank replay traces/FILE.json --rebase   find an equivalent trace after the model changed
+  wavetank replay traces/FILE.json             print the steps that matter and the violation
+  wavetank replay traces/FILE.json --verbose   print every step and every state change
+  wavetank replay traces/*.json                print one line for each trace
+  wavetank replay traces/FILE.json --rebase    find an equivalent trace after the model changed
 
-exit codes: 1 the trace still breaks its invariant, 0 it holds now, 2 the file is bad,
-3 a step is not possible any more
+exit codes: 0 the invariant holds, 1 it is still violated, 2 invalid file,
+3 a step is no longer enabled
 """
 
 
@@ -56,13 +58,16 @@ def add_to(commands: Any) -> None:
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("files", nargs="+", type=Path, metavar="FILE", help="Saved traces")
-    parser.add_argument("--step", action="store_true", help="wait for Enter after each step")
-    parser.add_argument("--rebase", action="store_true", help="find an equivalent trace, save it")
-    parser.add_argument("--json", action="store_true", help="print the outcome as JSON")
-    parser.add_argument(
-        "--operator", metavar="O", help="run this operator again through what happened to it"
+    add = parser.add_argument
+    add("files", nargs="+", type=Path, metavar="FILE", help="Saved traces")
+    add("--step", action="store_true", help="Print every step, and wait for Enter after each")
+    add(
+        "--rebase",
+        action="store_true",
+        help="Find and save an equivalent trace for the current model",
     )
+    add("--operator", metavar="OPERATOR", help="Run this operator against the trace's events")
+    add_format_option(parser)
     add_extension_option(parser)
     parser.set_defaults(run=run)
 
@@ -79,11 +84,11 @@ def run(options: argparse.Namespace) -> int:
         except BadInput as error:
             print(f"wavetank: {error}", file=sys.stderr)
             codes.append(2)
-    if not options.json:
+    if options.format != "json":
         counts = (
             f"{codes.count(code)} {label}" for code, label in _TOTALS.items() if code in codes
         )
-        print_line(f"{len(codes)} traces: {', '.join(counts)}")
+        print_result(f"{len(codes)} traces: {', '.join(counts)}")
     return next(code for code in _TOTALS if code in codes)
 
 
@@ -98,7 +103,7 @@ def _replay_file(path: Path, options: argparse.Namespace) -> int:
     if options.operator:
         return replay_operator(trace, path, options.operator)
     outcome = replay(trace)
-    if options.json:
+    if options.format == "json":
         print(
             json.dumps(
                 {
@@ -111,25 +116,33 @@ def _replay_file(path: Path, options: argparse.Namespace) -> int:
             )
         )
         return _exit_code(outcome)
-    if len(options.files) == 1 or options.step:
+    is_alone = len(options.files) == 1 and not is_quiet()
+    if options.step or (is_alone and is_verbose()):
+        _print_header(trace)
         _print_steps(trace, pause=options.step)
-    clean = replay_clean(trace) if len(options.files) == 1 else None
+        _print_violation(trace, outcome)
+    elif is_alone:
+        _print_header(trace)
+        _print_key_steps(trace, outcome)
+    clean = replay_clean(trace) if is_alone else None
     if clean is not None:
         print_line(f"without {trace.defect}: {clean.why}")
     if outcome.drifted is not None:
         print_line(
-            f"the model has changed: from step {outcome.drifted} on the states differ "
-            "from those that the trace was saved with (--rebase saves it again)"
+            f"the model has changed: from step {outcome.drifted}, states differ from the saved "
+            "ones (--rebase updates the trace)"
         )
-    print_line(f"{path}: {_OUTCOME_LABELS[outcome.outcome]} (step {outcome.step}): {outcome.why}")
+    is_repeated = outcome.outcome == "same" and (is_alone or options.step)
+    why = "" if is_repeated else f": {outcome.why}"
+    print_result(f"{path}: {_OUTCOME_LABELS[outcome.outcome]} (step {outcome.step}){why}")
     return _exit_code(outcome)
 
 
 _OUTCOME_LABELS = {
-    "same": "still broken",
-    "other": "another invariant breaks",
+    "same": "still violated",
+    "other": "another invariant is violated",
     "holds": "holds now",
-    "not_enabled": "a step is not possible any more (try --rebase)",
+    "not_enabled": "a step is no longer enabled (try --rebase)",
 }
 
 
@@ -137,17 +150,50 @@ def _exit_code(outcome: ReplayResult) -> int:
     return {"same": 1, "other": 1, "holds": 0, "not_enabled": 3}[outcome.outcome]
 
 
+def _print_header(trace: Trace) -> None:
+    if (defect := defect_of(trace)) is not None:
+        label = "Known behavior" if isinstance(defect, Anomaly) else "Injected bug"
+        print_line(f"{label} {defect.id} ({defect.name}): {defect.title}")
+    for line in format_configuration(trace):
+        print_line(line.strip())
+
+
+def _print_key_steps(trace: Trace, outcome: ReplayResult) -> None:
+    from wavetank.report.focus import Focus
+    from wavetank.report.short_replay import format_key_steps
+
+    focus = Focus.of(trace)
+    for line, is_title in format_key_steps(focus):
+        print_line(line, style="bold" if is_title else None)
+    _print_violation(trace, outcome)
+    if focus.divergence is not None:
+        buggy, correct = focus.divergence.sides()
+        print_line(truncate_line(f"first difference, step {focus.divergence.step}: {buggy}"))
+        print_line(truncate_line(f"    correct model: {correct}"))
+
+
+def _print_violation(trace: Trace, outcome: ReplayResult) -> None:
+    """Print the evidence of this replay, or the saved evidence if the violation is gone."""
+    found = [each for each in outcome.findings if each.invariant.name == trace.invariant]
+    if found or trace.verdict == "held":
+        print_line(
+            f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}",
+            style="bold red" if found else "bold",
+        )
+    else:
+        print_line(f"when the trace was saved: {trace.invariant} {VERDICT_TEXT[trace.verdict]}")
+    for sentence in found[0].evidence if found else trace.evidence:
+        print_line(f"    {sentence}")
+
+
 def _print_steps(trace: Trace, *, pause: bool) -> None:
-    defect = defect_of(trace)
     scene = scene_of(trace.layer)
-    with put_back(defect):
-        if defect is not None:
-            print_line(f"{defect.id} {defect.name} is put back: {defect.title}")
-        for line in format_configuration(trace):
-            print_line(line.strip())
+    with put_back(defect_of(trace)):
         for moment in replay_steps(trace):
             if not isinstance(moment, ReplayStep):
-                print_line(f"then the faults end: {describe_calm_phase(moment)}, {moment.verdict}")
+                print_line(
+                    f"then recovery without faults: {describe_calm_phase(moment)}, {moment.verdict}"
+                )
                 for line in format_loop(moment) if trace.loop else ():
                     print_line(line)
                 continue
@@ -161,27 +207,24 @@ def _print_steps(trace: Trace, *, pause: bool) -> None:
             for observation in filter(None, map(scene.said, moment.transition.observed)):
                 print_line(truncate_line(f"     > {observation}"))
             if pause and sys.stdin.isatty():
-                pause = wait_for_enter("Enter for the next step ")
+                pause = wait_for_enter("Press Enter for the next step ")
     for line in format_rule_calls(trace, len(trace.actions)):
         print_line(line.strip())
-    style = "bold" if trace.verdict == "held" else "bold red"
-    print_line(f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}", style=style)
-    for sentence in trace.evidence:
-        print_line(f"    {sentence}")
 
 
 def _rebase(trace: Trace, path: Path) -> int:
     found = rebase(trace)
     if found is None:
-        print_line(f"{path}: no equivalent trace found: {trace.invariant} holds on the way now")
+        print_result(f"{path}: no equivalent trace found: {trace.invariant} holds now")
         return 0
     if (found.actions, found.config) == (trace.actions, trace.config) and not is_bundled(path):
         refresh_trace(found, path)
-        print_line(
-            f"{path}: the same {format_count(len(found.actions), 'step')}, with the states of today"
+        print_result(
+            f"{path}: the same {format_count(len(found.actions), 'step')}, "
+            "with updated state digests"
         )
         return 1
     saved = save_trace(found, path.parent)
     steps = format_count(len(found.actions), "step")
-    print_line(f"{path}: rebased to {saved}: {steps}, {found.invariant} breaks")
+    print_result(f"{path}: rebased to {saved}: {steps}, {found.invariant} is violated")
     return 1

@@ -1,31 +1,47 @@
-"""``wavetank show``: renders a trace as a self-contained HTML page."""
+"""``wavetank show``: renders a trace as a page or an export, or serves it for branching."""
 
 from __future__ import annotations
 
 import argparse
+import sys
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.options import add_extension_option
-from wavetank.cli.terminal import print_line
+from wavetank.cli.options import (
+    add_extension_option,
+    add_model_option,
+    add_output_option,
+    add_restriction_options,
+    add_save_options,
+    restrictions_of,
+    trace_folder_of,
+    warn,
+)
+from wavetank.cli.terminal import print_line, print_result
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
-from wavetank.report.output_file import resolve_output
-from wavetank.report.page import write_page
+from wavetank.report.output_file import resolve_output, write_atomically
 from wavetank.report.terminal import VERDICT_TEXT
 from wavetank.support.bundled_files import is_bundled, resolve_bundled
 from wavetank.support.errors import BadInput
+from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace
+from wavetank.variants.restrictions import UNRESTRICTED, cluster_config
+from wavetank.worlds import layer_named, world_names
 
 EPILOG = """\
 examples:
-  wavetank show traces/FILE.json               writes traces/FILE.html
-  wavetank show traces/FILE.json -o page.html
+  wavetank show traces/FILE.json                             write traces/FILE.html
+  wavetank show traces/FILE.json --format mermaid -o a.mmd   write a sequence diagram
+  wavetank show traces/FILE.json --interactive               branch from any step, in a browser
+  wavetank show --interactive --model raft                   step through a model from its start
+  wavetank show --interactive deploy/                        step through your manifests
 
-A file that is there is replaced only if it is such a page; a device is written through.
-The page opens from disk. Arrow keys step, Home and End jump, / searches; #step=7 is a link to a
-step.
+The page is one file that needs no network. An existing file is replaced only if wavetank wrote it.
 """
+
+SUFFIXES = {"html": ".html", "mermaid": ".mmd", "itf": ".itf.json"}
+"""The default file suffix of each format."""
 
 
 def add_to(commands: Any) -> None:
@@ -35,24 +51,58 @@ def add_to(commands: Any) -> None:
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("files", type=Path, nargs="+", metavar="FILE", help="saved traces")
-    parser.add_argument(
-        "-o", "--output", type=Path, metavar="OUT", help="a file, or a folder (default: FILE.html)"
+    add = parser.add_argument
+    add(
+        "files",
+        type=Path,
+        nargs="*",
+        metavar="FILE",
+        help="Saved traces; with --interactive, one trace, manifests or a model's name",
     )
+    add(
+        "--format",
+        choices=tuple(SUFFIXES),
+        default="html",
+        help="Write this format (default: html)",
+    )
+    add_output_option(
+        parser,
+        "Write to this file or directory, or - for standard output (default: next to the trace)",
+    )
+    add(
+        "--interactive",
+        action="store_true",
+        help="Serve the page on 127.0.0.1, to take actions from any step",
+    )
+    add("--port", type=int, default=0, metavar="N", help="Serve on this port (default: a free one)")
+    add_model_option(parser, "Start --interactive from this model (default with manifests: kube)")
+    add("--defect", metavar="ID", help="Inject this bug into the model of --interactive")
+    add_save_options(parser)
+    add_restriction_options(parser)
     add_extension_option(parser)
     parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
-    """Validate all output paths, then write the page for each trace."""
+    """Validate all output paths, then write each trace; or serve the interactive page."""
     load_extensions(options.extensions)
+    if options.interactive:
+        return _serve(options)
+    if _describes_a_start(options) or options.port or options.save or options.no_save:
+        raise BadInput("--model, --defect, --port, --save and the restrictions need --interactive")
+    if not options.files:
+        raise BadInput("expected a trace file: wavetank show traces/FILE.json")
+    suffix, is_stdout = SUFFIXES[options.format], options.output == Path("-")
     if options.output is not None and len(options.files) > 1 and not options.output.is_dir():
-        raise BadInput(f"-o {options.output}: expected a folder for {len(options.files)} pages")
-    jobs = [(file, options.output or _default_page_path(file)) for file in options.files]
-    places = [resolve_output(output, resolve_bundled(file)) for file, output in jobs]
+        raise BadInput(f"-o {options.output}: expected a directory for {len(options.files)} files")
+    if is_stdout:
+        sys.stdout.write(_render(read_trace(options.files[0]), options.format))
+        return 0
+    jobs = [(file, options.output or _default_path(file, suffix)) for file in options.files]
+    places = [resolve_output(output, resolve_bundled(file), suffix) for file, output in jobs]
     for (file, output), place in zip(jobs, places, strict=True):
         trace = read_trace(file)
-        write_page(trace, place)
+        write_atomically(place, _render(trace, options.format))
         shown = output / place.name if output.is_dir() else output
         if shown.resolve() != Path("/dev/stdout").resolve():
             steps = format_count(len(trace.actions), "step")
@@ -60,7 +110,104 @@ def run(options: argparse.Namespace) -> int:
     return 0
 
 
-def _default_page_path(file: Path) -> Path:
-    """Return the default page path: next to the trace, or in the working directory if bundled."""
-    page = file.with_suffix(".html")
-    return Path(page.name) if is_bundled(file) else page
+def _render(trace: Trace, format: str) -> str:
+    if format == "mermaid":
+        from wavetank.report.mermaid import render_mermaid
+
+        return render_mermaid(trace)
+    if format == "itf":
+        from wavetank.report.itf import render_itf
+
+        return render_itf(trace)
+    from wavetank.report.page import render_page
+
+    return render_page(trace)
+
+
+def _default_path(file: Path, suffix: str) -> Path:
+    """Return the default output: next to the trace, or in the working directory if bundled."""
+    output = file.with_suffix(suffix)
+    return Path(output.name) if is_bundled(file) else output
+
+
+def _describes_a_start(options: argparse.Namespace) -> bool:
+    return bool(options.model or options.defect) or restrictions_of(options) != UNRESTRICTED
+
+
+def _serve(options: argparse.Namespace) -> int:
+    from wavetank.support.interrupts import sigterm_as_interrupt
+    from wavetank.viewer.server import ViewerServer
+    from wavetank.viewer.session import Session
+
+    if options.output is not None or options.format != "html":
+        raise BadInput("--interactive serves a page; it takes neither --output nor --format")
+    trace, folder = _starting_trace(options), trace_folder_of(options)
+    with Session(trace, folder) as session, ViewerServer(session, options.port) as server:
+        try:
+            with sigterm_as_interrupt():
+                print_result(f"Serving {server.url} (Ctrl-C stops it)")
+                sys.stdout.flush()
+                server.serve_forever()
+        except KeyboardInterrupt:
+            print_line("Stopped.")
+    return 0
+
+
+def _is_trace(path: Path) -> bool:
+    """Return whether a file is meant as a trace: it is JSON, and not a Kubernetes manifest."""
+    if path.suffix != ".json":
+        return False
+    try:
+        text = resolve_bundled(path).read_bytes()
+    except OSError:
+        return True  # read_trace reports the error
+    return b'"wavetank' in text[:200] or b'"apiVersion"' not in text
+
+
+def _starting_trace(options: argparse.Namespace) -> Trace:
+    """Return the trace given, or one without actions for the model and the manifests given."""
+    from wavetank.defects.bank import defect_named, is_applicable_to, put_back
+    from wavetank.viewer.session import empty_trace
+
+    files, model = list(options.files), options.model
+    if any(map(_is_trace, files)):
+        if len(files) > 1 or _describes_a_start(options):
+            raise BadInput(
+                "--interactive takes one trace, which has its own model, "
+                "bug and limits; remove the other arguments"
+            )
+        return read_trace(files[0])
+    if len(files) == 1 and not model and str(files[0]) in world_names() and not files[0].exists():
+        model = str(files.pop())
+    defect = None if options.defect is None else defect_named(options.defect)
+    if not (files or model or defect):
+        raise BadInput(
+            "--interactive needs a trace, manifests, "
+            f"or --model (choose from: {', '.join(world_names())})"
+        )
+    layer = layer_named(model or ("kube" if files or defect is None else defect.layer))
+    if defect is not None and not is_applicable_to(defect, layer):
+        raise BadInput(
+            f"bug {defect.id} is not in the {layer.name} model; use --model {defect.layer}"
+        )
+    config = layer.config()
+    if files:
+        config = _config_of_manifests(config, [str(file) for file in files], layer.name)
+    elif defect is not None and isinstance(defect.config, layer.config):
+        config = defect.config
+    with put_back(defect):
+        config = restrictions_of(options).apply(layer, config)
+    return empty_trace(layer.name, config, defect.id if defect else None, [str(f) for f in files])
+
+
+def _config_of_manifests(default: Any, paths: list[str], model: str) -> Any:
+    from attrs import evolve
+
+    from wavetank.inventory.configuration import world_of
+
+    if cluster_config(default) is None:
+        raise BadInput(f"the {model} model does not run manifests; use kube, network or full")
+    found = world_of(paths)
+    for remark in (*found.made_up, *found.left_out):
+        warn(remark)
+    return evolve(default, kube=found.config) if hasattr(default, "kube") else found.config

@@ -40,7 +40,7 @@ function planRows() {
     hidden = [];
   };
   for (const number of numbers) {
-    const isListed = near.has(number) || view.unfolded.has(number) || view.levels.has(number) || number === view.step;
+    const isListed = near.has(number) || view.unfolded.has(number) || view.levels.has(number) || number === view.step || data.steps[number].calls.length;
     if (isListed || (isShortTrace && data.steps[number].phase === "trace")) {
       flush();
       rows.push({ number, lines: linesOf(number) });
@@ -76,7 +76,7 @@ function drawEvent({ id, essential }, number) {
   const isArrow = from !== to;
   const isMerged = [event.from, event.to].some((lane) => lane && !columns.includes(lane));
   const ends = [event.from, event.to].filter(Boolean).map(laneTitle).join(" → ");
-  const showEnds = isMerged || (event.to && !isArrow);
+  const showEnds = isMerged || (event.to && event.to !== event.from && !isArrow);
   const canFollow = event.flows && view.flow === null && event.kind === "request";
   const label = make("div", { class: "label", style: `--x:${(from + to) / 2}` },
     ends && make("span", { class: showEnds ? "ends" : "unseen" }, `${ends}: `),
@@ -92,6 +92,8 @@ function drawEvent({ id, essential }, number) {
   const kind = classes("line", isArrow ? "arrow" : "note", event.fate, event.warning && "warning", essential && "essential");
   return make("div", { class: kind }, label, !isArrow && event.from && make("i", { class: "pin", style: `left:${from}%` }), isArrow && wire(event.kind, to > from), isArrow && event.reply && wire("response", to < from));
 }
+
+const drawCall = (text) => make("div", { class: "phase call" }, text);
 
 function drawStep({ number, lines }, standings) {
   const step = data.steps[number], level = levelOf(number);
@@ -109,10 +111,10 @@ function drawStep({ number, lines }, standings) {
   const lifelines = columns.map((lane) => make("i", { class: classes("lifeline", standings.get(lane)), style: `left:${xOf(lane)}%` }));
   const body = lines.map((line) => (line.text ? make("div", { class: "small" }, make("span", {}, line.text)) : drawEvent(line, number)));
   return make("div", {
-    class: classes("row", step.phase, step.key && "key", step.broken && "broken"), "data-step": number,
+    class: classes("row", step.phase, step.key && "key", step.broken && "broken", step.inCall && "in-call"), "data-step": number,
     "aria-current": number === view.step && "step", onclick: (click) => click.target.closest("button") || !getSelection().isCollapsed || select(number, false),
   }, title, body.length && make("div", { class: "lines" }, lifelines, body),
-  step.broken && make("div", { class: "violation" }, `✗ ${data.invariant} ${data.verdict}`));
+  number === lastStep() && data.finalCalls.map(drawCall), step.broken && make("div", { class: "violation" }, `✗ ${data.invariant} ${data.verdict}`));
 }
 
 function drawFold(numbers) {
@@ -144,15 +146,15 @@ function drawLaneHeads() {
 function drawChart() {
   const rows = planRows(), standings = new Map(), drawn = [];
   columns = planLanes(rows);
-  let applied = 0, phase = "trace", call = null;
+  let applied = 0, phase = "trace";
   for (const row of rows) {
     const number = row.fold ? row.fold[0] : row.number, step = data.steps[number];
     for (; applied <= number; applied += 1) {
       for (const [lane, card] of Object.entries(data.steps[applied].now)) standings.set(lane, card && card[0]);
     }
     if (step.phase !== phase) drawn.push(make("div", { class: "phase" }, PHASE_TITLES[step.phase]));
-    if (step.call && step.call !== call && !row.fold) drawn.push(make("div", { class: "phase call" }, step.call));
-    [phase, call] = [step.phase, row.fold ? null : step.call];
+    if (!row.fold) drawn.push(...step.calls.map(drawCall));
+    phase = step.phase;
     drawn.push(row.fold ? drawFold(row.fold) : drawStep(row, standings));
   }
   if (!drawn.length) drawn.push(make("p", { class: "empty" }, "No step matches the search."));

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from textwrap import wrap
 from typing import Any
 
 import attrs
@@ -13,6 +14,8 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.raft.group.config import RaftConfig
 from wavetank.traces.trace import Trace
 from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
+
+_WIDTH = 160
 
 MAX_NAMED_OBJECTS = 4
 """With more objects than this, only their number is given for each kind."""
@@ -38,7 +41,8 @@ def format_configuration(trace: Trace) -> list[str]:
             name for name, action in USER_OPERATIONS.items() if action in cluster.user_operations
         ]
         limits.append(f"user operations {', '.join(names) or 'none'}")
-    return [f"  Configuration: {', '.join(parts)}", f"  Allowed: {'; '.join(limits)}"]
+    lines = (f"  Configuration: {', '.join(parts)}", f"  Allowed: {'; '.join(limits)}")
+    return [row for line in lines for row in wrap(line, _WIDTH, subsequent_indent="    ")]
 
 
 def _describe_cluster(config: KubeConfig) -> Iterator[str]:

@@ -20,7 +20,7 @@ from wavetank.traces.replay import defect_of
 from wavetank.traces.trace import Trace
 from wavetank.views.scene import Event, diff_cards
 
-_MAX_LINES = 2
+_MAX_JOINED_LENGTH = 130
 _MAX_VALUE_LENGTH = 60
 
 
@@ -40,8 +40,14 @@ class Divergence:
 
     def sides(self) -> tuple[str, str]:
         """Describe what happens with the bug, and what happens in the correct model."""
-        buggy, correct = ("; ".join(each[:_MAX_LINES]) for each in (self.buggy, self.correct))
-        return buggy or "this does not happen", correct or "this does not happen"
+        buggy, correct = (_join_if_short(each[:2]) for each in (self.buggy, self.correct))
+        nothing = "does not happen at this point"
+        return buggy or nothing, correct or nothing
+
+
+def _join_if_short(lines: tuple[str, ...]) -> str:
+    text = "; ".join(lines)
+    return text if len(text) <= _MAX_JOINED_LENGTH else lines[0]
 
 
 def find_divergence(trace: Trace, buggy: Timeline) -> Divergence | None:
@@ -71,7 +77,9 @@ def find_divergence(trace: Trace, buggy: Timeline) -> Divergence | None:
     return None
 
 
-def _visible_difference(number: int, buggy: Timeline, step: Step, correct: Timeline) -> Divergence | None:
+def _visible_difference(
+    number: int, buggy: Timeline, step: Step, correct: Timeline
+) -> Divergence | None:
     other = correct.steps[-1]
     for one, two in zip_longest(step.small, other.small):
         mine = {describe_event(buggy, e): e for e in one.events} if one else {}
@@ -80,7 +88,10 @@ def _visible_difference(number: int, buggy: Timeline, step: Step, correct: Timel
         missing = tuple(text for text in theirs if text not in mine)
         if extra or missing:
             return Divergence(number, tuple(extra)[::-1], missing[::-1], tuple(extra.values()))
-    changes = sorted(diff_cards(other.cards, step.cards), key=lambda c: all(f is None or f.minor for f in (c.was, c.now)))
+    changes = sorted(
+        diff_cards(other.cards, step.cards),
+        key=lambda c: all(f is None or f.minor for f in (c.was, c.now)),
+    )
     if not changes:
         return None
     mine_, theirs_ = (

@@ -28,6 +28,7 @@ _NAMED = 4
 _SHOWN_BY_DEFAULT = 5
 _MAX_MERGED = 4
 _SHORT_TRACE = 12
+_VERY_SHORT_TRACE = 6
 
 
 @frozen
@@ -46,12 +47,16 @@ class Highlight:
 class Focus:
     """Ranks the events of a timeline by their relevance to its evidence."""
 
-    def __init__(self, timeline: Timeline, evidence: Sequence[str], divergence: Divergence | None = None) -> None:
+    def __init__(
+        self, timeline: Timeline, evidence: Sequence[str], divergence: Divergence | None = None
+    ) -> None:
         self.timeline, self.divergence = timeline, divergence
         self.relevance = Relevance(evidence)
         self._has_evidence = bool(evidence)
         self._is_named: dict[str, bool] = {}
-        self.lanes = {lane.identity for lane in timeline.lanes.values() if self.relevance.of_lane(lane)}
+        self.lanes = {
+            lane.identity for lane in timeline.lanes.values() if self.relevance.of_lane(lane)
+        }
         last = timeline.steps[-1]
         is_safety = last.violated and last.small and last.phase == "trace"
         self._final = last.small[-1].events if is_safety else ()
@@ -77,7 +82,9 @@ class Focus:
         seen: Any = None
         for step in self.timeline.steps:
             keys = cluster(step.world).store.keys
-            stored = keys.values() if seen is None else (each[2] for each in keys.changes_from(seen))
+            stored = (
+                keys.values() if seen is None else (each[2] for each in keys.changes_from(seen))
+            )
             for obj in (kv.value for kv in stored if kv is not None):
                 meta = obj.metadata
                 prefix = f"{meta.namespace}/" if meta.namespace else ""
@@ -92,16 +99,26 @@ class Focus:
             key = name.rpartition(" ")[2]
             if key.startswith("kube-node-lease/"):  # named after its node, which is what is meant
                 key = name
-            self._is_named[name] = self.relevance.names(key) if key == name and " " in name else self.relevance.of_fact(Fact(name, about=key))
+            self._is_named[name] = (
+                self.relevance.names(key)
+                if key == name and " " in name
+                else self.relevance.of_fact(Fact(name, about=key))
+            )
         return self._is_named[name]
 
     def names(self, event: Event) -> bool:
         """Return whether an event concerns a named object."""
-        return any(name in self.objects or (" " not in name and self._names(name)) for name in event.about)
+        return any(
+            name in self.objects or (" " not in name and self._names(name)) for name in event.about
+        )
 
     def _score(self, step: Step, number: int, event: Event) -> int:
         """Return an event's importance; 0 leaves it out of the summary."""
-        is_unrelated = bool(self.related and event.about) and not self.names(event) and self.related.isdisjoint(event.about)
+        is_unrelated = (
+            bool(self.related and event.about)
+            and not self.names(event)
+            and self.related.isdisjoint(event.about)
+        )
         if step.violated and any(event is each for each in self._final):
             return 0 if is_unrelated and _is_staleness(event) else _ESSENTIAL + 1
         first = self.divergence
@@ -113,9 +130,16 @@ class Focus:
         if _is_staleness(event) and is_unrelated:
             return 0
         lanes = event_lanes(event)
-        score = _base_score(event) + _NAMED * self.names(event) + 2 * (not self.lanes.isdisjoint(lanes))
-        if step.is_compound and self.timeline.scene.cluster and not (event.about or step.faults) and any(event is each for each in step.changes):
-            return 1
+        score = (
+            _base_score(event) + _NAMED * self.names(event) + 2 * (not self.lanes.isdisjoint(lanes))
+        )
+        if (
+            step.is_compound
+            and self.timeline.scene.cluster
+            and not (event.about or step.faults)
+            and any(event is each for each in step.changes)
+        ):
+            return score if lanes[0] in self.lanes else 1
         if is_unrelated and step.phase != "trace" and score < _SHOWN_BY_DEFAULT:
             return 0
         return max(score - 3, 1) if is_unrelated else score
@@ -140,11 +164,17 @@ class Focus:
         if not self._has_evidence or not (self.objects or self.lanes):
             return step.phase != "calm" or any(each.score >= _SHOWN_BY_DEFAULT for each in summary)
         if self.timeline.scene.cluster is None:
-            return bool(summary) and (step.phase != "calm" or number + 20 > len(self.timeline.steps))
-        if summary and not step.is_compound and len(self.timeline.steps) <= _SHORT_TRACE:
+            return bool(summary) and (
+                step.phase != "calm" or number + 20 > len(self.timeline.steps)
+            )
+        if summary and len(self.timeline.steps) <= (
+            _VERY_SHORT_TRACE if step.is_compound else _SHORT_TRACE
+        ):
             return True
         least = _SHOWN_BY_DEFAULT if step.phase == "trace" else _SHOWN_BY_DEFAULT + 1
-        return any(each.score >= least or getattr(each.event, "source", "") == "users" for each in summary)
+        return any(
+            each.score >= least or getattr(each.event, "source", "") == "users" for each in summary
+        )
 
 
 def current_evidence(trace: Trace, timeline: Timeline) -> tuple[str, ...]:
@@ -161,7 +191,7 @@ def _is_staleness(event: Event) -> bool:
 
 def _base_score(event: Event) -> int:
     if isinstance(event, Note):
-        return 4 + (not event.detail) if event.warning else 3 if event.flows else 2
+        return (4 if event.detail else 8) if event.warning else 3 if event.flows else 2
     if event.fate is not Fate.DELIVERED:
         return 3 if _is_staleness(event) else 5
     return 1 if event.traffic is Traffic.WATCH else 3
@@ -187,8 +217,12 @@ def _merge(highlights: Sequence[Highlight]) -> Iterator[Highlight]:
     """Merge consecutive watch events on one link that have the same fate."""
     run: list[Highlight] = []
     for each in (*highlights, None):
-        if run and (each is None or _link(each.event) is None or _link(each.event) != _link(run[0].event)):
-            texts = list(dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score)))
+        if run and (
+            each is None or _link(each.event) is None or _link(each.event) != _link(run[0].event)
+        ):
+            texts = list(
+                dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score))
+            )
             more = [f"and {len(texts) - _MAX_MERGED:,} more"] if len(texts) > _MAX_MERGED else []
             about = tuple(dict.fromkeys(name for h in run for name in h.event.about))
             event = evolve(run[0].event, message=", ".join(texts[:_MAX_MERGED] + more), about=about)
@@ -200,4 +234,6 @@ def _merge(highlights: Sequence[Highlight]) -> Iterator[Highlight]:
 
 def _link(event: Event) -> tuple[str, str, Fate] | None:
     is_watch = isinstance(event, Arrow) and event.traffic is Traffic.WATCH
-    return (event.source, event.target, event.fate) if is_watch and isinstance(event, Arrow) else None
+    return (
+        (event.source, event.target, event.fate) if is_watch and isinstance(event, Arrow) else None
+    )

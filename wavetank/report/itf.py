@@ -51,7 +51,9 @@ def _state(timeline: Timeline, number: int, objects: dict[str, Any]) -> dict[str
     step = timeline.steps[number]
     action: Any = step.action
     arguments = {} if action is None else attrs.asdict(action, recurse=False)
-    picks = {_identifier(name): {"tag": "Some", "value": str(value)} for name, value in arguments.items()}
+    picks = {
+        _identifier(name): {"tag": "Some", "value": str(value)} for name, value in arguments.items()
+    }
     return {
         "#meta": {"index": number},
         "mbt::actionTaken": "init" if action is None else timeline.layer.name_of(action),
@@ -61,7 +63,9 @@ def _state(timeline: Timeline, number: int, objects: dict[str, Any]) -> dict[str
     }
 
 
-def _model_state(timeline: Timeline, step: Step, before: Step | None, objects: dict[str, Any]) -> dict[str, Any]:
+def _model_state(
+    timeline: Timeline, step: Step, before: Step | None, objects: dict[str, Any]
+) -> dict[str, Any]:
     cluster = timeline.scene.cluster
     if cluster is None:
         return {"state": to_itf(step.world)}
@@ -73,7 +77,10 @@ def _model_state(timeline: Timeline, step: Step, before: Step | None, objects: d
             del objects[name]
         else:
             objects[name] = to_itf(manifest)
-    caches = {owner: {row[0]: row[-1] for row in cache["stale"]} for owner, cache in cache_status(plane).items()}
+    caches = {
+        owner: {row[0]: row[-1] for row in cache["stale"]}
+        for owner, cache in cache_status(plane).items()
+    }
     cards = (card for card in step.cards if card.lane.identity != "objects")
     return {
         "clock": to_itf(plane.clock),
@@ -96,7 +103,11 @@ def to_itf(value: Any) -> Any:
     if value is None:
         return {"#tup": []}
     if attrs.has(type(value)):
-        fields = ((f.name, getattr(value, f.name)) for f in attrs.fields(type(value)) if f.eq and f.name != "config")
+        fields = (
+            (f.name, getattr(value, f.name))
+            for f in attrs.fields(type(value))
+            if f.eq and f.name != "config"
+        )
         return {_identifier(name): to_itf(item) for name, item in fields if item is not None}
     if isinstance(value, Mapping):
         return {"#map": [[_key(key), to_itf(item)] for key, item in value.items()]}

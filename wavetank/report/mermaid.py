@@ -36,14 +36,22 @@ def render_mermaid(trace: Trace) -> str:
     for number, events in chosen.items():
         step = timeline.steps[number]
         if number > previous + 1:
-            steps = f"step {number - 1}" if number == previous + 2 else f"steps {previous + 1} to {number - 1}"
+            steps = (
+                f"step {number - 1}"
+                if number == previous + 2
+                else f"steps {previous + 1} to {number - 1}"
+            )
             lines.append(f"Note over {everyone}: ({steps} omitted)")
         fault = f" [fault: {', '.join(step.faults)}]" if step.faults else ""
         body = [f"Note over {everyone}: {_wrap(f'{number}. {step.text}{fault}')}"]
         body += [line for event in events for line in _event_lines(event, ids, everyone)]
         lines += ["rect rgba(255, 0, 0, 0.12)", *body, "end"] if step.violated else body
         previous = number
-    verdict = "no violation" if trace.verdict == "held" else f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}"
+    verdict = (
+        "no violation"
+        if trace.verdict == "held"
+        else f"{trace.invariant} {VERDICT_TEXT[trace.verdict]}"
+    )
     if trace.verdict != "held" and not timeline.findings:
         verdict = f"the saved violation of {trace.invariant} does not reproduce"
     outcome = (verdict, *current_evidence(trace, timeline)[:3])

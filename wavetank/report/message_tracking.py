@@ -61,7 +61,9 @@ class MessageTracker:
     def copy(self) -> MessageTracker:
         """Return an independent tracker that knows only the messages still in flight."""
         other = copy(self)
-        other._links = {link: list(map(evolve, queue)) for link, queue in self._links.items() if queue}
+        other._links = {
+            link: list(map(evolve, queue)) for link, queue in self._links.items() if queue
+        }
         other._all = [each for queue in other._links.values() for each in queue]
         return other
 

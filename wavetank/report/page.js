@@ -66,5 +66,5 @@ function matchesSearch(number) {
   const step = data.steps[number];
   const events = eventsOf(step).map((id) => data.events[id]);
   const texts = events.flatMap((e) => [e.text, e.detail, e.tag, laneTitle(e.from), laneTitle(e.to)]);
-  return [number, step.say, step.call, ...step.faults, ...texts].join(" ").toLowerCase().includes(view.search);
+  return [number, step.say, ...step.calls, ...step.faults, ...texts].join(" ").toLowerCase().includes(view.search);
 }

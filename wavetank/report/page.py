@@ -29,6 +29,7 @@ def render_html(title: str, data: dict[str, Any], *, interactive: bool = False) 
     """Return the page for the data of a trace or a run. Only an interactive page may connect."""
     return Template(_read_asset("page.html")).substitute(
         title=escape(title),
+        icon='<link rel="icon" href="data:,">' if interactive else "",  # or a browser asks for one
         connect="'self'" if interactive else "'none'",
         style=_read_asset("page.css"),
         script=_bundle_scripts(),
@@ -45,7 +46,9 @@ def write_page(trace: Trace, path: Path) -> None:
 
 
 SCRIPTS = ("page.js", "chart.js", "yaml.js", "panels.js", "branch.js", "headline.js", "steps.js")
-"""The scripts in load order: the data, its views, and last the navigation, which starts the page."""
+"""The scripts in load order: the data, its views, and last the navigation, which starts the
+page.
+"""
 
 
 def _bundle_scripts() -> str:

@@ -46,10 +46,12 @@ def describe_outcome(trace: Trace, focus: Focus) -> dict[str, Any]:
     timeline, defect, first = focus.timeline, defect_of(trace), focus.divergence
     known = {inv.name: inv for inv in invariants_for(timeline.layer, None)}
     invariant = None if trace.verdict == "held" else known.get(trace.invariant)
+    own_check = trace.machine.description if trace.machine and trace.machine.is_own_check else ""
     return {
         "layer": trace.layer,
         "invariant": trace.invariant,
-        "says": "" if invariant is None else invariant.doc,
+        "says": own_check or ("" if invariant is None else invariant.doc),
+        "finalCalls": list(timeline.final_calls),
         "source": "" if invariant is None else invariant.source,
         "verdict": VERDICT_TEXT[trace.verdict],
         "held": trace.verdict == "held",
@@ -88,9 +90,13 @@ def _provenance_rows(trace: Trace) -> list[list[str]]:
         about.append(["manifests", ", ".join(trace.manifests)])
     if trace.driver:
         about.append(["found by", describe_driver(trace.driver)])
+    if trace.machine:
+        about.append(["machine", f"{trace.machine.name} in {trace.machine.file}"])
     if trace.seed is not None:
         about.append(["seed", str(trace.seed)])
-    about.extend([name.replace("_", " "), version] for name, version in sorted(trace.made_by.items()))
+    about.extend(
+        [name.replace("_", " "), version] for name, version in sorted(trace.made_by.items())
+    )
     return about
 
 
@@ -109,7 +115,10 @@ def describe_driver(driver: str) -> str:
 def drift_warning(trace: Trace, timeline: Timeline) -> str:
     """Return a warning if the current model no longer reproduces the saved trace, else ""."""
     steps = [step for step in timeline.steps if step.phase == "trace"]
-    if timeline.findings or (trace.verdict == "held" and len(steps) > len(trace.actions)):
+    is_own_check = trace.machine is not None and trace.machine.is_own_check
+    if (timeline.findings and not is_own_check) or (
+        trace.verdict == "held" and len(steps) > len(trace.actions)
+    ):
         states = [step.world for step in steps]
         if steps[-1].violated and steps[-1].action is not None and trace.digests:
             with put_back(defect_of(trace)):
@@ -119,6 +128,8 @@ def drift_warning(trace: Trace, timeline: Timeline) -> str:
             return ""
         return f"The model has changed: from step {drifted}, states differ from the saved ones."
     outcome = replay(trace)
+    if outcome.outcome == "same":
+        return ""
     if outcome.outcome == "not_enabled":
         return (
             f"Step {outcome.step} is not enabled in the current model: {outcome.why}. "
@@ -161,7 +172,7 @@ class _FactTable:
             number = self._numbers[fact] = len(self.rows)
             entries = None if fact.entries is None else list(fact.entries)
             text, named = self._relevance.text_of(fact), self._relevance.of_fact(fact)
-            self.rows.append([fact.label, text, entries, int(named)])
+            self.rows.append([fact.label, text, entries, int(named), fact.brief])
         return number
 
 
@@ -196,7 +207,12 @@ class StepEncoder:
         acted = [lane for action in actions for lane in timeline.scene.actors(action)]
         rank = {at: n for n, at in enumerate(order_lanes(lanes, named, acted))}
         return [
-            {"id": lane.identity, "title": lane.heading or lane.title, "named": lane.identity in named, "rank": rank[at]}
+            {
+                "id": lane.identity,
+                "title": lane.heading or lane.title,
+                "named": lane.identity in named,
+                "rank": rank[at],
+            }
             for at, lane in sorted(enumerate(lanes), key=lambda each: each[1].column)
         ]
 
@@ -207,14 +223,18 @@ class StepEncoder:
         summary = self._focus.summary(number)
         return {
             "say": step.text,
-            "call": step.call,
+            "calls": list(step.calls),
+            "inCall": step.in_call,
             "phase": step.phase,
             "round": step.round,
             "faults": list(step.faults),
             "broken": step.violated,
             "key": self._focus.is_key(number, summary),
             "summary": [
-                [indexes[id(h.event)] if id(h.event) in indexes else self._event(h.event), int(h.is_essential)]
+                [
+                    indexes[id(h.event)] if id(h.event) in indexes else self._event(h.event),
+                    int(h.is_essential),
+                ]
                 for h in summary
             ],
             "count": len(step.small) if step.is_compound else 0,
@@ -232,14 +252,23 @@ class StepEncoder:
             row: dict[str, Any] = {"text": event.message, "detail": event.detail}
             if isinstance(event, Arrow):
                 ends = {"from": event.source, "to": event.target}
-                row |= {**ends, "kind": event.traffic.value, "reply": event.reply, "sent": event.sent}
+                row |= {
+                    **ends,
+                    "kind": event.traffic.value,
+                    "reply": event.reply,
+                    "sent": event.sent,
+                }
                 row |= {"fate": event.fate.name.lower(), "tag": FATE_TEXT[event.fate]}
             else:
                 ends = {"from": event.lane}
                 row |= {**ends, "warning": event.warning}
             for lane in filter(None, ends.values()):
                 self._timeline.lane(lane)
-            row |= {"named": self._focus.names(event), "flows": list(flows), "about": list(event.about[:1])}
+            row |= {
+                "named": self._focus.names(event),
+                "flows": list(flows),
+                "about": list(event.about[:1]),
+            }
             number = self._events[event, flows] = len(self._event_rows)
             self._event_rows.append({name: value for name, value in row.items() if value})
         return number
@@ -254,7 +283,9 @@ class StepEncoder:
             self._flows.update(dict.fromkeys(others, self._flows[first]))
             if event.reply:
                 return ()
-        return tuple(dict.fromkeys(self._flows[each] for each in event.flows if each in self._flows))
+        return tuple(
+            dict.fromkeys(self._flows[each] for each in event.flows if each in self._flows)
+        )
 
     def _changed_cards(self, before: Sequence[Card], after: Sequence[Card]) -> dict[str, Any]:
         """Return the new content of each lane that changed, by lane ID; None if it is gone."""
@@ -279,12 +310,16 @@ class StepEncoder:
             ("nodes", nodes_with_pods, ("store", "machines", "cut", "processes")),
             ("caches", cache_status, ("store", "servers", "informers", "connections")),
         ):
-            if old is None or any(getattr(old, each) is not getattr(plane, each) for each in inputs):
+            if old is None or any(
+                getattr(old, each) is not getattr(plane, each) for each in inputs
+            ):
                 known, was = self._views.get(name, (None, {}))
                 if old is not known:
                     was = {} if old is None else view(old)
                 now = view(plane)
-                data[name] = {key: now.get(key) for key in {**now, **was} if was.get(key) != now.get(key)}
+                data[name] = {
+                    key: now.get(key) for key in {**now, **was} if was.get(key) != now.get(key)
+                }
                 self._views[name] = plane, now
             elif name in self._views and self._views[name][0] is old:
                 self._views[name] = plane, self._views[name][1]

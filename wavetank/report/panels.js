@@ -32,11 +32,15 @@ function drawCaches() {
   const acting = new Set(step.summary.map(([id]) => data.events[id]).flatMap((e) => (e.kind === "watch" ? [e.to] : e.kind === "response" ? [] : [e.from])));
   const matters = ([, cache]) => (acting.has(cache.lane) || lanes.get(cache.lane)?.named) && (!data.related.length || cache.stale.some(([name]) => relevanceOf(name)));
   const all = [...stateAt("caches", view.step)];
-  const first = all.filter(matters).slice(0, MAX_OPEN), others = all.filter((each) => !first.includes(each));
+  const isServer = ([, cache]) => cache.lane.startsWith("apiserver/");
+  const weight = ([, cache]) => cache.stale.reduce((sum, [name]) => sum + relevanceOf(name), 0);
+  const first = all.filter(matters).sort((a, b) => isServer(a) - isServer(b) || lanes.get(b[1].lane)?.named - lanes.get(a[1].lane)?.named).slice(0, MAX_OPEN);
+  const next = all.filter((each) => !first.includes(each) && weight(each)).sort((a, b) => weight(b) - weight(a)).slice(0, MAX_OPEN + 1 - first.length);
+  const others = all.filter((each) => !first.includes(each) && !next.includes(each));
   return make("section", {}, make("h2", {}, "Stale caches"),
     !all.length && make("p", { class: "aside" }, "Every cache matches etcd."),
-    first.map((each) => drawCache(each, true)),
-    others.length && disclosure(`${count(others.length, first.length ? "other stale cache" : "stale cache")}`, () => others.map((each) => drawCache(each, false)), false));
+    first.map((each, at) => drawCache(each, at === 0 || !isServer(each))), next.map((each) => drawCache(each, false)),
+    others.length && disclosure(`${count(others.length, others.length < all.length ? "other stale cache" : "stale cache")}`, () => others.map((each) => drawCache(each, false)), false));
 }
 
 function drawNode(name, node, before) {
@@ -56,7 +60,7 @@ function drawCluster() {
   const before = stateAt("nodes", view.step - 1);
   const nodes = [...stateAt("nodes", view.step)].sort(([a], [b]) => !a - !b);
   const stored = [...stateAt("objects", view.step).keys()].filter((name) => relevanceOf(name) && !/^(Pod|Node) /.test(name));
-  const facts = new Map((stateAt("now", view.step).get("objects") || ["", []])[1].map((id) => data.facts[id]));
+  const facts = new Map((stateAt("now", view.step).get("objects") || ["", []])[1].map((id) => [data.facts[id][0], data.facts[id][4]]));
   return [drawCaches(), make("section", {}, make("h2", {}, `Nodes and pods at ${data.steps[view.step].clock} s`),
     make("div", { class: "nodes" }, nodes.map(([name, node]) => drawNode(name, node, before.get(name))))),
   stored.length && make("section", {}, make("h2", {}, "Related objects"), stored.map((name) => make("p", { class: "related" },

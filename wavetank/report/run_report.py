@@ -44,6 +44,8 @@ def render_report(title: str, summary: Sequence[str], findings: Sequence[Reporte
     return render_html(title, {"title": title, "summary": list(summary), "findings": entries})
 
 
-def write_report(path: Path, title: str, summary: Sequence[str], findings: Sequence[ReportedFinding]) -> None:
+def write_report(
+    path: Path, title: str, summary: Sequence[str], findings: Sequence[ReportedFinding]
+) -> None:
     """Write the report atomically. Raises ``BadInput`` if the path cannot be written."""
     write_atomically(path, render_report(title, summary, findings))

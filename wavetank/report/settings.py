@@ -73,7 +73,9 @@ def summarize_config(config: Any) -> str:
     if isinstance(members := getattr(raft, "members", None), int):
         parts.append(format_count(members, "Raft member"))
     if not parts:
-        parts = [f"{name}: {text}" for name, text in islice(describe_config(config), MAX_SUMMARIZED)]
+        parts = [
+            f"{name}: {text}" for name, text in islice(describe_config(config), MAX_SUMMARIZED)
+        ]
     return ", ".join(parts)
 
 

@@ -10,7 +10,7 @@ from wavetank.report.focus import Focus
 from wavetank.report.terminal import describe_calm_phase, truncate_line
 from wavetank.report.timeline import describe_event
 
-MAX_LINES = 18
+MAX_LINES = 15
 """The number of lines to aim for. The violation, faults and first difference are always shown."""
 
 _MIN_DETAILS = 4
@@ -27,17 +27,25 @@ def format_key_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
     def rank(number: int) -> tuple[bool, bool, bool, int]:
         step = timeline.steps[number]
         is_own = step.phase == "trace"
-        is_needed = (step.violated and is_own) or bool(step.faults) or number == first
-        return is_needed, is_own, focus.is_key(number, summaries[number]), number
+        is_key = bool(summaries[number]) and focus.is_key(number, summaries[number])
+        is_needed = (step.violated and is_own) or bool(step.faults or step.calls) or number == first
+        return is_needed, is_own, is_key, number
 
     ranked = [n for n in sorted(numbers, key=rank, reverse=True) if any(rank(n)[:3])]
     room = MAX_LINES - _MIN_DETAILS if len(ranked) > MAX_LINES else MAX_LINES
     shown = set(ranked[: room if recovery is None else min(room, recovery + 4)])
-    candidates = [(each.score, number, at) for number in shown for at, each in enumerate(summaries[number]) if rank(number)[2]]
+    candidates = [
+        (each.score, number, at)
+        for number in shown
+        for at, each in enumerate(summaries[number])
+        if rank(number)[2]
+    ]
     best = sorted(candidates, reverse=True)[: max(MAX_LINES - len(shown), _MIN_DETAILS)]
     details = {(number, at) for _, number, at in best}
     width = len(str(len(numbers)))
-    for (is_shown, is_recovery), run in groupby(numbers, lambda n: (n in shown, n >= (recovery or len(timeline.steps)))):
+    for (is_shown, is_recovery), run in groupby(
+        numbers, lambda n: (n in shown, n >= (recovery or len(timeline.steps)))
+    ):
         group = list(run)
         if group[0] == recovery and timeline.calm is not None:
             yield f"  then recovery without faults: {describe_calm_phase(timeline.calm)}", False
@@ -48,8 +56,14 @@ def format_key_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
         for number in group:
             step = timeline.steps[number]
             fault = f" [fault: {', '.join(dict.fromkeys(step.faults))}]" if step.faults else ""
-            call = f"{step.call}: " if step.call and step.call != timeline.steps[number - 1].call else ""
-            yield truncate_line(f"  {number:>{width}}. {call}{step.text}{fault}"), True
+            before = timeline.steps[number - 1].world
+            text = step.text if step.action is None else timeline.scene.told(before, step.action)
+            yield from ((f"  {call}", False) for call in step.calls)
+            yield truncate_line(f"  {number:>{width}}. {text}{fault}"), True
             for at, each in enumerate(summaries[number]):
                 if (number, at) in details:
-                    yield truncate_line(f"  {'':>{width}}    {describe_event(timeline, each.event)}"), False
+                    yield (
+                        truncate_line(f"  {'':>{width}}    {describe_event(timeline, each.event)}"),
+                        False,
+                    )
+    yield from ((f"  {call}", False) for call in timeline.final_calls)

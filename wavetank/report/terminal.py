@@ -20,9 +20,9 @@ from wavetank.views import scene_of
 
 VERDICT_TEXT = {
     "violated": "is violated",
-    "livelock": "is not reached, and the state repeats",
-    "not_reached": "is not reached within its bound",
-    "held": "held all the time",
+    "livelock": "never converges (livelock)",
+    "not_reached": "does not converge within its bound",
+    "held": "held throughout",
 }
 
 
@@ -50,7 +50,7 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
                     for each in collapse_repeats(observations)
                 )
             else:
-                lines.append(f"  then the faults end: {describe_calm_phase(moment)}")
+                lines.append(f"  then recovery without faults: {describe_calm_phase(moment)}")
                 lines.extend(format_loop(moment) if with_loop or trace.loop else ())
     lines += format_rule_calls(trace, len(trace.actions))
     lines.append(f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:")
@@ -76,8 +76,8 @@ def collapse_repeats(lines: Iterable[str]) -> Iterator[str]:
 
 
 def describe_calm_phase(verdict: CalmResult[Any]) -> str:
-    """Describe the calm phase: ``32 fair rounds (213 steps), the last 2 repeat for ever``."""
-    rounds = format_count(verdict.rounds, "fair round")
+    """Describe the calm phase: ``32 rounds (213 steps), the last 2 repeat forever``."""
+    rounds = format_count(verdict.rounds, "round")
     text = f"{rounds} ({format_count(len(verdict.actions), 'step')})"
     return f"{text}, {describe_cycle(verdict)}" if verdict.findings and verdict.cycle else text
 
@@ -85,18 +85,18 @@ def describe_calm_phase(verdict: CalmResult[Any]) -> str:
 def format_loop(verdict: CalmResult[Any]) -> list[str]:
     """Return lines for the steps that repeat forever, if there are any."""
     loop = verdict.actions[(0, *verdict.round_ends)[-verdict.cycle - 1] :]
-    return [f"    again and again: {each}" for each in collapse_repeats(a.sentence() for a in loop)]
+    return [f"    repeats: {each}" for each in collapse_repeats(a.sentence() for a in loop)]
 
 
 def describe_cycle(verdict: CalmResult[Any]) -> str:
-    """Describe the cycle: ``the last one repeats for ever``, or ``seems to`` if it is not
+    """Describe the cycle: ``the last one repeats forever``, or ``seems to`` if it is not
     proven.
     """
     is_single = verdict.cycle == 1
     last = "the last one" if is_single else f"the last {verdict.cycle}"
     if verdict.certain:
-        return f"{last} {'repeats' if is_single else 'repeat'} for ever"
-    return f"{last} {'seems' if is_single else 'seem'} to repeat for ever"
+        return f"{last} {'repeats' if is_single else 'repeat'} forever"
+    return f"{last} {'seems' if is_single else 'seem'} to repeat forever"
 
 
 def truncate_line(line: str) -> str:

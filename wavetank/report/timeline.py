@@ -14,6 +14,7 @@ from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.plurals import format_count
 from wavetank.model.world import Action, Transition
 from wavetank.report.message_tracking import MessageTracker
+from wavetank.report.terminal import format_rule_calls
 from wavetank.runs.calm import CalmResult
 from wavetank.traces.replay import ReplayStep, replay_steps
 from wavetank.traces.trace import Trace
@@ -67,7 +68,8 @@ class Step:
     - ``changes``: a note for each lane whose state changed.
     - ``world``, ``cards``: the state after it.
     - ``violated``: whether the run ends here with a violation.
-    - ``call``: the call of a Hypothesis machine's rule that took it, or "".
+    - ``calls``: the calls of a Hypothesis machine's own rules that begin before it.
+    - ``in_call``: whether such a call took it.
     """
 
     action: Action | None
@@ -80,7 +82,8 @@ class Step:
     changes: tuple[Note, ...] = ()
     faults: tuple[str, ...] = ()
     violated: bool = False
-    call: str = ""
+    calls: tuple[str, ...] = ()
+    in_call: bool = False
 
     @property
     def is_compound(self) -> bool:
@@ -98,6 +101,7 @@ class Timeline:
     """The steps of a run; ``steps[0]`` is the initial state. Any defect must be injected.
 
     ``findings`` are the violations at the last step, and ``calm`` is the recovery phase, if any.
+    ``final_calls`` are the calls of a machine's rules after the last step.
     """
 
     def __init__(self, model: str, config: Any) -> None:
@@ -107,7 +111,10 @@ class Timeline:
         self.steps = [Step(None, "initial state", world, self.scene.cards(world))]
         self.findings: tuple[Finding, ...] = ()
         self.calm: CalmResult[Any] | None = None
-        self.lanes: dict[str, Lane] = {card.lane.identity: card.lane for card in self.steps[0].cards}
+        self.lanes: dict[str, Lane] = {
+            card.lane.identity: card.lane for card in self.steps[0].cards
+        }
+        self.final_calls: tuple[str, ...] = ()
         self._trackers = [MessageTracker(self.scene.in_flight, world)]
 
     @classmethod
@@ -120,7 +127,17 @@ class Timeline:
             else:
                 timeline.add_recovery(moment, every_round=every_round)
             timeline.end_with(moment.findings)
+        if trace.machine is not None:
+            timeline._mark_calls(trace)
         return timeline
+
+    def _mark_calls(self, trace: Trace) -> None:
+        calls = trace.machine.calls if trace.machine else ()
+        for at, step in enumerate(self.steps[1 : len(trace.actions) + 1]):
+            begun = tuple(line.strip() for line in format_rule_calls(trace, at))
+            in_call = any(call.start <= at < call.stop for call in calls)
+            self.steps[at + 1] = evolve(step, calls=begun, in_call=in_call)
+        self.final_calls = tuple(map(str.strip, format_rule_calls(trace, len(trace.actions))))
 
     @property
     def world(self) -> Any:
@@ -147,7 +164,7 @@ class Timeline:
     def truncate(self, last: int) -> None:
         """Remove the steps after step ``last``, and forget the outcome."""
         del self.steps[last + 1 :], self._trackers[last + 1 :]
-        self.findings, self.calm = (), None
+        self.findings, self.calm, self.final_calls = (), None, ()
         self.steps[-1] = evolve(self.steps[-1], violated=False)
 
     def add(self, action: Action, done: Done, phase: str = "trace", round: int = 0) -> None:
@@ -159,7 +176,16 @@ class Timeline:
             small.append(SmallStep(each, each.sentence(), events, self._fault(each)))
             world = transition.world
         faults = [each.fault for each in small if each.fault] or filter(None, [self._fault(action)])
-        self._append(tracker, action, action.sentence(), world, phase=phase, round=round, small=tuple(small), faults=tuple(faults))
+        self._append(
+            tracker,
+            action,
+            action.sentence(),
+            world,
+            phase=phase,
+            round=round,
+            small=tuple(small),
+            faults=tuple(faults),
+        )
 
     def add_recovery(self, calm: CalmResult[Any], *, every_round: bool = False) -> None:
         """Append the rounds of a recovery phase."""
@@ -168,7 +194,9 @@ class Timeline:
         total = len(ends) - 1
         cycle = calm.cycle if calm.findings else 0
         final = total - (cycle or LAST_ROUNDS_SHOWN)
-        omitted = [n for n in range(max(final, 0)) if ends[n] >= MAX_RECOVERY_STEPS and not every_round]
+        omitted = [
+            n for n in range(max(final, 0)) if ends[n] >= MAX_RECOVERY_STEPS and not every_round
+        ]
         for number in range(total):
             if number not in omitted:
                 phase = "cycle" if cycle and number >= final else "calm"
@@ -194,7 +222,9 @@ class Timeline:
                 raise
         return done
 
-    def _append(self, tracker: MessageTracker, action: Action | None, text: str, world: Any, **fields: Any) -> None:
+    def _append(
+        self, tracker: MessageTracker, action: Action | None, text: str, world: Any, **fields: Any
+    ) -> None:
         before = self.steps[-1]
         cards = before.cards if world is before.world else self.scene.cards(world)
         for card in cards:
@@ -207,7 +237,9 @@ class Timeline:
         rule = self.layer.rule_of(action)
         return fault_label(rule.fault) if rule is not None and rule.fault else ""
 
-    def _events(self, tracker: MessageTracker, world: Any, action: Action, done: Transition[Any]) -> Iterator[Event]:
+    def _events(
+        self, tracker: MessageTracker, world: Any, action: Action, done: Transition[Any]
+    ) -> Iterator[Event]:
         """Yield a small step's events, with the step that sent each message and any lost ones."""
         events = self.scene.events_of(world, action, done)
         if self.scene.in_flight is none_in_flight:
@@ -217,7 +249,12 @@ class Timeline:
         ended = tracker.follow(number, done.world, moved)
         own = ended.pop(0) if moved is not None and moved.fate is not Fate.DOUBLED else None
         for event in events:
-            if own and own.sent < number and isinstance(event, Arrow) and event.message == own.arrow.message:
+            if (
+                own
+                and own.sent < number
+                and isinstance(event, Arrow)
+                and event.message == own.arrow.message
+            ):
                 event = evolve(event, sent=own.sent)
             yield event
         for lost in ended:
@@ -245,7 +282,10 @@ def _change_notes(before: Iterable[Card], after: Sequence[Card]) -> Iterator[Not
 def _describe_change(change: FactChange) -> str:
     was, now = change.was, change.now
     if now is None:
-        return f"{(was and was.brief_label) or change.label}: {'gone' if was and was.about else 'none'}"
+        return (
+            f"{(was and was.brief_label) or change.label}: "
+            f"{'gone' if was and was.about else 'none'}"
+        )
     label, text = now.brief_label or now.label, now.brief or now.words
     if now.entries is not None:
         earlier = ["…"] if len(now.entries) > _MAX_LOG_ENTRIES else []
@@ -277,7 +317,9 @@ def event_label(event: Event) -> str:
     """Return an event's text on one line, without its lanes."""
     text = event.message
     if isinstance(event, Arrow):
-        text += f" [{tag}]" if (tag := FATE_TEXT[event.fate]) and event.fate is not Fate.FLYING else ""
+        text += (
+            f" [{tag}]" if (tag := FATE_TEXT[event.fate]) and event.fate is not Fate.FLYING else ""
+        )
     detail = event.detail.replace("\n", "; ")
     return f"{text} ({detail})" if detail else text
 
@@ -290,4 +332,4 @@ def describe_event(timeline: Timeline, event: Event) -> str:
         source, target = timeline.heading(event.source), timeline.heading(event.target)
         return f"{source} → {target}: {event_label(event)}"
     lane = f"{timeline.heading(event.lane)}: " if event.lane else ""
-    return lane + event_label(event)
+    return ("" if event.message.startswith(lane[:-2]) else lane) + event_label(event)

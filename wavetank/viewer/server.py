@@ -28,7 +28,9 @@ class ViewerServer(ThreadingHTTPServer):
         try:
             super().__init__((ADDRESS, port), _Handler)
         except (OSError, OverflowError) as error:
-            raise BadInput(f"cannot listen on port {port}: {error}; choose another with --port") from None
+            raise BadInput(
+                f"cannot listen on port {port}: {error}; choose another with --port"
+            ) from None
         self.session, self.lock = session, Lock()
         self.hosts = {f"{name}:{self.server_address[1]}" for name in (ADDRESS, "localhost")}
         self.url = f"http://{ADDRESS}:{self.server_address[1]}/"
@@ -96,7 +98,9 @@ class _Handler(BaseHTTPRequestHandler):
         host, origin = self.headers.get("Host"), self.headers.get("Origin")
         if host in self.server.hosts and origin in (None, f"http://{host}"):
             return False
-        self._send_json(HTTPStatus.FORBIDDEN, {"error": f"foreign Host or Origin; open {self.server.url}"})
+        self._send_json(
+            HTTPStatus.FORBIDDEN, {"error": f"foreign Host or Origin; open {self.server.url}"}
+        )
         return True
 
     def do_GET(self) -> None:
@@ -107,16 +111,27 @@ class _Handler(BaseHTTPRequestHandler):
             return
         with self.server.lock:
             session = self.server.session
-            page = render_html(f"wavetank · {session.trace.layer}", session.page(), interactive=True)
+            page = render_html(
+                f"wavetank · {session.trace.layer}", session.page(), interactive=True
+            )
         self._send(HTTPStatus.OK, "text/html", page)
 
     def do_POST(self) -> None:
         if self._refuse_foreign():
             return
         length = self.headers.get("Content-Length", "")
-        is_small = length.isascii() and length.isdigit() and len(length) < 9 and int(length) <= MAX_BODY_BYTES
+        is_small = (
+            length.isascii()
+            and length.isdigit()
+            and len(length) < 9
+            and int(length) <= MAX_BODY_BYTES
+        )
         try:
-            if not is_small or self.headers.get_content_type() != "application/json" or not self.path.startswith("/api/"):
+            if (
+                not is_small
+                or self.headers.get_content_type() != "application/json"
+                or not self.path.startswith("/api/")
+            ):
                 raise ValueError
             body = json.loads(self.rfile.read(int(length)))
         except (ValueError, RecursionError):

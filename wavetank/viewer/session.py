@@ -34,9 +34,21 @@ DRIVER = "interactive"
 """The driver recorded in the traces that a session saves."""
 
 
-def empty_trace(model: str, config: Any, defect: str | None = None, manifests: Sequence[str] = ()) -> Trace:
+def empty_trace(
+    model: str, config: Any, defect: str | None = None, manifests: Sequence[str] = ()
+) -> Trace:
     """Return a trace without actions, from which a session can start."""
-    return Trace(model, config, (), EVERY_STEP_ENDS.name, (), defect, "held", driver=DRIVER, manifests=tuple(manifests))
+    return Trace(
+        model,
+        config,
+        (),
+        EVERY_STEP_ENDS.name,
+        (),
+        defect,
+        "held",
+        driver=DRIVER,
+        manifests=tuple(manifests),
+    )
 
 
 class Session:
@@ -115,12 +127,18 @@ class Session:
             step = self.timeline.steps[number]
             if step.action is None:
                 known = invariants_for(layer, self.trace.defect or "")
-                wanted = (i for i in known if i.kind is not Kind.SOMETIMES and i.name not in self._unchecked)
+                wanted = (
+                    i
+                    for i in known
+                    if i.kind is not Kind.SOMETIMES and i.name not in self._unchecked
+                )
                 run = Run(layer, self.trace.config, Checker.of(layer, wanted))
             else:
                 run = Run.resume(self._runs[-1])
                 run.step(step.action)
-            others = {f.invariant.name: f for f in run.findings if f.invariant.name not in self._unchecked}
+            others = {
+                f.invariant.name: f for f in run.findings if f.invariant.name not in self._unchecked
+            }
             if others and not step.violated:
                 self._unchecked |= others
                 self._runs.clear()
@@ -137,7 +155,11 @@ class Session:
 
     def options(self, at: int) -> dict[str, Any]:
         """Return the actions that are enabled after a step, and the state of the invariants."""
-        layer, scene, world = self.timeline.layer, self.timeline.scene, self.timeline.steps[at].world
+        layer, scene, world = (
+            self.timeline.layer,
+            self.timeline.scene,
+            self.timeline.steps[at].world,
+        )
         groups: dict[tuple[str, bool], list[tuple[int, str]]] = {}
         for index, action in enumerate(self._enabled(at)):
             rule = layer.rule_of(action)
@@ -152,7 +174,10 @@ class Session:
         return {
             "at": at,
             "violated": self._is_dead_end(at),
-            "groups": [{"name": name, "fault": fault, "actions": actions} for (name, fault), actions in groups.items()],
+            "groups": [
+                {"name": name, "fault": fault, "actions": actions}
+                for (name, fault), actions in groups.items()
+            ],
             "spent": [f for f in fault_labels(layer) if (f, True) not in groups],
             "invariants": self._invariants(at),
         }
@@ -163,9 +188,17 @@ class Session:
         own = self.timeline.findings if self.timeline.steps[at].violated else ()
         violated = {f.invariant.name: "; ".join(f.evidence) for f in (*run.findings, *own)}
         statuses = run.checker.reached(run.world, run.readings)
-        waiting = {s.invariant.name: "; ".join(s.missing) for s in statuses if s.missing and s.invariant.name not in violated}
+        waiting = {
+            s.invariant.name: "; ".join(s.missing)
+            for s in statuses
+            if s.missing and s.invariant.name not in violated
+        }
         others = {name: "; ".join(f.evidence) for name, f in self._unchecked.items()}
-        holding = [(i.name, i.doc.partition(". ")[0]) for i in run.checker.invariants if i.name not in violated and i.name not in waiting]
+        holding = [
+            (i.name, i.doc.partition(". ")[0])
+            for i in run.checker.invariants
+            if i.name not in violated and i.name not in waiting
+        ]
         return [
             ("Violated", list(violated.items())),
             ("Violated by the loaded trace, and no longer checked", list(others.items())),
@@ -185,9 +218,15 @@ class Session:
         return at if had_outcome else at + 1
 
     def _held_trace(self, at: int) -> Trace:
-        start = empty_trace(self.trace.layer, self.trace.config, self.trace.defect, self.trace.manifests)
+        start = empty_trace(
+            self.trace.layer, self.trace.config, self.trace.defect, self.trace.manifests
+        )
         actions = (step.action for step in self.timeline.steps[1 : at + 1])
-        return evolve(start, actions=tuple(filter(None, actions)), made_by=describe_provenance(loaded_extensions()))
+        return evolve(
+            start,
+            actions=tuple(filter(None, actions)),
+            made_by=describe_provenance(loaded_extensions()),
+        )
 
     def _finish(self, first: int, run: Run[Any], message: str = "") -> dict[str, Any]:
         """Record the outcome of a command, and return the update for the page."""
@@ -219,7 +258,9 @@ class Session:
         self._runs.append(run)
         return self._finish(first, run)
 
-    def _small_steps(self, before: Run[Any], action: Action, after: Run[Any]) -> list[tuple[Action, Transition[Any]]]:
+    def _small_steps(
+        self, before: Run[Any], action: Action, after: Run[Any]
+    ) -> list[tuple[Action, Transition[Any]]]:
         """Return an action's small steps, up to the first violation."""
         done, readings, world = [], before.readings, before.world
         try:

@@ -82,7 +82,9 @@ def stale_in_server(plane: ControlPlane, server: str) -> Iterator[StaleObject]:
         yield from _compare(plane, EVERYTHING, cache.list(EVERYTHING))
 
 
-def _compare(plane: ControlPlane, stream: str, cached: Mapping[str, Cached]) -> Iterator[StaleObject]:
+def _compare(
+    plane: ControlPlane, stream: str, cached: Mapping[str, Cached]
+) -> Iterator[StaleObject]:
     stored = _STORED.list(plane.store, stream)
     for key in (*stored, *(key for key in cached if key not in stored)):
         old, new = cached.get(key), stored.get(key)

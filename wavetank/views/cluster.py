@@ -117,7 +117,11 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
             lag = f"{format_count(gap, 'revision')} behind" if gap > 0 else "differs from etcd"
             found[f"apiserver {name}"] = _cache_row(server_lane(name).identity, lag, stale)
     for process in plane.names:
-        if process == KUBECTL or not plane.processes[process].up or not (stale := list(stale_in_process(plane, process))):
+        if (
+            process == KUBECTL
+            or not plane.processes[process].up
+            or not (stale := list(stale_in_process(plane, process)))
+        ):
             continue
         streams = streams_watched(plane, process)
         gap = plane.store.revision - min(plane.synced(process, stream) for stream in streams)
@@ -134,5 +138,3 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
 def _cache_row(lane: str, lag: str, stale: list[StaleObject]) -> dict[str, Any]:
     rows = [[each.name, *each.versions(), each.difference()] for each in stale[:MAX_STALE_ROWS]]
     return {"lane": lane, "lag": lag, "count": len(stale), "stale": rows}
-
-

@@ -128,4 +128,12 @@ def etcd_actors(action: Action) -> tuple[str, ...]:
     return (*asking, *raft_actors(action))
 
 
-SCENE = Scene(etcd_cards, etcd_arrow, etcd_in_flight, etcd_actors, etcd_said, LEGEND, EtcdEvents(client_lane).of_step)
+SCENE = Scene(
+    etcd_cards,
+    etcd_arrow,
+    etcd_in_flight,
+    etcd_actors,
+    etcd_said,
+    LEGEND,
+    EtcdEvents(client_lane).of_step,
+)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 
 from attrs import evolve, frozen
 
+from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.observed import (
     Executed,
@@ -18,7 +19,6 @@ from wavetank.model.etcd.observed import (
     WatchOpened,
     reply_sentence,
 )
-from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.requests import Refused, Reply, Request
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import Committed
@@ -27,9 +27,9 @@ from wavetank.model.raft.message import MessageType
 from wavetank.model.world import Action, Observation, Transition
 from wavetank.views.raft import (
     discarded_entries,
-    observation_note,
     member_lane,
     message_of,
+    observation_note,
     observed_member_lane,
     raft_arrow,
 )
@@ -48,12 +48,17 @@ class EtcdEvents:
     request_text: Callable[[Request], str] = lambda request: request.sentence()
     reply_text: Callable[[Reply], str] = reply_sentence
 
-    def of_step(self, world: EtcdWorld, action: Action, done: Transition[EtcdWorld]) -> Iterator[Event]:
+    def of_step(
+        self, world: EtcdWorld, action: Action, done: Transition[EtcdWorld]
+    ) -> Iterator[Event]:
         """Yield the events of one small step."""
         if (moved := raft_arrow(world.group, action)) is not None:
             flows = _calls_in_message(world.group, action)
             yield evolve(moved, flows=flows, minor=moved.fate is Fate.DELIVERED)
+        invoked = {each.request.id for each in done.observed if isinstance(each, Invoked)}
         for observation in done.observed:
+            if isinstance(observation, GaveUp) and observation.request.id in invoked:
+                continue  # an operator never waits
             if (event := self._of_observation(world, observation)) is not None:
                 yield event
         for note, entries in discarded_entries(world.group, done.world.group):
@@ -79,8 +84,10 @@ class EtcdEvents:
                     flows=(call.id,),
                 )
             case GaveUp(call):
-                text = f"{call.id} times out; its outcome is unknown"
-                return Note(self.client_lane(call.client).identity, text, warning=True, flows=(call.id,))
+                text = f"stops waiting for {call.id}; its outcome is unknown"
+                return Note(
+                    self.client_lane(call.client).identity, text, warning=True, flows=(call.id,)
+                )
             case WatchOpened():
                 return Arrow(
                     self.client_lane(seen.client).identity,
@@ -91,14 +98,19 @@ class EtcdEvents:
             case Watched() | ProgressSeen() | WatchCancelled():
                 return self._watch_response(world, seen)
             case Executed():
-                text = f"applies {seen.request.id} at index {seen.index}: revision {seen.store.revision}"
+                text = (
+                    f"applies {seen.request.id} at index {seen.index}: "
+                    f"revision {seen.store.revision}"
+                )
                 return Note(observed_member_lane(seen), text, flows=(seen.request.id,), minor=True)
             case Committed():
                 flows = _calls_in(seen.entries)
                 return Note(observed_member_lane(seen), seen.sentence(), flows=flows, minor=True)
         return observation_note(seen)
 
-    def _watch_response(self, world: EtcdWorld, seen: Watched | ProgressSeen | WatchCancelled) -> Event:
+    def _watch_response(
+        self, world: EtcdWorld, seen: Watched | ProgressSeen | WatchCancelled
+    ) -> Event:
         fate = Fate.DELIVERED
         if isinstance(seen, Watched):
             text = ", ".join(f"{e.kind} {e.key} at revision {e.revision}" for e in seen.events)
@@ -110,7 +122,9 @@ class EtcdEvents:
         watch = world.client(seen.client).watches.get(seen.watch)
         if watch is None:
             return Note(client, text)
-        return Arrow(member_lane(watch.server).identity, client, text, fate=fate, traffic=Traffic.WATCH)
+        return Arrow(
+            member_lane(watch.server).identity, client, text, fate=fate, traffic=Traffic.WATCH
+        )
 
 
 def _calls_in(entries: Iterable[Entry | None]) -> tuple[str, ...]:

@@ -112,6 +112,8 @@ def _object_facts(plane: ControlPlane) -> Iterator[Fact]:
 
 def _process_card(plane: ControlPlane, process: Process) -> Card:
     standing = Standing.PLAIN if process.up else Standing.DOWN
+    if process.up and process.candidacy is not None and process.candidacy.leads:
+        standing = Standing.LEADS
     return Card(process_lane(process.name), tuple(_process_facts(plane, process)), standing)
 
 

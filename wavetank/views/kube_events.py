@@ -69,7 +69,7 @@ def request_about(request: Any) -> tuple[str, ...]:
 
 def status_line(code: int, reason: str = "") -> str:
     """Return an HTTP status with its reason: ``409 Conflict``."""
-    phrase = next((each.phrase for each in HTTPStatus if each == code), "") if not reason else reason
+    phrase = reason or next((each.phrase for each in HTTPStatus if each == code), "")
     return f"{code} {phrase}".rstrip()
 
 
@@ -77,13 +77,17 @@ def watch_arrows(source: str, target: str, events: Iterable[Any]) -> Iterator[Ar
     """Yield an arrow for each delivered watch event."""
     for event in events:
         name = f"{event.kind} {event.key}"
-        yield Arrow(source, target, f"{event.type} {short(name)}", traffic=Traffic.WATCH, about=(name,))
+        yield Arrow(
+            source, target, f"{event.type} {short(name)}", traffic=Traffic.WATCH, about=(name,)
+        )
 
 
 class _SmallStep:
     """Collects the events of one small step. A request, its write and its reply share an arrow."""
 
-    def __init__(self, plane: ControlPlane, action: Action, done: Transition[ControlPlane], writer: str) -> None:
+    def __init__(
+        self, plane: ControlPlane, action: Action, done: Transition[ControlPlane], writer: str
+    ) -> None:
         self.before, self.after, self.action, self.writer = plane, done.world, action, writer
         self.observed = [o.seen if isinstance(o, OfElection) else o for o in done.observed]
         self.events: list[Event] = []
@@ -100,13 +104,17 @@ class _SmallStep:
         if isinstance(action, Send | LoseAnswer | RefuseWrite | SlowAnswer):
             number = ASKING.number(plane, action)
             if number is not None:
-                self._request(action.process, plane.processes[action.process].running[number].request)
+                self._request(
+                    action.process, plane.processes[action.process].running[number].request
+                )
         elif isinstance(action, BreakWatch):
             process, stream = process_and_stream(action.informer)
             closed = f"{stream.partition('@')[0]} watch closed"
             self.events.append(self._watch(process, closed, Fate.LOST))
             self._undelivered(process, (stream,), Fate.LOST)
-        elif isinstance(action, Restart) and (streams := streams_watched(self.after, action.process)):
+        elif isinstance(action, Restart) and (
+            streams := streams_watched(self.after, action.process)
+        ):
             self._list(action.process, streams)
         elif isinstance(action, ServerReceives) and plane.etcd is None:
             self._etcd_event(action.server)
@@ -122,13 +130,29 @@ class _SmallStep:
         )
         text = f"revision {new.revision}: {short(', '.join(names)) or 'no change'}"
         self.events.append(
-            Arrow(OBJECTS_LANE.identity, server_lane(server).identity, text, traffic=Traffic.WATCH, about=names, minor=True)
+            Arrow(
+                OBJECTS_LANE.identity,
+                server_lane(server).identity,
+                text,
+                traffic=Traffic.WATCH,
+                about=names,
+                minor=True,
+            )
         )
 
     def _watch(self, process: str, text: str, fate: Fate, about: tuple[str, ...] = ()) -> Arrow:
-        return Arrow(self._server(process), self._lane(process), text, fate=fate, traffic=Traffic.WATCH, about=about)
+        return Arrow(
+            self._server(process),
+            self._lane(process),
+            text,
+            fate=fate,
+            traffic=Traffic.WATCH,
+            about=about,
+        )
 
-    def _undelivered(self, process: ProcessName, streams: Iterable[str], fate: Fate, *, minor: bool = False) -> None:
+    def _undelivered(
+        self, process: ProcessName, streams: Iterable[str], fate: Fate, *, minor: bool = False
+    ) -> None:
         """Add an arrow for each watch event that the API server has and the process lacks."""
         cache = self.before.cache_for(process)
         if cache is None:
@@ -147,7 +171,9 @@ class _SmallStep:
             self.events.append(evolve(arrow, minor=minor))
 
     def _request(self, process: str, request: Any) -> int | None:
-        """Return the index of a request's arrow, adding it if new. None if sent in an earlier step."""
+        """Return the index of a request's arrow, adding it if new. None if sent in an earlier
+        step.
+        """
         flow = request_flow(process, request)
         if flow not in self._requests:
             if not isinstance(request, Request) or self._was_sent(ProcessName(process), request):
@@ -190,7 +216,13 @@ class _SmallStep:
             case ReconcileRan():
                 if seen.note:
                     about = self._objects_named(seen.key)
-                    self.events.append(Note(self._lane(seen.process), short(f"reconciled {seen.key}: {seen.note}"), about=about))
+                    self.events.append(
+                        Note(
+                            self._lane(seen.process),
+                            short(f"reconciled {seen.key}: {seen.note}"),
+                            about=about,
+                        )
+                    )
             case Bound():
                 pass  # the request's arrow names the node
             case _:
@@ -199,7 +231,11 @@ class _SmallStep:
     def _objects_named(self, key: Any) -> tuple[str, ...]:
         """Return the stored objects that a work queue key can refer to."""
         suffix = f"/{key}"
-        return tuple(object_name(kv.value) for name, kv in self.after.store.keys.items() if name.endswith(suffix))
+        return tuple(
+            object_name(kv.value)
+            for name, kv in self.after.store.keys.items()
+            if name.endswith(suffix)
+        )
 
     def _other(self, seen: Observation) -> Note:
         process, node, pod = (getattr(seen, name, None) for name in ("process", "node", "pod"))
@@ -208,7 +244,9 @@ class _SmallStep:
             lane = self._lane(process)
         else:
             lane = node_lane(node).identity if isinstance(node, str) else ""
-        return Note(lane, short(seen.sentence()), about=(f"Pod {pod}",) if isinstance(pod, str) else ())
+        return Note(
+            lane, short(seen.sentence()), about=(f"Pod {pod}",) if isinstance(pod, str) else ()
+        )
 
     def _write(self, write: ApiEvent) -> None:
         name, process = f"{write.kind} {write.key}", write.by.removesuffix(GIVEN_UP)
@@ -221,7 +259,12 @@ class _SmallStep:
         is_direct = self.before.etcd is None and process == write.by
         at = self._request(process, write.request) if is_direct else None
         arrow = None if at is None else self.events[at]
-        if at is not None and arrow is not None and not arrow.detail and arrow.about in ((), (name,)):
+        if (
+            at is not None
+            and arrow is not None
+            and not arrow.detail
+            and arrow.about in ((), (name,))
+        ):
             text = arrow.message if arrow.about else short(f"create {name}")
             self.events[at] = evolve(arrow, message=text, detail=detail, about=(name,))
             return
@@ -261,7 +304,14 @@ class _SmallStep:
             for request in [self.events[at] for at in self._requests.values()]:
                 ends = self._server(self.action.process), self._lane(self.action.process)
                 self.events.append(
-                    Arrow(*ends, "response", fate=Fate.DELAYED, traffic=Traffic.RESPONSE, about=request.about, flows=request.flows)
+                    Arrow(
+                        *ends,
+                        "response",
+                        fate=Fate.DELAYED,
+                        traffic=Traffic.RESPONSE,
+                        about=request.about,
+                        flows=request.flows,
+                    )
                 )
 
     def _list(self, process: ProcessName, streams: list[str]) -> None:
@@ -274,16 +324,29 @@ class _SmallStep:
         detail = f"stale: etcd is at rv {latest}" if position < latest else ""
         ends = self._lane(process), self._server(process)
         about = tuple(each.name for each in stale_in_process(self.after, process))
-        self.events.append(Arrow(*ends, f"list {kinds}", traffic=Traffic.REQUEST, detail=detail, reply=f"200 OK, rv {position}", about=about))
+        self.events.append(
+            Arrow(
+                *ends,
+                f"list {kinds}",
+                traffic=Traffic.REQUEST,
+                detail=detail,
+                reply=f"200 OK, rv {position}",
+                about=about,
+            )
+        )
 
-    def _not_in_watch_cache(self, process: ProcessName, names: Container[str], *, minor: bool) -> None:
+    def _not_in_watch_cache(
+        self, process: ProcessName, names: Container[str], *, minor: bool
+    ) -> None:
         """Add an arrow for each of these objects whose change has not reached the API server."""
         server = self.before.connections[process]
         stale = [each for each in stale_in_server(self.before, server) if each.name in names]
         for each in stale[:MAX_STALE_OBJECTS_SHOWN] if self.before.is_behind(server) else ():
             word = "DELETED" if each.stored is None else "MODIFIED" if each.cached else "ADDED"
             arrow = self._watch(process, f"{word} {short(each.name)}", Fate.DELAYED, (each.name,))
-            self.events.append(evolve(arrow, source=OBJECTS_LANE.identity, target=arrow.source, minor=minor))
+            self.events.append(
+                evolve(arrow, source=OBJECTS_LANE.identity, target=arrow.source, minor=minor)
+            )
 
     def _notified(self, seen: Notified) -> None:
         server, lane = self._server(seen.process), self._lane(seen.process)
@@ -303,7 +366,9 @@ class _SmallStep:
             self.events.append(Note(lane, text, about=self._objects_named(seen.key), minor=True))
             return
         self._not_in_watch_cache(process, {each.name for each in stale}, minor=is_idle)
-        self._undelivered(process, streams_watched(self.before, process), Fate.DELAYED, minor=is_idle)
+        self._undelivered(
+            process, streams_watched(self.before, process), Fate.DELAYED, minor=is_idle
+        )
         by_difference: dict[str, list[str]] = {}
         for each in stale[:MAX_STALE_OBJECTS_SHOWN]:
             by_difference.setdefault(each.difference(), []).append(short(each.name))
@@ -311,11 +376,16 @@ class _SmallStep:
         if len(stale) > MAX_STALE_OBJECTS_SHOWN:
             lines.append(f"and {len(stale) - MAX_STALE_OBJECTS_SHOWN:,} more")
         about = tuple(each.name for each in stale)
-        self.events.append(Note(lane, f"{text} from a stale cache", "\n".join(lines), True, about, minor=is_idle))
+        self.events.append(
+            Note(lane, f"{text} from a stale cache", "\n".join(lines), True, about, minor=is_idle)
+        )
 
     def _decision(self, seen: Asked) -> None:
         """Add a request that the process has decided on, unless this step also sends it."""
-        if any(isinstance(each, Answered | ApiEvent) and each.request is seen.request for each in self.observed):
+        if any(
+            isinstance(each, Answered | ApiEvent) and each.request is seen.request
+            for each in self.observed
+        ):
             return
         arrow = self._request_arrow(seen.process, seen.request)
         detail = _intended_change(seen)
@@ -325,7 +395,9 @@ class _SmallStep:
         """Add a warning for each stored object that changed without a write, as after data loss."""
         if self.after.store is self.before.store:
             return
-        written = {f"{each.kind} {each.key}" for each in self.observed if isinstance(each, ApiEvent)}
+        written = {
+            f"{each.kind} {each.key}" for each in self.observed if isinstance(each, ApiEvent)
+        }
         for _, old, new in self.after.store.keys.changes_from(self.before.store.keys):
             version = old or new
             if version is None or old == new or (name := object_name(version.value)) in written:
@@ -335,7 +407,9 @@ class _SmallStep:
             else:
                 what = f"changes from rv {old.mod_revision} to rv {new.mod_revision} in"
             text = f"{short(name)} {what} etcd without a request"
-            self.events.append(Note(self.writer or OBJECTS_LANE.identity, text, warning=True, about=(name,)))
+            self.events.append(
+                Note(self.writer or OBJECTS_LANE.identity, text, warning=True, about=(name,))
+            )
 
 
 def _event_type(change: Change) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from attrs import evolve
 
@@ -18,7 +19,8 @@ from wavetank.model.world import Action, Observation, Transition
 from wavetank.views.kube import SCENE as KUBE
 from wavetank.views.kube_events import kube_events
 from wavetank.views.kube_lanes import node_lane, process_lane
-from wavetank.views.scene import Arrow, Card, Event, Fact, Fate, Lane, Traffic
+from wavetank.views.objects import summarize
+from wavetank.views.scene import Arrow, Card, Event, Fact, Fate, Lane, Note, Traffic
 
 EXTERNAL_CLIENTS_LANE = Lane("clients", "external clients", ("client",))
 
@@ -93,7 +95,35 @@ def network_events(
     yield from kube_events(plane, action, Transition(done.world, tuple(others)))
     for each in done.observed:
         if isinstance(each, Requested | Continued):
+            yield from _rules_used(plane, each)
             yield _service_request(plane, each)
+
+
+def _rules_used(plane: ControlPlane, request: Requested | Continued) -> Iterator[Note]:
+    """Yield the endpoints that the entry node has for the Service, marking outdated ones."""
+    machine = plane.machines.get(getattr(request, "entry", ""))
+    if machine is None or not isinstance(request, Requested):
+        return
+    pods = {pod.status.pod_ip: pod for pod in plane.objects("Pod")}
+    chains = (
+        each for each in machine.forwarding.chains.values() if each.service == request.service
+    )
+    addresses = dict.fromkeys(backend.address for chain in chains for backend in chain.backends)
+    lines = [f"{address}: {_describe_endpoint(pods.get(address))}" for address in addresses]
+    yield Note(
+        node_lane(request.entry).identity,
+        f"kube-proxy's endpoints for {request.service.removeprefix('default/')}",
+        "\n".join(lines) or "none",
+        warning=not lines or not pods.keys() >= addresses.keys(),
+        about=(f"Service {request.service}",),
+    )
+
+
+def _describe_endpoint(pod: Any) -> str:
+    if pod is None:
+        return "no such pod (stale rule)"
+    terminating = "" if pod.metadata.deletion_timestamp is None else ", Terminating"
+    return f"{pod.metadata.name} {summarize(pod)}{terminating}"
 
 
 def _service_request(plane: ControlPlane, request: Requested | Continued) -> Arrow:

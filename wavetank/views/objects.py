@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
+from datetime import datetime
 from typing import Any
 
 from wavetank.invariants.plurals import format_count
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
+from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import EndpointSlice, Service
-from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.api.stateful_set import StatefulSet
-from wavetank.model.api.batch import Job
+from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.views.scene import Fact
 
 
@@ -40,7 +42,7 @@ def object_fact(obj: Any) -> Fact:
         text="; ".join([*words, obj.metadata.uid]),
         about=key_of(obj),
         brief_label=brief_name(obj),
-        brief=brief or "exists",
+        brief=brief or obj.metadata.uid,
         minor=True,
     )
 
@@ -72,7 +74,16 @@ MAX_FIELDS_SHOWN = 3
 """Maximum number of changed fields in one label."""
 
 _MAX_VALUE_LENGTH = 48
-_BOOKKEEPING = ("generation", "Generation", "Time", "startedAt", "podIP", "fullyLabeledReplicas")
+_BOOKKEEPING = (
+    "generation",
+    "Generation",
+    "Time",
+    "startedAt",
+    "podIP",
+    "deletionGracePeriodSeconds",
+    "fullyLabeledReplicas",
+)
+_SIMULATED_TIME = re.compile(r"1970-01-0[1-9]T[01]\d:[0-5]\d:[0-5]\d(\.\d+)?Z")
 _LIST_KEYS = ("type", "name", "key")
 
 
@@ -136,6 +147,8 @@ def _short_value(value: Any) -> str:
         return "(unset)"
     if isinstance(value, dict) and ("effect" in value or "uid" in value):
         return str(value.get("effect") or value["uid"])
+    if isinstance(value, str) and _SIMULATED_TIME.fullmatch(value):
+        return f"t={datetime.fromisoformat(value).timestamp():.0f} s"
     text = value if isinstance(value, str) else json.dumps(value).replace('"', "")
     if len(text) <= _MAX_VALUE_LENGTH:
         return text

@@ -6,7 +6,14 @@ from collections.abc import Iterator
 
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.group.observed import Applied, Committed, Crashed, Handled, Promised, Restarted
+from wavetank.model.raft.group.observed import (
+    Applied,
+    Committed,
+    Crashed,
+    Handled,
+    Promised,
+    Restarted,
+)
 from wavetank.model.raft.group.rules import Deliver, Drop, Duplicate, Reorder
 from wavetank.model.raft.log import Entry, Log
 from wavetank.model.raft.message import Message, is_local_target
@@ -50,7 +57,11 @@ def member_card(number: int, member: Member) -> Card:
         Fact("role", _role(node)),
         Fact("term", str(node.term)),
         log,
-        Fact("commit", f"{node.commit}, applied {node.applied}", brief=f"{node.commit} (applied {node.applied})"),
+        Fact(
+            "commit",
+            f"{node.commit}, applied {node.applied}",
+            brief=f"{node.commit} (applied {node.applied})",
+        ),
         Fact("not synced", ", ".join(_unsynced(written, synced))),
         Fact("vote", str(node.vote or "")),
         Fact("leader", str(node.leader or ""), minor=True),
@@ -175,5 +186,11 @@ LEGEND = "Log entry 2/5 x: term 2, index 5, data x (- if empty)"
 """Explains the notation for log entries in messages and evidence."""
 
 SCENE = Scene(
-    raft_cards, raft_arrow, raft_in_flight, raft_actors, describe_raft_observation, LEGEND, raft_events
+    raft_cards,
+    raft_arrow,
+    raft_in_flight,
+    raft_actors,
+    describe_raft_observation,
+    LEGEND,
+    raft_events,
 )

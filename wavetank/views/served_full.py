@@ -9,8 +9,8 @@ from attrs import evolve
 from wavetank.model.world import Action, Transition
 from wavetank.model.worlds.full_world import FullWorld
 from wavetank.views.full import SCENE as FULL
-from wavetank.views.scene import Arrow, Event
 from wavetank.views.full import full_events
+from wavetank.views.scene import Arrow, Event
 from wavetank.views.served import CLIENT_ACTIONS, client_events, served_actors, served_arrow
 
 
@@ -25,7 +25,9 @@ def served_full_actors(action: Action) -> tuple[str, ...]:
     return served_actors(action) if isinstance(action, CLIENT_ACTIONS) else FULL.actors(action)
 
 
-def served_full_events(world: FullWorld, action: Action, done: Transition[FullWorld]) -> Iterator[Event]:
+def served_full_events(
+    world: FullWorld, action: Action, done: Transition[FullWorld]
+) -> Iterator[Event]:
     """Yield the events of a small step, including those of external clients."""
     return client_events(world.plane, action, done, lambda rest: full_events(world, action, rest))
 

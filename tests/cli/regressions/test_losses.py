@@ -129,7 +129,7 @@ def test_the_command_that_is_printed_replays_from_any_folder(
         typed, shell=True, cwd=elsewhere, env=environment, capture_output=True, text=True
     )
     assert done.returncode == 1, done.stderr
-    assert "still broken" in done.stdout
+    assert "still violated" in done.stdout
 
 
 @pytest.mark.parametrize(
@@ -171,7 +171,7 @@ def test_a_page_replaces_a_page_and_no_other_file(folder: Path, capsys: Printed)
     notes = folder / "notes.txt"
     notes.write_text("mine")
     assert main(["show", str(path), "-o", str(notes)]) == 2
-    assert "no page that wavetank has written" in capsys.readouterr().err
+    assert "was not written by wavetank" in capsys.readouterr().err
     assert notes.read_text() == "mine"
     assert main(["show", str(path), "-o", "page.html"]) == 0
     assert main(["show", str(path), "-o", "page.html"]) == 0

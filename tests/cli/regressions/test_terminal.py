@@ -54,7 +54,7 @@ def test_names_are_not_read_as_markup(folder: Path, capsys: Printed, name: str) 
     (folder / name).parent.mkdir(exist_ok=True, parents=True)
     shutil.copy(path, folder / name)
     assert main(["replay", name]) == 1
-    assert f"{name}: still broken" in capsys.readouterr().out
+    assert f"{name}: still violated" in capsys.readouterr().out
     shutil.move(folder / name, folder / "t.json")
     assert main(["replay", name]) == 2
     assert name in capsys.readouterr().err
@@ -142,7 +142,7 @@ def test_the_end_of_input_ends_the_waiting(
 
     monkeypatch.setattr(sys, "stdin", Keyboard())
     assert main(["replay", str(path), "--step"]) == 1
-    assert "still broken" in capsys.readouterr().out
+    assert "still violated" in capsys.readouterr().out
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="a device of Linux")

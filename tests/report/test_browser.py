@@ -1,0 +1,146 @@
+"""The saved page and the report of a whole run, used by mouse and keyboard in Chromium."""
+
+import pytest
+from attrs import evolve
+
+from tests.report.browser import layout_problems, serious_axe_findings
+from tests.shipped_traces import shipped_traces
+from wavetank.report.run_report import ReportedFinding, write_report
+from wavetank.traces.trace import MachineRecord, RuleCall
+from wavetank.traces.trace_file import read_trace
+
+MARKUP = "</script><img src=x onerror=alert(1)><b>bold</b>"
+
+
+def shipped(prefix):
+    return read_trace(shipped_traces(prefix)[0])
+
+
+def selected(tab):
+    return int(tab.locator("[aria-current=step]").get_attribute("data-step"))
+
+
+def rows(tab):
+    return tab.evaluate("[...document.querySelectorAll('.row')].map(r => Number(r.dataset.step))")
+
+
+def test_a_stale_cache_bug_shows_its_cause_on_opening(opened):
+    tab = opened("kube-B1-")
+    assert selected(tab) == 4
+    headline = tab.inner_text("#headline")
+    for text in ("is violated", "Injected bug B1", "break_watch (step 3)", "Deployment web"):
+        assert text in headline
+    assert "First difference from the correct model: step 4" in headline
+    assert "Pod watch closed" in tab.inner_text(".line.lost")
+    assert "ADDED Pod web-1-1" in tab.inner_text(".broken .line.delayed")
+    cache = tab.inner_text(".cache[open]")
+    assert "replicaset-controller" in cache
+    assert cache.count("absent") == 3
+
+
+@pytest.mark.parametrize(("address", "step"), [("#step=2", 2), ("#step=99", 15), ("#step=x", 15)])
+def test_the_address_selects_a_step(opened, address, step):
+    tab = opened("raft-R3-leader", address)
+    assert selected(tab) == step
+    assert tab.inner_text("#position") == f"step {step} of 15"
+
+
+def test_keys_step_search_and_expand(opened):
+    tab = opened("kube-B1-")
+    for key, step in (("Home", 0), ("ArrowDown", 1), ("j", 2), ("k", 1), ("End", 4)):
+        tab.keyboard.press(key)
+        assert selected(tab) == step
+    assert tab.locator(".small").count() == 0
+    tab.keyboard.press("ArrowRight")
+    assert tab.locator("[aria-current] .small").count() > 1
+    tab.keyboard.press("/")
+    tab.keyboard.type("BREAK_WATCH")
+    assert rows(tab) == [3]
+    tab.keyboard.press("Escape")
+    assert rows(tab) == [0, 1, 2, 3, 4]
+    tab.focus("#tab-Cluster")
+    tab.keyboard.press("ArrowRight")
+    assert tab.evaluate("document.activeElement.id") == "tab-Objects"
+
+
+def test_the_cluster_and_the_yaml_follow_the_selected_step(opened):
+    tab = opened("kube-B1-")
+    assert tab.locator(".unscheduled .pod.Pending").count() == 3
+    assert "ReplicaSet web-1" in tab.inner_text(".unscheduled")
+    tab.click("[data-step='1'] .say")
+    assert tab.locator(".pod").count() == 0
+    tab.click("#next")
+    tab.locator(".pod").first.click()
+    assert "+ kind: Pod" in tab.locator("ins").all_inner_texts()
+    tab.click("#panel summary:has-text('ReplicaSet web-1')")
+    diff = tab.locator("details:has(> summary:has-text('ReplicaSet web-1')) .yaml")
+    diff.first.wait_for()
+    assert '-   resourceVersion: "10"' in diff.locator("del").all_inner_texts()
+
+
+def test_a_write_can_be_followed_through_raft_and_back(opened):
+    tab = opened("full-R3-")
+    tab.click("[data-step='2'] .follow")
+    lines = tab.locator(".line .label").all_text_contents()
+    expected = (
+        "deployment-controller → apiserver api-1: create ReplicaSet web-1",
+        "apiserver api-1 → member 1",
+        "member 1 → member 2: MsgApp ",
+        "member 2 → member 1: MsgAppResp",
+        "member 1: ReplicaSet web-1 created",
+        "member 1 → apiserver api-1",
+        "apiserver api-1 → deployment-controller: 201 Created",
+    )
+    places = [next(at for at, line in enumerate(lines) if line.startswith(e)) for e in expected]
+    assert places == sorted(places)
+    assert (places[0], places[-1]) == (0, len(lines) - 1)
+    assert layout_problems(tab) == []
+
+
+def test_routine_steps_are_collapsed_until_clicked(opened):
+    tab = opened("kube-C7-")
+    before = rows(tab)
+    assert len(before) < 50 < before[-1]
+    tab.locator(".fold").last.click()
+    assert set(before) < set(rows(tab))
+
+
+def test_rule_calls_of_a_machine_are_shown_and_users_text_stays_text(opened):
+    calls = (
+        RuleCall("scale", f"scale({MARKUP})", None, 1, 3),
+        RuleCall("look", "look()", "{}", 4, 4),
+    )
+    machine = MachineRecord("Absent", "absent.py", 0, 4, calls)
+    tab = opened(evolve(shipped("kube-B1-"), machine=machine, driver=MARKUP))
+    assert tab.locator(".call").all_inner_texts() == [f"rule scale({MARKUP})", "rule look()"]
+    assert tab.locator(".in-call").count() == 2
+    tab.click("#tab-Config")
+    assert MARKUP in tab.inner_text("#panel")
+    assert tab.locator("img").count() == 0
+
+
+@pytest.mark.parametrize(("prefix", "scheme"), [("kube-B1-", "light"), ("full-R3-", "dark")])
+def test_axe_finds_nothing_serious(opened, prefix, scheme):
+    tab = opened(prefix)
+    tab.emulate_media(color_scheme=scheme)
+    for name in ("Cluster", "Objects", "Components"):
+        tab.click(f"#tab-{name}")
+        assert serious_axe_findings(tab) == []
+
+
+def test_a_report_lists_every_finding_and_opens_its_trace(tab, tmp_path):
+    findings = [
+        ReportedFinding.of_trace(shipped("kube-B1-")),
+        ReportedFinding("warning", MARKUP, ("no trace",)),
+        ReportedFinding.of_trace(shipped("raft-R3-leader")),
+    ]
+    write_report(tmp_path / "report.html", "wavetank hunt", ["3 findings"], findings)
+    tab.goto((tmp_path / "report.html").as_uri())
+    assert tab.locator("article").count() == 3
+    assert MARKUP in tab.inner_text("#report")
+    assert serious_axe_findings(tab) == layout_problems(tab) == []
+    for link, step, invariant in ((0, 4, "expectations_"), (1, 15, "leader_completeness")):
+        tab.locator("article a").nth(link).click()
+        tab.wait_for_selector(f"#headline:has-text('{invariant}')")
+        assert selected(tab) == step
+        tab.click("#findings")

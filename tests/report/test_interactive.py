@@ -1,0 +1,207 @@
+"""``wavetank show --interactive``: the session, its server, and branching in Chromium."""
+
+import json
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager
+from http.client import HTTPConnection
+from threading import Thread
+
+import pytest
+
+from tests.paths import ROOT
+from tests.report.browser import layout_problems, serious_axe_findings
+from tests.shipped_traces import shipped_traces
+from wavetank.cli import main
+from wavetank.traces.replay import replay
+from wavetank.traces.trace_file import read_trace
+from wavetank.viewer.server import ViewerServer
+from wavetank.viewer.session import Session, empty_trace
+from wavetank.worlds import layer_named
+
+
+def shipped(prefix):
+    return read_trace(shipped_traces(prefix)[0])
+
+
+@contextmanager
+def serving(trace, folder):
+    with Session(trace, folder) as session, ViewerServer(session) as server:
+        Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def request(port, method, path, body=None, **headers):
+    connection = HTTPConnection("127.0.0.1", port, timeout=30)
+    connection.request(method, path, body, {"Content-Type": "application/json", **headers})
+    response = connection.getresponse()
+    return response.status, response.read().decode()
+
+
+def take(session, at, action):
+    enabled = list(session.timeline.layer.enabled(session.timeline.steps[at].world))
+    return session.take(at, enabled.index(action))
+
+
+def test_repeating_a_trace_by_hand_finds_its_violation_and_saves_it(tmp_path):
+    trace = shipped("kube-B1-")
+    with Session(empty_trace("kube", trace.config, "B1"), tmp_path) as session:
+        for at, action in enumerate(trace.actions):
+            result = take(session, at, action)
+        assert result["options"]["violated"]
+        assert trace.invariant in dict(result["options"]["invariants"][0][1])
+        assert result["page"]["divergence"][0] == 4
+        session.save(4)
+        assert session.back(4)["page"]["held"]
+        session.save(3)
+    outcomes = [replay(read_trace(path)) for path in tmp_path.iterdir()]
+    assert sorted((each.outcome, each.drifted) for each in outcomes) == [
+        ("holds", None),
+        ("same", None),
+    ]
+
+
+def test_a_livelock_found_by_converging_is_saved_as_one(tmp_path):
+    trace = shipped("kube-C7-")
+    with Session(trace, tmp_path) as session:
+        assert not session.converge(len(trace.actions))["page"]["held"]
+        session.save(session.last)
+    (saved,) = map(read_trace, tmp_path.iterdir())
+    assert (saved.actions, saved.verdict) == (trace.actions, "livelock")
+    assert replay(saved).outcome == "same"
+
+
+def test_a_fault_limit_can_be_raised():
+    with Session(shipped("raft-R31-"), None) as session:
+        assert "crash" in session.options(3)["spent"]
+        options = session.allow(3, "crash")["options"]
+        assert options["at"] == 3
+        assert "crash" in [group["name"] for group in options["groups"] if group["fault"]]
+
+
+def test_the_server_refuses_foreign_and_malformed_requests(tmp_path):
+    with serving(empty_trace("raft", layer_named("raft").config()), tmp_path / "traces") as server:
+        address, port = server.server_address
+        assert address == "127.0.0.1"
+        assert request(port, "GET", "/")[0] == 200
+        body = json.dumps({"at": 0, "version": server.session.version})
+        for headers in (
+            {"Host": "example.test"},
+            {"Host": f"127.0.0.1.example.test:{port}"},
+            {"Origin": "http://example.test"},
+            {"Origin": "null"},
+            {"Origin": f"http://127.0.0.1:{port + 1}"},
+        ):
+            assert request(port, "GET", "/", **headers)[0] == 403
+            assert request(port, "POST", "/api/save", body, **headers)[0] == 403
+        assert request(port, "POST", "/api/save", body, **{"Content-Type": "text/plain"})[0] == 400
+        assert request(port, "POST", "/api/save", "{")[0] == 400
+        assert request(port, "GET", "/pyproject.toml")[0] == 404
+        for command, fields, error in (
+            ("take", {"index": -1}, "no action -1"),
+            ("take", {"index": "0"}, "int field 'index'"),
+            ("options", {"at": 9}, "no step 9"),
+            ("allow", {"fault": "flood"}, "flood"),
+            ("save", {"version": -1}, "another tab"),
+        ):
+            text = json.dumps(json.loads(body) | fields)
+            assert error in json.loads(request(port, "POST", f"/api/{command}", text)[1])["error"]
+        assert not list(tmp_path.iterdir())
+        named = json.dumps(json.loads(body) | {"path": str(tmp_path / "elsewhere.json")})
+        assert "Saved" in request(port, "POST", "/api/save", named)[1]
+        assert [path.parent for path in tmp_path.rglob("*.json")] == [tmp_path / "traces"]
+
+
+def test_the_command_serves_manifests_and_stops_on_ctrl_c(tmp_path):
+    command = ["show", "--interactive", str(ROOT / "examples" / "port"), "--save", str(tmp_path)]
+    with subprocess.Popen(
+        [sys.executable, "-m", "wavetank", *command],
+        stdout=subprocess.PIPE,
+        text=True,
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+    ) as process:
+        try:
+            port = int(process.stdout.readline().split("127.0.0.1:")[1].split("/")[0])
+            assert "Deployment default/harbour" in request(port, "GET", "/")[1]
+            process.send_signal(signal.SIGINT)
+            assert process.wait(30) == 0
+        finally:
+            process.kill()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "error"),
+    [
+        (["--interactive"], "needs a trace, manifests, or --model"),
+        (["--model", "raft"], "need --interactive"),
+        (["--interactive", "raft", "--defect", "B1"], "not in the raft model"),
+        (["--interactive", "raft", "--port", "70000"], "cannot listen on port 70000"),
+        (["--interactive", "missing.json"], "missing.json"),
+    ],
+)
+def test_bad_arguments_get_one_error(arguments, error, capsys):
+    assert main(["show", *arguments]) == 2
+    assert error in capsys.readouterr().err
+
+
+def idle(tab):
+    tab.wait_for_selector("body[data-busy=false]")
+    return tab.inner_text("#position")
+
+
+def test_branching_by_mouse(tab, tmp_path):
+    with serving(shipped("kube-B1-"), tmp_path) as server:
+        tab.goto(server.url)
+        idle(tab)
+        assert "An invariant is violated here" in tab.inner_text("#panel")
+        tab.click("[data-step='2'] .say")
+        idle(tab)
+        assert "replaces 2 later steps" in tab.inner_text("#panel")
+        tab.click("#panel summary:has-text('crash_process')")
+        tab.click(
+            "details:has(> summary:has-text('crash_process')) "
+            ".action:has-text('replicaset-controller')"
+        )
+        assert idle(tab) == "step 3 of 3"
+        assert tab.inner_text("h1") == "No violation"
+        assert "fault: crash_process" in tab.inner_text("[data-step='3']")
+        assert serious_axe_findings(tab) == layout_problems(tab) == []
+        tab.click("#tab-Invariants")
+        assert "Not converged yet" in tab.inner_text("#panel")
+        tab.click("#converge")
+        idle(tab)
+        assert "Converged after" in tab.inner_text("#message")
+        assert "Not converged yet" not in tab.inner_text("#panel")
+        tab.click("#tab-Cluster")
+        assert tab.locator(".pod.Running").count() == 3
+        tab.click("#save")
+        idle(tab)
+        (saved,) = tmp_path.iterdir()
+        assert str(saved) in tab.inner_text("#message")
+        tab.click("#reset")
+        assert idle(tab) == "step 4 of 4"
+        assert "is violated" in tab.inner_text("h1")
+
+
+def test_branching_by_keyboard(tab, tmp_path):
+    with serving(empty_trace("raft", layer_named("raft").config()), tmp_path) as server:
+        tab.goto(server.url)
+        idle(tab)
+        tab.keyboard.press("a")
+        idle(tab)
+        tab.keyboard.type("member 2 tim")
+        tab.keyboard.press("Enter")
+        assert idle(tab) == "step 1 of 1"
+        assert "member 2" in tab.inner_text("[data-step='1'] .say")
+        tab.keyboard.type("member 2 sync")
+        tab.keyboard.press("Enter")
+        assert idle(tab) == "step 2 of 2"
+        tab.keyboard.press("Escape")
+        tab.keyboard.press("u")
+        assert idle(tab) == "step 1 of 1"
+        tab.keyboard.press("s")
+        idle(tab)
+    (saved,) = map(read_trace, tmp_path.iterdir())
+    assert [(action.kind(), action.member) for action in saved.actions] == [("time_out", 2)]
