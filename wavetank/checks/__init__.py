@@ -1,1 +1,1 @@
-"""What can be asked of manifests: does it fit, and what goes wrong."""
+"""``wavetank check`` and ``wavetank feasible``: static checks and simulations of manifests."""

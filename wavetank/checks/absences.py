@@ -1,6 +1,6 @@
-"""Pods that are not where somebody counts on them: of Jobs, of DaemonSets, behind a Service.
+"""Suspected missing pods: of Jobs, of DaemonSets, and behind a Service.
 
-Rules of this file: these are suspicions, told only where their experiment shows them.
+Each is reported only if its experiment confirms it.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from wavetank.model.world import Action
 
 
 def absences(manifests: Manifests) -> Iterator[Cause]:
-    """What may come about, each with its experiment."""
+    """Yield the suspected findings, each with its experiment."""
     for workload in with_pods(manifests):
         if workload.kind in ("Job", "CronJob") and not workload.template_of.spec.suspend:
             yield from _refused(manifests, workload)
@@ -47,10 +47,12 @@ def absences(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _refused(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
-    """On an ordinary day nobody waits for a Job, nor until a CronJob is due."""
+    """Suspect that a Job's pods are rejected. Routine simulations wait for neither Jobs nor
+    CronJobs.
+    """
     kinds = ("LimitRange", "ResourceQuota") if workload.kind == "CronJob" else ("LimitRange",)
-    there = (obj for kind in kinds for obj in manifests.of_kind(kind))
-    governing = [obj for obj in there if obj.metadata.namespace == workload.namespace]
+    policies = (obj for kind in kinds for obj in manifests.of_kind(kind))
+    governing = [obj for obj in policies if obj.metadata.namespace == workload.namespace]
     if governing:
         owner = workload.template_of
         yield Cause(
@@ -65,7 +67,7 @@ def _refused(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
 
 
 def _nowhere(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
-    """No node would take such a pod, even if it had no other."""
+    """Suspect that no node accepts the workload's pods, even when empty."""
     owner, nodes = workload.template_of, {key_of(each): each for each in manifests.of_kind("Node")}
     pod = Pod(ObjectMeta(workload.name, workload.namespace, labels=workload.labels), workload.spec)
     if not nodes or not all(find_unfit_reason(pod, node, nodes, ()) for node in nodes.values()):

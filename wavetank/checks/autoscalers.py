@@ -1,4 +1,6 @@
-"""Autoscalers that cannot do their work: they measure nothing, or have no room to scale."""
+"""Checks for HorizontalPodAutoscalers that cannot measure their target or have no range to
+scale.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +25,7 @@ TWO_SCALERS = "two autoscalers have one target"
 
 
 def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
-    """What keeps autoscalers from scaling."""
+    """Yield the reasons why autoscalers cannot scale."""
     scaled = {(each.namespace, each.scaled_by): each for each in workloads(manifests)}
     admission = Admission(manifests)
     firsts: dict[tuple[str, ...], HorizontalPodAutoscaler] = {}
@@ -66,13 +68,19 @@ def _two(first: HorizontalPodAutoscaler, other: HorizontalPodAutoscaler, target:
 
 
 def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[Cause]:
-    """A share of what is requested can be told only where every container requests something."""
+    """Check each metric. Utilization can be computed only if every container has a request."""
     for metric in scaler.spec.metrics:
-        of = metric.get("resource") or metric.get("containerResource") or {}
-        resource, wanted, only = of.get("name", ""), of.get("target") or {}, of.get("container")
+        source = metric.get("resource") or metric.get("containerResource") or {}
+        resource, wanted, only = (
+            source.get("name", ""),
+            source.get("target") or {},
+            source.get("container"),
+        )
         sidecars = (each for each in target.spec.init_containers if each.restart_policy == "Always")
-        asked = [each for each in (*target.spec.containers, *sidecars) if only in (None, each.name)]
-        if not asked:
+        measured = [
+            each for each in (*target.spec.containers, *sidecars) if only in (None, each.name)
+        ]
+        if not measured:
             yield Cause(
                 "an autoscaler cannot measure",
                 (f"{about(scaler)} measures container {only}, and {target.title} has no such",),
@@ -80,18 +88,24 @@ def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[C
                 about=about(target.template_of),
                 experiment=_under_load(scaler, target, resource),
             )
-        whole = target.spec.resources
-        if only is None and whole is not None and resource in (*whole.requests, *whole.limits):
+        pod_resources = target.spec.resources
+        if (
+            only is None
+            and pod_resources is not None
+            and resource in (*pod_resources.requests, *pod_resources.limits)
+        ):
             continue
-        silent = [each.name for each in asked if resource not in (*each.requests, *each.limits)]
-        if resource and "averageUtilization" in wanted and silent:
+        without_request = [
+            each.name for each in measured if resource not in (*each.requests, *each.limits)
+        ]
+        if resource and "averageUtilization" in wanted and without_request:
             meta = scaler.metadata
             yield Cause(
                 "an autoscaler cannot measure",
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
                     "wants to know which share of "
-                    f"the requested {resource} is used, and container {silent[0]} of "
+                    f"the requested {resource} is used, and container {without_request[0]} of "
                     f"{target.title} requests none: it never scales",
                 ),
                 f"let every container request {resource}",
@@ -102,7 +116,7 @@ def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[C
 
 
 def _under_load(scaler: HorizontalPodAutoscaler, target: Workload, of: str = "cpu") -> Experiment:
-    """The fewest pods have far more to bear than any can."""
+    """Return an experiment in which the minimum replicas get far more load than they can handle."""
     obj = with_at_most(target.as_scaled, scaler.spec.min_replicas)
     busy = evolve(obj, metadata=evolve(obj.metadata, annotations=FrozenMap({f"{LOAD}{of}": "1T"})))
     return Experiment(more_load_brings_more_pods, (busy, scaler), whole=True)

@@ -1,4 +1,4 @@
-"""Disruption budgets: those that block every drain, those that guard nobody, two over one pod."""
+"""Checks for PodDisruptionBudgets that block every drain, select no pod, or overlap."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from wavetank.model.api.selectors import matches
 
 
 def budget_causes(manifests: Manifests) -> Iterator[Cause]:
-    """What is wrong with the budgets, each told once."""
+    """Yield each problem of the budgets once."""
     guards: dict[str, list[Any]] = {}
     for budget in manifests.of_kind("PodDisruptionBudget"):
         guarded = behind(manifests, budget)
@@ -33,7 +33,7 @@ def budget_causes(manifests: Manifests) -> Iterator[Cause]:
             guards.setdefault(workload.title, []).append(budget)
         if not guarded:
             yield from _guards_nobody(manifests, budget)
-        elif all(each.kind != "DaemonSet" for each in guarded):  # a drain leaves those alone
+        elif all(each.kind != "DaemonSet" for each in guarded):  # a drain skips DaemonSet pods
             yield from _blocks(
                 budget, [_fewest(manifests, w) for w in guarded if w.kind != "CronJob"]
             )
@@ -43,7 +43,7 @@ def budget_causes(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _fewest(manifests: Manifests, workload: Workload) -> Workload:
-    """As it is when there is little to do."""
+    """Return the workload as its autoscaler scales it under low load."""
     if not workload.scaled_by or not workload.replicas:
         return workload
     return evolve(workload, replicas=scaler_of(manifests, workload).spec.min_replicas)
@@ -64,7 +64,7 @@ def _two_budgets(workload: Workload, budgets: Sequence[Any]) -> Cause:
 
 
 def _guards_nobody(manifests: Manifests, budget: Any) -> Iterator[Cause]:
-    """Unless it may be about pods of a kind of which nothing is known."""
+    """Report a budget that selects no pod, unless an unknown kind may create pods for it."""
     meta, selector = budget.metadata, budget.spec.selector
     if manifests.may_make_more_pods or any(
         pod.metadata.namespace == meta.namespace and matches(selector, pod.metadata.labels)
@@ -93,7 +93,7 @@ def _owned(guarded: Sequence[Workload]) -> list[Owned]:
 
 
 def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
-    """A budget that allows no disruption although all its pods are healthy, or any."""
+    """Report a budget that allows no disruption with all pods healthy, or lets all be evicted."""
     if needs(budget, _owned(guarded)) is None:  # a Job has no scale, but its pods come to an end
         guarded = [each for each in guarded if each.kind != "Job"] or guarded
     expected, owned = sum(each.replicas for each in guarded), _owned(guarded)

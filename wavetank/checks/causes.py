@@ -1,4 +1,4 @@
-"""What is wrong with manifests: found without running anything, or shown by a run."""
+"""Findings about manifests, from static checks or from simulations."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from wavetank.traces.trace import Trace
 
 
 class Weight(Enum):
-    """How much it weighs: it is wrong, it cannot be decided, or it is as somebody may want it."""
+    """The severity of a finding: a definite problem, undecided, or possibly intended."""
 
     WRONG = "wrong"
     UNDECIDED = "undecided"
@@ -22,17 +22,17 @@ class Weight(Enum):
 
 @frozen
 class Cause:
-    """Something that is wrong.
+    """One finding.
 
-    ``name``: what, in a few words that are the same for all of its kind.
-    ``story``: why, a line each.
-    ``suggestion``: what would help.
-    ``weight``: whether it is wrong for certain.
-    ``about_nodes``: whether other nodes would change it.
-    ``about``: kind and key of the object that has to change (``Service default/web``), "" for many.
-    ``shown``: the run that shows it, where one does; ``happened``: what happens in it, a line each.
-    ``blames``: the fields or kinds that it comes of, where several can lead to it.
-    ``experiment``: how to come to such a run.
+    - ``name``: the headline, which is the same for all findings of its type.
+    - ``story``: the explanation, one line each.
+    - ``suggestion``: how to fix it.
+    - ``weight``: its severity.
+    - ``about_nodes``: whether it depends on the nodes.
+    - ``about``: kind and key of the object to change (``Service default/web``), or "" for several.
+    - ``shown``, ``happened``: the trace that reproduces it, if any, and a summary of its events.
+    - ``blames``: the fields or kinds responsible, where several can cause this finding.
+    - ``experiment``: how to obtain such a trace.
     """
 
     name: str
@@ -48,11 +48,11 @@ class Cause:
 
     @property
     def undecided(self) -> bool:
-        """Whether it could not be decided."""
+        """Whether the check could not reach a verdict."""
         return self.weight is Weight.UNDECIDED
 
 
 def the_same_of(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
-    """The line of a story that names what is alike; none where nothing is."""
+    """Return a line that names other objects with the same finding, or () if there are none."""
     more = f" and {format_count(len(others) - most, 'other')}" if len(others) > most else ""
     return (f"the same of {', '.join(others[:most])}{more}",) if others else ()

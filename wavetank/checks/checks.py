@@ -1,10 +1,9 @@
-"""``wavetank check``: your manifests in the tank.
+"""``wavetank check``: runs all checks on a set of manifests, within one time budget.
 
-First what needs no run: pods that fit nowhere (with all reasons), budgets that block every drain,
-rollouts that have nowhere to put their next pod, names that lead nowhere. Then an ordinary day:
-each rollout and each drain is tried without a fault. Then a ``kube`` world made from the manifests
-is hunted, faults and all. Findings are grouped by cause; they are values, and nothing is printed
-here. One budget holds for all of it.
+First come the static checks: unschedulable pods (with all reasons), budgets that block every drain,
+rollouts without capacity for a surge pod, and dangling references. Then each rollout and drain is
+simulated without faults. Last comes a hunt with fault injection. Findings are grouped by cause and
+returned as values; nothing is printed here.
 """
 
 from __future__ import annotations
@@ -66,36 +65,38 @@ CHECKS: tuple[Callable[[Manifests], Iterator[Cause]], ...] = (
     drain_causes,
     slow_causes,
 )
-"""What is looked at without a node: each says what is wrong, and what is worth a warning."""
+"""The static checks that do not depend on node capacity. Each yields problems and warnings."""
 
 NOT_HUNTED = (CHURN, NOT_LET_IN, NO_VOLUME, TWO_SCALERS)
-"""What these findings are about is left out of the hunt, which would only find it again."""
+"""Objects with these findings are left out of the hunt, which would only find them again."""
 
 FINDINGS_MAX = 5
 
 PLACING_S = 20.0
-"""Seconds for what needs no run, at most; less where the budget is less."""
+"""The most seconds for static checks. A smaller budget lowers it."""
 
 SHOWING_SHARE = 0.4
 DAYS_SHARE = 0.75
 REQUESTS_SHARE = 0.6
-"""Of the time that is left when it is their turn, how much experiments may take, ordinary days, and
-rollouts while clients ask; the hunt has the rest."""
+"""The share of the remaining time for experiments, routine operations and rollouts under traffic.
+
+The hunt gets the rest.
+"""
 
 SHOWN_MAX = 3
-"""Findings of one name that get a run of their own."""
+"""The number of findings with one headline that get their own reproduction."""
 
 SECONDS_A_POD = 0.5
-"""With so much time for each pod a large cluster is put up as a whole all the same."""
+"""With this much budget per pod, a large cluster is simulated whole and not in partitions."""
 
 GRACE_S = 0.3
-"""Seconds that a run may go on when the budget is spent, before it is broken off."""
+"""The seconds for which a run may exceed the budget before it is aborted."""
 
 
 def static_causes(
     manifests: Manifests, config: KubeConfig, ends: float = float("inf")
 ) -> Iterator[Cause]:
-    """What can be said without running anything; ``ends`` on the monotonic clock, in seconds."""
+    """Yield the findings that need no simulation. ``ends`` is a deadline on the monotonic clock."""
     ends = min(ends, time.monotonic() + PLACING_S)
     about_room = _placement_causes(manifests, config, ends)
     yield from about_room if manifests.of_kind("Node") else map(_on_made_up_nodes, about_room)
@@ -104,7 +105,7 @@ def static_causes(
 
 
 def _placement_causes(manifests: Manifests, config: KubeConfig, ends: float) -> Iterator[Cause]:
-    """What the nodes have no room for, now or while something is rolled out."""
+    """Yield findings for pods that do not fit on the nodes, now or during a rollout."""
     wanted = Wanted(manifests, config.nodes)
     answer = find_placement(wanted, Question(), lambda: ends - time.monotonic()).answer
     if isinstance(answer, Infeasible):
@@ -124,7 +125,9 @@ def _placement_causes(manifests: Manifests, config: KubeConfig, ends: float) -> 
 
 
 def _on_made_up_nodes(cause: Cause) -> Cause:
-    """Nothing is wrong with manifests because of nodes that are not theirs."""
+    """Make a problem undecided if it depends on nodes, which were generated and are not the
+    user's.
+    """
     if cause.weight is not Weight.WRONG or not cause.about_nodes:
         return cause
     return evolve(
@@ -137,15 +140,15 @@ def _on_made_up_nodes(cause: Cause) -> Cause:
 
 @frozen
 class Checked:
-    """What came of checking manifests, before any of it is printed.
+    """The result of checking manifests.
 
-    ``paths``: as the user named them.
-    ``config``: the world that was made of them; ``made_up``: whether its nodes are not theirs.
-    ``causes``: what is wrong, undecided, or worth a warning, found by looking or on an ordinary
-    day. ``days``: what was tried on it.
-    ``result``: the hunt.
-    ``unseen``: kinds with pods that the model does not run.
-    ``not_hunted``: why nothing was run, "" when something was.
+    - ``paths``: as the user gave them.
+    - ``config``, ``made_up``: the model configuration, and whether its nodes are generated.
+    - ``causes``: the findings of static checks and of fault-free simulations.
+    - ``days``: the routine operations that were simulated.
+    - ``result``: the result of the hunt.
+    - ``unseen``: the workload kinds that the model does not simulate.
+    - ``not_hunted``: why nothing was simulated, or "".
     """
 
     paths: tuple[str, ...]
@@ -160,18 +163,18 @@ class Checked:
 
     @property
     def problems(self) -> int:
-        """What is wrong for certain: causes and counterexamples."""
+        """The number of definite problems: findings and counterexamples."""
         wrong = sum(cause.weight is Weight.WRONG for cause in self.causes)
         return wrong + sum(trace.verdict != "not_reached" for trace in self.result.traces)
 
     @property
     def warnings(self) -> int:
-        """What somebody may want as it is."""
+        """The number of findings that may be intended."""
         return sum(cause.weight is Weight.WARNING for cause in self.causes)
 
     @property
     def is_undecided(self) -> bool:
-        """Nothing is known to be wrong, but not all of it was looked at."""
+        """Whether no problem was found but something was left unchecked."""
         left_open = any(cause.undecided for cause in self.causes) or self.result.traces
         unknown = any(map(may_create_pods, self.manifests.skipped))
         left_out = self.unseen or unknown or self.not_hunted
@@ -186,7 +189,9 @@ def check(
     conditions: Conditions = USUAL,
     on_progress: Callable[[HuntProgress], None] = lambda progress: None,
 ) -> Checked:
-    """Read the manifests, look at them, try an ordinary day, hunt. Raises ``BadInput``."""
+    """Read the manifests, check them, simulate routine operations, and hunt. Raises
+    ``BadInput``.
+    """
     limit = HuntBudget.parse(budget)
     ends = time.monotonic() + (float("inf") if limit.seconds is None else limit.seconds)
     manifests = as_installed(read_manifests(paths))
@@ -204,11 +209,11 @@ def check(
     with time_limit(share(SHOWING_SHARE)), hang_watchdog():
         _show(causes, config)
     if not not_hunted:
-        some = parts(manifests, config) if is_large(config) else ()
+        partitions = parts(manifests, config) if is_large(config) else ()
         has_time = (limit.seconds or 0) >= SECONDS_A_POD * pods_in(config)
-        alone = trials(manifests, config)
+        isolated = trials(manifests, config)
         days = ordinary_days(
-            config, share(DAYS_SHARE), on_progress, alone, () if has_time else some
+            config, share(DAYS_SHARE), on_progress, isolated, () if has_time else partitions
         )
         causes = list(judged(joined(causes, days.outcomes), manifests))
         with time_limit(share(REQUESTS_SHARE)) as asking, hang_watchdog():
@@ -217,8 +222,10 @@ def check(
         if suspecting.passed or asking.passed or not days.is_whole:
             causes.append(_out_of_time(limit))
         left = evolve(limit, seconds=share(1))
-        told = {cause.about for cause in causes if cause.name.startswith(NOT_HUNTED)}
-        config = evolve(config, objects=tuple(o for o in config.objects if about(o) not in told))
+        excluded = {cause.about for cause in causes if cause.name.startswith(NOT_HUNTED)}
+        config = evolve(
+            config, objects=tuple(o for o in config.objects if about(o) not in excluded)
+        )
         result = _hunted(config, left, seed, on_progress) or result
         if not result.episodes and not result.interrupted:
             not_hunted = f"the time was up before a single run of this cluster was over: {limit}"
@@ -237,13 +244,16 @@ def check(
 
 
 def _confirmed(suspected: Iterable[Cause], config: KubeConfig) -> Iterator[Cause]:
-    """Those that a run shows."""
+    """Yield the suspected findings that their experiments confirm."""
     tried = (shown(cause, config) for cause in suspected)
     return (cause for cause in tried if cause.shown is not None)
 
 
 def _show(causes: list[Cause], config: KubeConfig) -> None:
-    """Give the first causes of each name their runs, in place: the time may be up after any."""
+    """Attach reproductions to the first findings of each headline.
+
+    The list is updated in place, because the deadline may interrupt at any point.
+    """
     places: dict[tuple[str, Weight], list[int]] = {}
     for place, cause in enumerate(causes):
         places.setdefault((cause.name, cause.weight), []).append(place)
@@ -253,26 +263,27 @@ def _show(causes: list[Cause], config: KubeConfig) -> None:
 
 
 def _out_of_time(limit: HuntBudget) -> Cause:
-    said = f"the time was up before every rollout and drain had had its run: {limit}"
-    return Cause("not everything was tried", (said,), "a larger --budget", Weight.UNDECIDED)
+    message = f"the time was up before every rollout and drain had had its run: {limit}"
+    return Cause("not everything was tried", (message,), "a larger --budget", Weight.UNDECIDED)
 
 
 def _hunted(
     config: KubeConfig, budget: HuntBudget, seed: int, on_progress: Callable[[HuntProgress], None]
 ) -> HuntResult | None:
-    """The hunt, None where the time is up before it has begun.
+    """Run the hunt. Return None if the time runs out before it starts.
 
-    A large cluster is not waited for to come to rest: once would take all the time there is.
+    Liveness invariants are skipped for a large cluster, where one convergence would use all the
+    time.
     """
     layer, result = layer_named(MANIFESTS_WORLD), None
-    asked = invariants_for(layer)
+    invariants = invariants_for(layer)
     if is_large(config):
-        asked = tuple(each for each in asked if each.kind is not Kind.EVENTUALLY)
+        invariants = tuple(each for each in invariants if each.kind is not Kind.EVENTUALLY)
     with time_limit(None if budget.seconds is None else budget.seconds + GRACE_S) as end:
         result = hunt(
             layer,
             config,
-            asked,
+            invariants,
             budget=budget,
             seed=seed,
             findings_max=FINDINGS_MAX,
@@ -282,9 +293,9 @@ def _hunted(
 
 
 def judged(causes: Iterator[Cause], manifests: Manifests) -> Iterator[Cause]:
-    """What a run has shown on nodes that were made up is no fault of the manifests.
+    """Downgrade simulated findings that depend on generated nodes.
 
-    That one node less is too few is not even worth a warning: nobody knows how many there are.
+    Warnings that the loss of a node leaves too few are dropped, since the real number is unknown.
     """
     for cause in causes:
         if cause.shown is None or manifests.of_kind("Node"):
@@ -294,7 +305,7 @@ def judged(causes: Iterator[Cause], manifests: Manifests) -> Iterator[Cause]:
 
 
 def why_not_run(manifests: Manifests) -> str:
-    """Why the world of these manifests is not run, "" when it is."""
+    """Return why these manifests are not simulated, or "" if they are."""
     only = unlooked(manifests)
     if only:
         return f"nothing in it is run, or looked at by a check: {only}; nothing was hunted"

@@ -1,4 +1,4 @@
-"""Volumes that one node at a time can have, and workloads that want them on several."""
+"""Checks for claims that never bind, and for single-node volumes that several pods need."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ A_CLASS_OR_A_VOLUME = "name a StorageClass that makes volumes, or add a Persiste
 SHARED_VOLUME = "pods share a volume of one node"
 
 ON_ONE_NODE = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
-"""Access modes that tie all pods of a claim to one node."""
+"""The access modes that tie all pods of a claim to one node."""
 
 NOBODY = "kubernetes.io/no-provisioner"
-"""The provisioner of classes whose volumes people make by hand."""
+"""The provisioner of StorageClasses whose volumes are created manually."""
 
 
 def claim_causes(manifests: Manifests) -> Iterator[Cause]:
-    """Claims that never get a volume, and rollouts that wait for one."""
+    """Yield findings for claims that never bind, and for pods that wait for a shared volume."""
     for claim in manifests.of_kind("PersistentVolumeClaim"):
         why = _why_unbound(manifests, claim)
         if why:
@@ -60,7 +60,7 @@ def claim_causes(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
-    """Why no volume is for this claim, "" where one may be, or where that cannot be known here."""
+    """Return why the claim cannot bind, or "" if it may bind or the input does not tell."""
     wanted = class_name(claim)
     if wanted is None or claim.status.phase == "Bound" or claim.spec.rest.get("volumeName"):
         return ""
@@ -69,9 +69,9 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     if wanted and of_class is not None and of_class.provisioner != NOBODY:
         return ""
     volumes = [each for each in manifests.of_kind("PersistentVolume") if class_name(each) == wanted]
-    is_all_there = classes and manifests.of_kind("Node")
-    if wanted and of_class is None and not is_all_there and not volumes:
-        return ""  # it may be in the cluster
+    is_whole_cluster = classes and manifests.of_kind("Node")
+    if wanted and of_class is None and not is_whole_cluster and not volumes:
+        return ""  # the class may exist in the cluster
     what = f"of class {wanted}" if wanted else "without a class"
     if not volumes:
         if wanted and of_class is None:
@@ -84,7 +84,7 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
 
 
 def _rollouts(manifests: Manifests) -> Iterator[Cause]:
-    """Rollouts in which the new pod waits for the volume of the old one, which may not go."""
+    """Report Deployments in which a new pod waits for a volume that another pod holds."""
     single = {
         (claim.metadata.namespace, claim.metadata.name): claim
         for claim in manifests.of_kind("PersistentVolumeClaim")
@@ -97,7 +97,7 @@ def _rollouts(manifests: Manifests) -> Iterator[Cause]:
         claims = [single[workload.namespace, each] for each in names]
         spec = workload.spec
         if spec.node_name or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
-            continue  # they are kept together
+            continue  # its pods share a node
         if workload.replicas > 1:
             yield _shared(workload, claims)
         strategy = workload.template_of.spec.strategy
@@ -135,9 +135,9 @@ def _shared(workload: Workload, claims: Sequence[PersistentVolumeClaim]) -> Caus
 
 
 def _next_pod(
-    workload: Workload, claims: Sequence[PersistentVolumeClaim], wish: Action
+    workload: Workload, claims: Sequence[PersistentVolumeClaim], action: Action
 ) -> Experiment:
-    """One pod has its volumes, and the next one comes to another node."""
+    """Return an experiment in which one pod has the volumes and the next goes to another node."""
 
     def elsewhere(plane: ControlPlane) -> list[Action]:
         return [Cordon(pod.spec.node_name) for pod in plane.objects(Pod.kind)]
@@ -152,7 +152,7 @@ def _next_pod(
         for each in claims
     ]
     owner = with_at_most(workload.template_of, 1)
-    steps = (elsewhere, doing(wish))
+    steps = (elsewhere, doing(action))
     return Experiment(what_is_asked_for_runs, (ANY_CLASS, *fresh, owner), steps, "not attached")
 
 

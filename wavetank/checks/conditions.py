@@ -1,7 +1,7 @@
-"""Under which conditions manifests are hunted: which faults, how much users ask for, from when on.
+"""Options for the hunt of ``check``: faults, number of user operations, and warm-up.
 
-A fault that is always possible and always harmful hides the case that somebody is after; so it can
-be left out.
+A fault that is always possible and always harmful hides other counterexamples, so each can be
+disabled.
 """
 
 from __future__ import annotations
@@ -20,10 +20,11 @@ WISHES_MOST = 1_000
 
 @frozen
 class Conditions:
-    """What the hunt begins with; None leaves what is usual.
+    """Overrides of the hunt's configuration. None keeps the default.
 
-    ``faults``: how often each may strike in a run, by name. ``wishes``: how many things users may
-    ask for in a run. ``warm_up``: fair rounds that have passed when a run begins.
+    - ``faults``: the maximum occurrences of each fault in a run, by name.
+    - ``wishes``: the maximum number of user operations in a run.
+    - ``warm_up``: the number of fair rounds before a run begins.
     """
 
     faults: FrozenMap[str, int] | None = None
@@ -39,7 +40,7 @@ class Conditions:
                 raise BadInput(f"--{name} {value}: expected a number from 0 to {most:,}")
 
     def of(self, config: KubeConfig) -> KubeConfig:
-        """The configuration under these conditions."""
+        """Return the configuration with these overrides."""
         return evolve(
             config,
             faults=config.faults if self.faults is None else self.faults,
@@ -52,7 +53,7 @@ USUAL = Conditions()
 
 
 def parse_faults(text: str) -> FrozenMap[str, int]:
-    """``none``, or names with how often: ``crash node=2, cut node``; all others are left out.
+    """Parse ``none`` or a list such as ``crash node=2, cut node``. Unlisted faults are disabled.
 
     Raises ``BadInput``.
     """

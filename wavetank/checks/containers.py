@@ -1,7 +1,7 @@
-"""Containers that take their time, or too much memory, against probes, limits and deadlines.
+"""Suspected conflicts of slow or memory-hungry containers with probes, limits and deadlines.
 
-Rules of this file: these are suspicions, told only where their experiment shows them. Of a
-container nothing is assumed but what an annotation says, and that it needs some memory.
+Each is reported only if its experiment confirms it. A container is assumed only to behave as its
+annotation declares, and to need some memory.
 """
 
 from __future__ import annotations
@@ -30,32 +30,34 @@ from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 
 LEAST_MEMORY = 2**20
-"""Bytes that any container uses."""
+"""The memory that every container is assumed to use, in bytes."""
 
 HOURS = (*waiting(30) * 6, *waiting(600) * 3, *waiting(3600) * 6)
-"""For so long containers are watched, closely at first."""
+"""The steps for which containers are observed: several hours, at short intervals first."""
 
 
 def container_suspicions(manifests: Manifests) -> Iterator[Cause]:
-    """What may come about, each with its experiment. Raises ``BadInput`` for a bad annotation."""
+    """Yield the suspected findings with their experiments. Raises ``BadInput`` for a bad
+    annotation.
+    """
     places = dict(zip(map(about, manifests.objects), manifests.places, strict=True))
     for workload in with_pods(manifests):
         pod = pod_of(workload.template_of)
         try:
-            does = {} if pod is None else parse_behaviours(pod)
+            behaviours = {} if pod is None else parse_behaviours(pod)
         except ValueError as error:
             raise places[about(workload.template_of)].error(str(error)) from None
-        if does and workload.spec.restart_policy == "Always":
-            yield from _as_declared(workload, does)
-        if not does:
+        if behaviours and workload.spec.restart_policy == "Always":
+            yield from _as_declared(workload, behaviours)
+        if not behaviours:
             yield from _without_memory(workload)
         if workload.kind == "Deployment":
-            yield from _too_late(workload, does)
+            yield from _too_late(workload, behaviours)
 
 
-def _as_declared(workload: Workload, does: dict[str, Behaviour]) -> Iterator[Cause]:
-    owner, settings = with_at_most(workload.template_of, 1), {"behaviours": FrozenMap(does)}
-    if any(each.hangs_after is not None for each in does.values()):
+def _as_declared(workload: Workload, behaviours: dict[str, Behaviour]) -> Iterator[Cause]:
+    owner, settings = with_at_most(workload.template_of, 1), {"behaviours": FrozenMap(behaviours)}
+    if any(each.hangs_after is not None for each in behaviours.values()):
         yield Cause(
             "a container that hangs stays",
             (f"a container of {workload.title} ceases to answer, and nothing starts it again",),
@@ -77,7 +79,7 @@ def _as_declared(workload: Workload, does: dict[str, Behaviour]) -> Iterator[Cau
 
 
 def _without_memory(workload: Workload) -> Iterator[Cause]:
-    """A limit that lacks its unit, or has that of cpus: 512m is half a byte."""
+    """Suspect a memory limit with no unit, or with the CPU suffix: 512m is half a byte."""
     owner = with_at_most(workload.template_of, 1)
     for each in workload.spec.containers:
         limit = each.resources.limits.get("memory", 0)
@@ -95,12 +97,12 @@ def _without_memory(workload: Workload) -> Iterator[Cause]:
             )
 
 
-def _too_late(workload: Workload, does: dict[str, Behaviour]) -> Iterator[Cause]:
-    """A pod cannot be ready before the deadline of its rollout."""
+def _too_late(workload: Workload, behaviours: dict[str, Behaviour]) -> Iterator[Cause]:
+    """Suspect that pods cannot become ready within ``progressDeadlineSeconds``."""
     owner, containers = with_at_most(workload.template_of, 1), workload.spec.containers
-    does = {each.image: Behaviour() for each in containers} | does
+    behaviours = {each.image: Behaviour() for each in containers} | behaviours
     waits = [
-        max(probe.initial_delay_seconds, does[each.image].opens_after)
+        max(probe.initial_delay_seconds, behaviours[each.image].opens_after)
         for each in containers
         for probe in filter(None, (each.readiness_probe, startup_probe(each)))
     ]
@@ -118,6 +120,6 @@ def _too_late(workload: Workload, does: dict[str, Behaviour]) -> Iterator[Cause]
                 a_rollout_keeps_its_deadline,
                 (owner,),
                 (*rounds(1), *waiting(max(deadline - 9, 1))),
-                settings={"behaviours": FrozenMap(does), "warm_up": 0},
+                settings={"behaviours": FrozenMap(behaviours), "warm_up": 0},
             ),
         )

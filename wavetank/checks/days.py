@@ -1,7 +1,7 @@
-"""An ordinary day with these manifests: each rollout, each drain and what else happens is tried.
+"""Simulates routine operations without faults: each rollout, drain, node loss and scaling.
 
-Every outcome is shown by a run: a cluster at rest, one thing that happens, and what came of it.
-What is found has a trace like any other counterexample.
+Each run starts from a converged cluster and performs one operation. A failure has a trace, like any
+other counterexample.
 """
 
 from __future__ import annotations
@@ -42,26 +42,28 @@ from wavetank.traces.trace import Trace
 from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 WARM_UP_MAX = 20
-"""Fair rounds after which a cluster that has not come to rest is taken as it is."""
+"""The number of fair rounds after which a cluster that has not converged is used as it is."""
 
 SHRINKS_MAX = 40
-"""Runs in which to look for a shorter story of one outcome."""
+"""The number of runs spent on shrinking one counterexample."""
 
 OUTAGES_MAX = 3
-"""So many Services at most are taken out, one after the other, to see which fails next."""
+"""How many times Services with an outage are removed, to find which one fails next."""
 
 OF_ONE_DRAIN = ("a_drain_ends", "a_workload_has_its_pods")
-"""What is found with one drain; with two it may only be that they take too much room."""
+"""Invariants reported for single drains only. Two drains may just remove too much capacity."""
 
 
 @frozen
 class Outcome:
-    """What came of one thing that was tried.
+    """An invariant violation caused by one operation.
 
-    ``plan``: what. ``about``: kind and key of the object that it concerns, as in ``Service
-    default/web``. ``trace``: the run that shows it. ``owner``: the workload that is rolled out, as
-    it was at rest; None where none is. ``evidence``: what the trace says of this object.
-    ``happened``: the run in a few lines. ``others``: what is alike, and was not tried by itself.
+    - ``plan``: the operation.
+    - ``about``: kind and key of the affected object, such as ``Service default/web``.
+    - ``trace``, ``happened``: the run that reproduces it, and a summary of its events.
+    - ``evidence``: the lines of the trace's evidence that concern this object.
+    - ``owner``: the workload being rolled out, as it was before the rollout, or None.
+    - ``others``: similar objects that were not simulated separately.
     """
 
     plan: Plan
@@ -74,18 +76,19 @@ class Outcome:
 
     @property
     def invariant(self) -> str:
-        """The name of what somebody expects and does not get."""
+        """The name of the violated invariant."""
         return self.trace.invariant
 
 
 @frozen
 class Days:
-    """What was tried, and what came of it.
+    """The result of simulating the routine operations.
 
-    ``outcomes``: what somebody will not like. ``tried``: one thing a run; ``possible``: how many
-    such things there are. ``is_at_rest``: whether the cluster could be put up before the time was
-    up. ``is_whole``: whether there was time for all. ``parts``: in how many a large cluster was
-    tried, 0 for one that was put up as a whole.
+    - ``outcomes``: the failures.
+    - ``tried``, ``possible``: the operations simulated, and the number that were planned.
+    - ``is_at_rest``: whether the cluster was started before the time ran out.
+    - ``is_whole``: whether there was time for every operation.
+    - ``parts``: the number of partitions of a large cluster, or 0 if it was simulated whole.
     """
 
     outcomes: tuple[Outcome, ...] = ()
@@ -96,7 +99,9 @@ class Days:
     parts: int = 0
 
     def __str__(self) -> str:
-        """``1 rollout and 3 drains``, and of how many where not all were tried."""
+        """Return a summary such as ``1 rollout and 3 drains``, with the total if some were
+        skipped.
+        """
         numbers = Counter(plan.kind for plan in self.tried)
         kinds = [each for each in Kind if numbers[each] or each in (Kind.ROLLOUT, Kind.DRAIN)]
         *most, last = (format_count(numbers[kind], *kind.value) for kind in kinds)
@@ -106,7 +111,7 @@ class Days:
 
 @define
 class _Day:
-    """A day in the making: what was found, by what was done, what was broken and of what."""
+    """Runs the operations, and collects failures by operation type, invariant and object."""
 
     on_progress: Callable[[HuntProgress], None]
     layer: Layer[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
@@ -118,10 +123,11 @@ class _Day:
     began: float = field(factory=time.monotonic)
 
     def of_cluster(self, config: KubeConfig, part: Part | None = None) -> None:
-        """Put it up, and try all that is worth it.
+        """Start the cluster and simulate each of its operations.
 
-        What never comes up is told and taken out, so that it hides nothing of the others. Where a
-        user's own controller throws or hangs nothing is tried: the hunt tells that.
+        A workload that never becomes ready is reported and removed, so that it hides no other
+        failure. If a user's controller raises or hangs, nothing is simulated: the hunt reports
+        that.
         """
         config = evolve(config, warm_up=0, wishes=NODES_MAX, rare_wishes=True)
         checker = ordinary_checker(self.layer)
@@ -140,13 +146,17 @@ class _Day:
         rounds = WARM_UP_MAX if run.calm is None or run.findings else run.calm.rounds
         base = Run(self.layer, evolve(config, warm_up=rounds), checker)
         self.is_at_rest = True
-        asked = tuple(plans(base.world))
-        self.possible += len(asked)
-        for plan in asked:
+        operations = tuple(plans(base.world))
+        self.possible += len(operations)
+        for plan in operations:
             self.of_plan(base, plan, part)
 
     def of_plan(self, base: Run[Any], plan: Plan, small: Part | Trial | None) -> None:
-        """Try one thing; again without what has broken, for that ends a run and may hide more."""
+        """Simulate one operation.
+
+        A violation ends a run and may hide others, so repeat without the failed Service or
+        invariant.
+        """
         for turn in count():
             run = Run.resume(base)
             if not run.follow(plan.actions):
@@ -168,7 +178,9 @@ class _Day:
         self.on_progress(HuntProgress(len(self.tried), 0, time.monotonic() - self.began, doing))
 
     def _without(self, base: Run[Any], names: set[str]) -> Run[Any]:
-        """The same cluster without these Services, whose outage would hide that of others."""
+        """Return the same cluster without these Services, whose outage would hide that of
+        others.
+        """
         key = base, frozenset(names)
         if key not in self.bases:
             rest = tuple(obj for obj in base.config.objects if about(obj) not in names)
@@ -178,35 +190,37 @@ class _Day:
     def _keep(
         self, plan: Plan, run: Run[Any], small: Part | Trial | None, owner: Any = None
     ) -> None:
-        what, found = run.findings[0].invariant.name, _by_object(run.findings[0].evidence)
-        new = [name for name in found if self._is_new(plan.kind, what, name)]
-        is_of_room = what in OF_ONE_DRAIN and plan.kind is not Kind.FAILING
-        if not new or (small is not None and is_of_room):
+        invariant, found = run.findings[0].invariant.name, _by_object(run.findings[0].evidence)
+        new = [name for name in found if self._is_new(plan.kind, invariant, name)]
+        is_about_capacity = invariant in OF_ONE_DRAIN and plan.kind is not Kind.FAILING
+        if not new or (small is not None and is_about_capacity):
             return
         run = _shortest(run)
         trace, others = build_trace(run, None, "ordinary day", None), small.others if small else ()
         for name in new:
-            its = Run.resume(run)
+            single = Run.resume(run)
             evidence = _by_object(trace.evidence)[name]
-            its.findings, its.calm = (evolve(run.findings[0], evidence=evidence),), run.calm
-            outcome = Outcome(plan, name, trace, evidence, happened(its), owner, others)
-            self.outcomes[plan.kind, what, name] = outcome
+            single.findings, single.calm = (evolve(run.findings[0], evidence=evidence),), run.calm
+            outcome = Outcome(plan, name, trace, evidence, happened(single), owner, others)
+            self.outcomes[plan.kind, invariant, name] = outcome
 
-    def _is_new(self, kind: Kind, what: str, name: str) -> bool:
-        """Only the first of its kind, and nothing that is so anyhow: at rest, or with one drain."""
+    def _is_new(self, kind: Kind, invariant: str, name: str) -> bool:
+        """Return whether a failure is new, and does not also occur when idle or with a single
+        drain.
+        """
         if kind is Kind.DRAINS and (
-            what in OF_ONE_DRAIN or (Kind.DRAIN, what, name) in self.outcomes
+            invariant in OF_ONE_DRAIN or (Kind.DRAIN, invariant, name) in self.outcomes
         ):
             return False
-        if kind is Kind.FAILING and what != "a_drain_ends":
+        if kind is Kind.FAILING and invariant != "a_drain_ends":
             return False
-        return all((each, what, name) not in self.outcomes for each in (kind, Kind.REST))
+        return all((each, invariant, name) not in self.outcomes for each in (kind, Kind.REST))
 
 
 def _without_budgets_of(
     objects: Sequence[Any], config: KubeConfig, gone: Container[str]
 ) -> tuple[Any, ...]:
-    """A budget that counts on pods which were taken out would block drains for that alone."""
+    """Drop the budgets that select removed workloads, which would block drains for that alone."""
     pods = [pod for obj in config.objects if about(obj) in gone and (pod := pod_of(obj))]
     return tuple(
         obj
@@ -217,7 +231,7 @@ def _without_budgets_of(
 
 
 def ordinary_checker(layer: Layer[Any]) -> Checker[Any]:
-    """Asks what is expected of any ordinary day."""
+    """Return a checker for the invariants that apply to every routine operation."""
     return Checker.of(
         layer, [inv for inv in invariants_for(layer) if not is_checked_in_isolation(inv)]
     )
@@ -230,10 +244,10 @@ def ordinary_days(
     alone: Iterable[Trial] = (),
     parts: Sequence[Part] = (),
 ) -> Days:
-    """Try them all, for so many seconds at most (None: without a limit).
+    """Simulate all operations, for at most ``seconds`` (None for no limit).
 
-    ``alone``: what is tried in small clusters of their own. ``parts``: what is put up in place of
-    the whole, where that is too large.
+    ``alone``: trials in small clusters of their own. ``parts``: the partitions to simulate instead
+    of a cluster that is too large.
     """
     day = _Day(on_progress)
     with time_limit(seconds) as end, hang_watchdog():
@@ -260,7 +274,7 @@ def _rolled_out(plane: ControlPlane, plan: Plan) -> Any:
 
 
 def _shortest(run: Run[Any]) -> Run[Any]:
-    """A run that shows the same of the same object, in fewer steps if there is one."""
+    """Return a shorter run with the same first line of evidence, or else the run itself."""
     if run.calm is not None:
         return run
     left = iter(range(SHRINKS_MAX))
@@ -272,7 +286,7 @@ def _shortest(run: Run[Any]) -> Run[Any]:
 
 
 def _by_object(evidence: Sequence[str]) -> dict[str, tuple[str, ...]]:
-    """The sentences, by kind and key of what they are about."""
+    """Group lines of evidence by the kind and key of the object that they concern."""
     found: dict[str, tuple[str, ...]] = {}
     name = ""
     for line in evidence:

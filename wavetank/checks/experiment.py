@@ -1,6 +1,6 @@
-"""How to bring about what a look at manifests suggests: a small cluster, and what happens in it.
+"""Experiments that reproduce a static finding: a small cluster and a sequence of steps.
 
-Rules of this file: values only; ``showing.py`` runs them.
+This module only defines values. :func:`shown` runs them.
 """
 
 from __future__ import annotations
@@ -27,19 +27,21 @@ from wavetank.model.services.ingress import ways_of
 from wavetank.model.world import Action
 
 WHOLE_MOST = 120
-"""Pods of an experiment at most: with more the finding stays without a run."""
+"""The most pods in an experiment. With more, the finding gets no reproduction."""
 
 Step = Callable[[ControlPlane], Iterable[Action]]
-"""What happens next, given how things stand; what is not possible then is left out."""
+"""A function from the state to the next actions. Actions that are not enabled are skipped."""
 
 
 @frozen
 class Experiment:
-    """``invariant`` breaks in a cluster of ``objects`` that has come to rest, after ``steps``.
+    """A claim that ``invariant`` is violated after ``steps``, in a converged cluster of
+    ``objects``.
 
-    ``says``: words that the evidence has when it breaks for the reason in question. ``settings``:
-    fields of the ``KubeConfig`` that are not the usual ones. ``without``: kind and key of what the
-    pods need and are not given. ``whole``: workloads keep all their replicas.
+    - ``says``: text that the evidence contains if the violation has the expected cause.
+    - ``settings``: overrides of ``KubeConfig`` fields.
+    - ``without``: kind and key of a dependency that the pods are denied.
+    - ``whole``: whether workloads keep all their replicas.
     """
 
     invariant: Callable[..., Any]
@@ -52,17 +54,19 @@ class Experiment:
 
 
 def doing(*actions: Action) -> Step:
-    """Just these."""
+    """Return a step that takes exactly these actions."""
     return lambda plane: actions
 
 
 def rounds(number: int) -> tuple[Step, ...]:
-    """So many times ten seconds in which everybody works."""
+    """Return this many fair rounds, each of ten seconds in which all components run."""
     return (calm_round,) * number
 
 
 def waiting(seconds: int) -> tuple[Step, ...]:
-    """So long nothing happens but that nodes are heard of; then everybody works."""
+    """Return steps that advance the clock with only node heartbeats, followed by two fair
+    rounds.
+    """
 
     def heartbeats(plane: ControlPlane) -> Iterator[Action]:
         yield PassTime(seconds)
@@ -72,26 +76,26 @@ def waiting(seconds: int) -> tuple[Step, ...]:
 
 
 def rollout_of(owner: Any, image: str = "") -> RollOut:
-    """The workload gets this image, or else the next one."""
+    """Return the action that rolls the workload out to this image, by default its next one."""
     name = key_of(owner) if owner.kind == "Deployment" else f"{owner.kind} {key_of(owner)}"
     return RollOut(name, image or next_of(owner.spec.template.spec.containers[0].image))
 
 
 def drain(plane: ControlPlane) -> list[Action]:
-    """The first node with a pod is drained."""
+    """Return a drain of the first node that has a pod."""
     nodes = [pod.spec.node_name for pod in plane.objects(Pod.kind) if pod.spec.node_name]
     return [Drain(node) for node in nodes[:1]]
 
 
 def asking(service: Service, port: ServicePort) -> Step:
-    """A client asks the Service, often enough to come to each of its pods."""
+    """Return a step in which a client sends the Service enough requests to reach each pod."""
     meta = service.metadata
     to = destination(f"{meta.name}.{meta.namespace}", port.port, port.protocol)
     return lambda plane: [Ask(plane.nodes[0], to, nth) for nth in range(len(plane.pods) or 1)]
 
 
 def browsing(service: str, port: int | str) -> Step:
-    """A client outside asks for what Ingresses send to this port of the Service of this key."""
+    """Return a step in which an external client requests each Ingress path to this Service port."""
     return lambda plane: [
         Browse(url_of(way))
         for ingress in plane.objects(Ingress.kind)

@@ -1,4 +1,4 @@
-"""What a check has found, for other programs: SARIF for code scanning, JUnit's XML for CI."""
+"""Machine-readable output of ``check``: SARIF for code scanning and JUnit XML for CI."""
 
 from __future__ import annotations
 
@@ -19,15 +19,16 @@ from wavetank.traces.trace import Trace
 from wavetank.version import __version__
 
 LEVELS = {Weight.WRONG: "error", Weight.WARNING: "warning", Weight.UNDECIDED: "note"}
-"""What SARIF calls the weights."""
+"""The SARIF level of each severity."""
 
 
 @frozen
 class Found:
-    """A cause or a counterexample, in one form.
+    """A finding or a counterexample, in a common form.
 
-    ``name``: the same for all of its kind. ``lines``: what is the matter. ``place``: where the
-    object stands that it is about, None where there is no one such object.
+    - ``name``: the headline, which is the same for all of its type.
+    - ``lines``: the description.
+    - ``place``: the source location of its object, or None if there is no single object.
     """
 
     name: str
@@ -37,12 +38,12 @@ class Found:
 
     @property
     def text(self) -> str:
-        """All of it in one text."""
+        """The description as one string."""
         return "\n".join(self.lines)
 
 
 def all_found(checked: Checked) -> Iterator[Found]:
-    """Everything that was found, in the order in which it is printed."""
+    """Yield all findings and counterexamples, in the order in which they are printed."""
     manifests = checked.manifests
     places = dict(zip(map(about, manifests.objects), manifests.places, strict=True))
     for cause in checked.causes:
@@ -63,7 +64,7 @@ def _of_trace(trace: Trace) -> Found:
 
 
 def as_sarif(checked: Checked) -> str:
-    """A log in the Static Analysis Results Interchange Format, version 2.1.0."""
+    """Return a log in the Static Analysis Results Interchange Format, version 2.1.0."""
     found = tuple(all_found(checked))
     rules = [_rule(name) for name in dict.fromkeys(each.name for each in found)]
     driver = {"name": "wavetank", "version": __version__, "rules": rules}
@@ -76,7 +77,7 @@ def as_sarif(checked: Checked) -> str:
 
 
 def _rule(name: str) -> dict[str, Any]:
-    """The rule of a kind of finding, with the names that static checkers have for it."""
+    """Return the SARIF rule for a type of finding, with the names that linters have for it."""
     rule: dict[str, Any] = {"id": _slug(name), "name": name}
     if known := linted_as(name):
         rule["properties"] = {"linted_as": list(known)}
@@ -101,10 +102,10 @@ def _result(found: Found) -> dict[str, Any]:
 
 
 def as_junit(checked: Checked) -> str:
-    """A test suite in JUnit's XML: a failed case for what is wrong, a skipped one for what is open.
+    """Return a JUnit XML test suite. Problems are failed cases, and undecided findings are skipped.
 
-    A warning passes, with its words as output. Where nothing was found there is one case, which
-    passes, or is skipped when not all could be looked at.
+    A warning passes, with its text as output. Without findings there is one case, which passes, or
+    is skipped if something was left unchecked.
     """
     found = tuple(all_found(checked))
     suite = Xml.Element("testsuite", name="wavetank check", time=f"{checked.result.seconds:.3f}")

@@ -1,8 +1,8 @@
-"""What static checkers say of manifests, and which outcome ``wavetank check`` shows for it.
+"""Maps the checks of other manifest linters to the findings of ``wavetank check``.
 
-The names are those of kube-linter (docs/generated/checks.md), of kube-score (README_CHECKS.md) and
-of polaris (its default configuration), each as of the end of 2025. Rules of this file: a check
-stands under the one outcome that it is mostly meant to prevent; that is called as its cause is.
+The names are those of kube-linter (docs/generated/checks.md), kube-score (README_CHECKS.md) and
+polaris (its default configuration), as of the end of 2025. Each check is listed under the one
+finding that it is mainly meant to prevent.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from wavetank.checks.causes import Cause
 KUBE_LINTER, KUBE_SCORE, POLARIS = "kube-linter", "kube-score", "polaris"
 
 REFUSED = "the API server refuses the manifest"
-"""``check`` reads manifests as the API server does: then it is bad input, with file and field."""
+"""``check`` validates manifests as the API server does, and reports these as bad input."""
 
 Checks = Mapping[str, tuple[str, ...]]
 
 
 def _of(kube_linter: str = "", kube_score: str = "", polaris: str = "") -> Checks:
-    said = {KUBE_LINTER: kube_linter, KUBE_SCORE: kube_score, POLARIS: polaris}
-    return {tool: tuple(names.split()) for tool, names in said.items() if names}
+    by_tool = {KUBE_LINTER: kube_linter, KUBE_SCORE: kube_score, POLARIS: polaris}
+    return {tool: tuple(names.split()) for tool, names in by_tool.items() if names}
 
 
 SHOWN: Mapping[str, Checks] = {
@@ -80,7 +80,7 @@ SHOWN: Mapping[str, Checks] = {
         "pod-topology-spread-constraints",
     ),
 }
-"""By outcome: the checks that want to prevent it. A run confirms it, or a look at the manifests."""
+"""By finding, the linter checks meant to prevent it. A simulation or static check confirms them."""
 
 ABOUT: Mapping[str, str] = {
     check: blamed
@@ -107,7 +107,9 @@ ABOUT: Mapping[str, str] = {
     }.items()
     for check in checks.split()
 }
-"""What an outcome has to be blamed on to confirm a check: most have other reasons too."""
+"""The field or kind that a finding must blame to confirm a check. Most findings have several
+causes.
+"""
 
 NO_HARM: Checks = _of(
     "latest-tag job-ttl-seconds-after-finished "
@@ -120,7 +122,7 @@ NO_HARM: Checks = _of(
     "container-ephemeral-storage-request-equals-limit",
     "tagNotSpecified pullPolicyNotAlways priorityClassNotSet",
 )
-"""They speak of what may go wrong, and in what is explored here nothing does."""
+"""Checks about possible failures, none of which occurs in what is explored here."""
 
 NO_OUTCOME: Checks = _of(
     "access-to-create-pods access-to-secrets cluster-admin-role-binding default-service-account "
@@ -141,11 +143,13 @@ NO_OUTCOME: Checks = _of(
     "rolebindingClusterRolePodExecAttach rolebindingRolePodExecAttach runAsPrivileged "
     "runAsRootAllowed sensitiveConfigmapContent sensitiveContainerEnvVar tlsSettingsMissing",
 )
-"""They speak of permissions, isolation or order: nothing breaks, and no run shows anything."""
+"""Checks about permissions, isolation or style, which cause no failure in a simulation."""
 
 
 def linted_as(cause: str) -> tuple[str, ...]:
-    """What static checkers call the cause: ``kube-score/deployment-replicas``, none for many."""
+    """Return the linter checks for a headline, such as ``kube-score/deployment-replicas``, if
+    any.
+    """
     name = cause.partition(", on the nodes that were made up")[0]
     return tuple(
         f"{tool}/{check}" for tool, names in SHOWN.get(name, {}).items() for check in names
@@ -153,21 +157,21 @@ def linted_as(cause: str) -> tuple[str, ...]:
 
 
 def confirmed_by(cause: Cause) -> tuple[str, ...]:
-    """Those of them that speak of what this one comes of."""
+    """Return the linter checks for this finding that concern a field which it blames."""
     blamed = (None, *cause.blames)
     return tuple(c for c in linted_as(cause.name) if ABOUT.get(c.partition("/")[2]) in blamed)
 
 
-CONFIRMED, HARMLESS, OPEN = "confirmed", "no harm in what was explored", "not explored"
+CONFIRMED, HARMLESS, NOT_EXPLORED = "confirmed", "no harm in what was explored", "not explored"
 
 
 def verdicts(causes: Iterable[Cause], *, is_whole: bool) -> dict[str, str]:
-    """What has come of each check that speaks of an outcome, given the causes found.
+    """Return the verdict on each linter check that predicts a failure, given the findings.
 
-    ``is_whole``: whether everything was run; else nothing is called harmless.
+    ``is_whole``: whether everything was simulated. If not, no check is called harmless.
     """
     found = {
-        f"{tool}/{check}": HARMLESS if is_whole else OPEN
+        f"{tool}/{check}": HARMLESS if is_whole else NOT_EXPLORED
         for checks in (*SHOWN.values(), NO_HARM)
         for tool, names in checks.items()
         for check in names

@@ -1,8 +1,8 @@
-"""What pods need before they start, and the manifests do not have: ConfigMaps, keys, accounts.
+"""Checks for pod dependencies that the manifests lack: ConfigMaps, Secrets, keys and accounts.
 
-Rules of this file: what another team may have put into the cluster is a warning, and in all other
-runs the pods find it; what the same manifests contradict is wrong. What a Job or an operator is
-told to make is not missing.
+An object that may already exist in the cluster is a warning, and all other simulations assume that
+it exists. A contradiction within the manifests is a problem. An object that a Job or an operator is
+configured to create is not missing.
 """
 
 from __future__ import annotations
@@ -48,38 +48,46 @@ def _needed(workload: Workload) -> Iterator[Reference]:
 
 
 def need_causes(manifests: Manifests) -> Iterator[Cause]:
-    """Pods that do not start with these manifests alone."""
-    there = {about(obj): obj for obj in manifests.objects}
-    made = _told_to_make(manifests)
+    """Yield findings for pods that cannot start with these manifests alone."""
+    present = {about(obj): obj for obj in manifests.objects}
+    created = _told_to_make(manifests)
     for workload in with_pods(manifests):
         status, is_dumped = workload.template_of.status, bool(workload.template_of.metadata.uid)
         if any(getattr(status, name, 0) for name in ("ready_replicas", "number_ready", "ready")):
-            continue  # of a dump, which seldom has everything: they have started
-        told = set()
+            continue  # its pods have started, and a dump is rarely complete
+        reported = set()
         is_awaited = workload.kind in ("Job", "Pod") and _comes_first(workload.template_of)
         for each in dict.fromkeys(_needed(workload)):
-            is_made = each.kind in ("Secret", "ConfigMap") and each.key.partition("/")[2] in made
-            if is_made or each.name in told or (is_dumped and not manifests.of_kind(each.kind)):
+            is_created_later = (
+                each.kind in ("Secret", "ConfigMap") and each.key.partition("/")[2] in created
+            )
+            if (
+                is_created_later
+                or each.name in reported
+                or (is_dumped and not manifests.of_kind(each.kind))
+            ):
                 continue
-            if each.name not in there:
-                told.add(each.name)
+            if each.name not in present:
+                reported.add(each.name)
                 yield _not_there(workload, each)
-            elif is_awaited and not _comes_first(there[each.name]):
-                told.add(each.name)
+            elif is_awaited and not _comes_first(present[each.name]):
+                reported.add(each.name)
                 yield _not_there_yet(workload, each)
             elif each.entries:
-                yield from _without_keys(workload, each, there[each.name])
+                yield from _without_keys(workload, each, present[each.name])
 
 
 def _told_to_make(manifests: Manifests) -> set[str]:
-    """Names that Jobs have in their commands, and that operators are told as those of Secrets."""
+    """Return the names of Secrets and ConfigMaps that Jobs or operators are configured to
+    create.
+    """
     found = set(manifests.promised)
     for workload in with_pods(manifests):
-        both = (*workload.spec.init_containers, *workload.spec.containers)
-        for container in both if workload.kind in ("Job", "CronJob") else ():
-            said = container.rest
-            words = [*(said.get("command") or ()), *(said.get("args") or ())]
-            words += [f"{each['name']}={each.get('value', '')}" for each in said.get("env") or ()]
+        containers = (*workload.spec.init_containers, *workload.spec.containers)
+        for container in containers if workload.kind in ("Job", "CronJob") else ():
+            fields = container.rest
+            words = [*(fields.get("command") or ()), *(fields.get("args") or ())]
+            words += [f"{each['name']}={each.get('value', '')}" for each in fields.get("env") or ()]
             found.update(_NAMED_AS_MADE.findall(" ".join(words)))
     return found
 
@@ -89,7 +97,7 @@ _NAMED_AS_MADE = re.compile(
     r"(?:generic |tls |docker-registry )?[\"']?([a-z0-9.-]+)",
     re.IGNORECASE,
 )
-"""``--secret-name=x``, ``kubectl create secret generic x``, ``SECRET_NAME=x``."""
+"""Matches ``--secret-name=x``, ``kubectl create secret generic x`` and ``SECRET_NAME=x``."""
 
 
 def _not_there(workload: Workload, needed: Reference) -> Cause:
@@ -122,7 +130,9 @@ def _not_there(workload: Workload, needed: Reference) -> Cause:
 
 
 def _comes_first(obj: Any) -> bool:
-    """Whether Helm makes it before the rest of its chart; of a dump that is over."""
+    """Return whether Helm creates the object before the rest of its chart. False for a live
+    object.
+    """
     return "pre-install" in obj.metadata.annotations.get(HOOK, "") and not obj.metadata.uid
 
 
@@ -140,7 +150,7 @@ def _not_there_yet(workload: Workload, needed: Reference) -> Cause:
 
 
 def _without_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[Cause]:
-    """An object without any key is there to be filled, by a controller or by hand."""
+    """Report missing keys. An object with no keys is only a warning: it may be filled in later."""
     keys = [*obj.data, *(obj.rest.get("binaryData") or ()), *(obj.rest.get("stringData") or ())]
     for key in needed.entries:
         if key not in keys:

@@ -1,7 +1,7 @@
-"""What came of an ordinary day, in the words of the other findings, and joined with them.
+"""Turns the failures of routine operations into findings, and merges them with static findings.
 
-Rules of this file: a finding that was made by looking keeps its words when a run shows it too;
-what only a run shows gets a row here.
+A static finding keeps its wording when a simulation reproduces it. Failures that only a simulation
+finds get their wording from a table here.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of th
 
 @frozen
 class _Words:
-    """How an outcome is told: the ``name`` of its cause, what to ``try``, what it weighs."""
+    """The wording of a failure: the finding's ``name``, its ``suggestion`` and its ``weight``."""
 
     name: str
     suggestion: str
@@ -130,7 +130,7 @@ WORDS: dict[tuple[Kind, str], _Words] = {
         Weight.WARNING,
     ),
 }
-"""By what was tried and what somebody expects."""
+"""The wording by operation type and violated invariant."""
 
 WAITS_FOR_OTHERS = _Words(
     "a drain never ends",
@@ -138,7 +138,7 @@ WAITS_FOR_OTHERS = _Words(
     Weight.WARNING,
     about_nodes=True,
 )
-"""Of a budget that would let a pod go if all others were ready: looking finds all that do not."""
+"""For a budget that would allow an eviction if all pods were ready. Static checks find the rest."""
 
 
 COUNTS_NOBODY = _Words(
@@ -148,32 +148,32 @@ COUNTS_NOBODY = _Words(
 
 
 def joined(causes: Sequence[Cause], outcomes: Sequence[Outcome]) -> Iterator[Cause]:
-    """All causes, each with the run that shows it, if any; then what only a run has shown."""
+    """Yield the static findings with their reproductions, then what only a simulation found."""
     left = {(_words(outcome).name, outcome.about): outcome for outcome in outcomes}
     stuck = {each.about: each for each in outcomes if _words(each).name == NEVER_READY}
     for cause in causes:
         outcome = left.pop((cause.name, cause.about), None)
         if cause.name.startswith(NO_ROOM):
-            said = " ".join(cause.story).replace(",", " ") + " "
-            its = (
-                each for name, each in stuck.items() if f"{name.replace(' default/', ' ')} " in said
+            text = " ".join(cause.story).replace(",", " ") + " "
+            mentioned = (
+                each for name, each in stuck.items() if f"{name.replace(' default/', ' ')} " in text
             )
-            # Who comes first in a run may take the room that was counted for a DaemonSet.
+            # In a run, another pod may take the capacity that was counted for a DaemonSet.
             daemons = (each for name, each in stuck.items() if name.startswith(DaemonSet.kind))
-            outcome = next(its, next(daemons, None))
+            outcome = next(mentioned, next(daemons, None))
         if outcome is None or cause.shown is not None:
             yield cause
         else:
             yield evolve(cause, shown=outcome.trace, happened=outcome.happened)
-    told = list(causes)
+    reported = list(causes)
     for outcome in left.values():
-        if not any(_explains(cause, outcome) for cause in told):
-            told.append(_cause_of(outcome))
-            yield told[-1]
+        if not any(_explains(cause, outcome) for cause in reported):
+            reported.append(_cause_of(outcome))
+            yield reported[-1]
 
 
 def _explains(cause: Cause, outcome: Outcome) -> bool:
-    """Whether the outcome is only what comes of something that is told already."""
+    """Return whether the failure is only a consequence of a finding that is already reported."""
     kind, is_same = outcome.plan.kind, cause.about == outcome.about
     if outcome.invariant == "a_drain_ends":
         is_twice = cause.name == "two budgets select one pod"
@@ -186,15 +186,15 @@ def _explains(cause: Cause, outcome: Outcome) -> bool:
         return True
     if kind is Kind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
         return True
-    said, space = " ".join(outcome.evidence), outcome.about.split()[1].partition("/")[0]
-    if REJECTION_PREFIX in said:
-        is_its_quota = "quota" in said and cause.about.startswith(f"ResourceQuota {space}/")
+    text, space = " ".join(outcome.evidence), outcome.about.split()[1].partition("/")[0]
+    if REJECTION_PREFIX in text:
+        is_its_quota = "quota" in text and cause.about.startswith(f"ResourceQuota {space}/")
         return cause.name == REFUSED and (is_same or is_its_quota)
     if cause.name == NO_VOLUME:
-        return f"{cause.about} gets no volume" in said
+        return f"{cause.about} gets no volume" in text
     if cause.name == SHARED_VOLUME:
         return is_same
-    return kind is Kind.REST and cause.name.startswith(NO_ROOM) and "without a node" in said
+    return kind is Kind.REST and cause.name.startswith(NO_ROOM) and "without a node" in text
 
 
 def _words(outcome: Outcome) -> _Words:
@@ -210,12 +210,12 @@ def _words(outcome: Outcome) -> _Words:
 
 
 def _in_its_own(invariant: str) -> _Words:
-    """Of what somebody else expects of an ordinary day."""
+    """Return the wording for an invariant that is not in the table, such as a user's own."""
     return _Words(invariant.replace("_", " ") + ": not so", "see in the run how it comes about")
 
 
 def _as_it_is_rolled_out(owner: Any, words: _Words) -> _Words:
-    """What helps depends on how the workload replaces its pods; who has only one has no choice."""
+    """Adapt the advice to the update strategy. With one pod an outage is only a warning."""
     if isinstance(owner, Deployment):
         if owner.spec.strategy.type != "Recreate":
             return words
@@ -231,19 +231,19 @@ def _as_it_is_rolled_out(owner: Any, words: _Words) -> _Words:
 
 
 def _by_its_reason(outcome: Outcome, words: _Words) -> _Words:
-    """What helps depends on what the pods wait for; often other nodes would change nothing."""
-    said = "\n".join(outcome.evidence)
+    """Adapt the wording to what the pods wait for, which often does not depend on the nodes."""
+    text = "\n".join(outcome.evidence)
     if words.name == BLOCKED:
-        return WAITS_FOR_OTHERS if "it waits for" in said else COUNTS_NOBODY
+        return WAITS_FOR_OTHERS if "it waits for" in text else COUNTS_NOBODY
     is_at_rest = outcome.plan.kind is Kind.REST
-    if REJECTION_PREFIX in said and "quota" in said:
+    if REJECTION_PREFIX in text and "quota" in text:
         more = ", or let maxUnavailable be 1" if outcome.plan.kind is Kind.ROLLOUT else ""
-        if "count/replicasets" in said:
+        if "count/replicasets" in text:
             more = ": a Deployment needs revisionHistoryLimit ReplicaSets and two more"
         return _Words(REFUSED if is_at_rest else words.name, f"raise the quota{more}", words.weight)
-    if REJECTION_PREFIX in said:
+    if REJECTION_PREFIX in text:
         return _Words(NOT_LET_IN, WITHIN_LIMITS)
-    if "gets no volume" in said:
+    if "gets no volume" in text:
         return _Words(NO_VOLUME, A_CLASS_OR_A_VOLUME)
     return words
 
@@ -251,8 +251,8 @@ def _by_its_reason(outcome: Outcome, words: _Words) -> _Words:
 def _cause_of(outcome: Outcome) -> Cause:
     words = _by_its_reason(outcome, _words(outcome))
     first = outcome.evidence[0]
-    said = outcome.plan.sentence()
-    when = f" when {said}" if said else ""
+    operation = outcome.plan.sentence()
+    when = f" when {operation}" if operation else ""
     if outcome.plan.kind is Kind.RUN and outcome.about.startswith("CronJob"):
         when += " (in the run it is due each minute, to be brief)"
     return Cause(
@@ -269,9 +269,11 @@ def _cause_of(outcome: Outcome) -> Cause:
 
 
 def _blamed(outcome: Outcome) -> tuple[str, ...]:
-    """How a Deployment is rolled out; else the kinds of the workloads behind a Service."""
+    """Return a Deployment's strategy type, or else the kinds of the workloads behind the
+    Service.
+    """
     if isinstance(outcome.owner, Deployment):
         return (outcome.owner.spec.strategy.type,)
-    there = Manifests(outcome.trace.config.objects)
-    services = (each for each in there.of_kind("Service") if about(each) == outcome.about)
-    return tuple(workload.kind for each in services for workload in behind(there, each))
+    objects = Manifests(outcome.trace.config.objects)
+    services = (each for each in objects.of_kind("Service") if about(each) == outcome.about)
+    return tuple(workload.kind for each in services for workload in behind(objects, each))

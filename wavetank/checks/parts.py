@@ -1,8 +1,8 @@
-"""A large cluster in parts: each workload with its Services and budgets.
+"""Splits a large cluster into partitions: each workload with its Services and budgets.
 
-Rules of this file: to put up a thousand pods takes longer than anybody waits, and most of them have
-nothing to do with each other. Parts that differ in nothing that a rollout or a drain depends on are
-tried once. Whether there is room for all of them is not a question for a part.
+Starting a thousand pods takes too long, and most are unrelated. Partitions that are equal in
+everything that affects a rollout or drain are simulated once. A partition cannot show whether the
+whole cluster has enough capacity.
 """
 
 from __future__ import annotations
@@ -20,27 +20,27 @@ from wavetank.model.api.service import Service
 from wavetank.model.cluster.config import KubeConfig
 
 LARGE = 150
-"""Pods and nodes, beyond which a cluster is tried in parts."""
+"""The number of pods and nodes above which a cluster is partitioned."""
 
 PODS_MOST = 12
-"""Of one workload in a part, unless a budget says a number of pods."""
+"""The most replicas of a workload in a partition, unless a budget has an integer minAvailable."""
 
 
 @frozen
 class Part:
-    """A small cluster; ``others``: the titles of the workloads for which it stands too."""
+    """A small cluster. ``others``: the titles of the equal workloads that it also represents."""
 
     config: KubeConfig
     others: tuple[str, ...]
 
 
 def is_large(config: KubeConfig) -> bool:
-    """Whether it is tried in parts."""
+    """Return whether the cluster is simulated in partitions."""
     return pods_in(config) + len(config.nodes) > LARGE
 
 
 def parts(manifests: Manifests, config: KubeConfig) -> tuple[Part, ...]:
-    """One for each sort of workload, the most common first."""
+    """Return one partition for each class of equal workloads, the most common first."""
     alike: dict[Hashable, list[tuple[list[Workload], list[Any]]]] = {}
     for members, around in _connected(manifests):
         sort = tuple(map(_manner, members)), tuple(map(_says, around))
@@ -57,7 +57,7 @@ def parts(manifests: Manifests, config: KubeConfig) -> tuple[Part, ...]:
 
 
 def _connected(manifests: Manifests) -> Iterator[tuple[list[Workload], list[Any]]]:
-    """Workloads that share a Service or a budget, with those."""
+    """Yield each set of workloads linked by Services or budgets, with those objects."""
     around: dict[str, list[tuple[Any, tuple[Workload, ...]]]] = {}
     for obj in (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget")):
         found = behind(manifests, obj)
@@ -79,7 +79,7 @@ def _connected(manifests: Manifests) -> Iterator[tuple[list[Workload], list[Any]
 
 
 def _manner(workload: Workload) -> Hashable:
-    """How many pods there are, how they are replaced, and what ties them to nodes."""
+    """Return the workload's kind, replicas, update strategy and node constraints."""
     spec, pod = workload.template_of.spec, workload.spec
     order = ("strategy", "update_strategy", "pod_management_policy", "paused")
     spread = tuple(each.topology_key for each in pod.topology_spread_constraints)
@@ -88,5 +88,5 @@ def _manner(workload: Workload) -> Hashable:
 
 
 def _says(obj: Any) -> Hashable:
-    """A Service or a budget, but for whom it selects."""
+    """Return what distinguishes a Service or a budget, apart from its selector."""
     return evolve(obj.spec, selector=None) if isinstance(obj, PodDisruptionBudget) else Service.kind

@@ -1,4 +1,6 @@
-"""Can everything in these manifests be scheduled, and if not, why not?"""
+"""``wavetank feasible``: decides whether all pods can be admitted and scheduled, and if not,
+why.
+"""
 
 from __future__ import annotations
 
@@ -35,16 +37,17 @@ from wavetank.manifests.dump import read_dump
 from wavetank.support.errors import BadInput
 
 CONFIRMED_MAX = 10_000
-"""Pods up to which the model's scheduler goes over a placement too."""
+"""The number of pods up to which the model's scheduler also confirms a placement."""
 
 
 @frozen
 class Placement:
-    """The answer to a question about manifests, before any of it is printed.
+    """The result of a feasibility question about manifests.
 
-    ``unseen``: kinds with pods that were left out of account. ``unasked``: rules of a real
-    scheduler that were. ``assumed``: what the manifests leave open, and how it was taken.
-    ``confirmed``: how many of the steps the model's scheduler has taken too, after the checker.
+    - ``unseen``: the workload kinds that were ignored.
+    - ``unasked``: the rules of a real scheduler that were not evaluated.
+    - ``assumed``: the assumptions made where the manifests are incomplete.
+    - ``confirmed``: how many steps the model's scheduler confirmed, in addition to the checker.
     """
 
     problem: PlacementProblem
@@ -57,17 +60,19 @@ class Placement:
 
     @property
     def answer(self) -> FeasibilityResult:
-        """The placement, the reasons against one, or why it is undecided."""
+        """The placement, the reasons why there is none, or why it is undecided."""
         return self.outcome.answer
 
     @property
     def might_preempt(self) -> bool:
-        """Whether a waiting pod outranks one that runs."""
+        """Whether a pending pod has a higher priority than a running one."""
         return bool(possible_victims(self.problem, self.problem.groups))
 
     @property
     def verdict(self) -> str:
-        """``feasible``, ``infeasible``, or ``undecided``, also where something was left out."""
+        """``feasible``, ``infeasible`` or ``undecided``. Ignoring anything rules out
+        ``feasible``.
+        """
         if isinstance(self.answer, Infeasible):
             return "infeasible"
         left_out = self.unseen or self.unasked or isinstance(self.answer, Undecided)
@@ -75,12 +80,12 @@ class Placement:
 
     @property
     def pods(self) -> int:
-        """Pods to place."""
+        """The number of pods to place."""
         return self.problem.pods
 
 
 def read_wanted(paths: Sequence[str]) -> Wanted:
-    """What the manifests want, on their own nodes. Raises ``BadInput``."""
+    """Read manifests that include their nodes. Raises ``BadInput``."""
     manifests, hooks = without_idle_hooks(read_dump(paths))
     if hooks:
         manifests = evolve(manifests, passed_over=(*manifests.passed_over, *hooks))
@@ -99,7 +104,10 @@ def read_wanted(paths: Sequence[str]) -> Wanted:
 
 
 def decide(wanted: Wanted, question: Question, left: TimeLeft) -> Placement:
-    """The answer, with what it rests on. Raises ``BadInput`` for a question about nothing."""
+    """Decide the question, and list the assumptions and omissions behind the result.
+
+    Raises ``BadInput`` for a question about a node or workload that is not in the input.
+    """
     manifests, problem = wanted.manifests, question.problem(wanted)
     unseen, busy = unseen_workloads(manifests, RUN), with_next_jobs(wanted)
     unasked, assumed = not_looked_at(busy, question), assumptions(busy, question)
@@ -135,5 +143,5 @@ def decide(wanted: Wanted, question: Question, left: TimeLeft) -> Placement:
 def place(
     paths: Sequence[str], question: Question | None = None, *, timeout_s: float = 20.0
 ) -> Placement:
-    """Read the manifests, then decide within the time. Raises ``BadInput``."""
+    """Read the manifests, then decide within ``timeout_s`` seconds. Raises ``BadInput``."""
     return decide(read_wanted(paths), question or Question(), start_deadline(timeout_s))

@@ -1,4 +1,4 @@
-"""What people do to a cluster at rest, and what befalls it: each is tried in a run of its own."""
+"""The routine operations and failures that are simulated on a converged cluster, one per run."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ from wavetank.model.world import Action
 ZONE = "topology.kubernetes.io/zone"
 
 NODES_MAX = 40
-"""So many nodes at most are taken away in one run."""
+"""The most nodes that are removed in one run."""
 
 
 PEAK_MOST = 30
-"""Pods of one workload at a peak of load, however many its autoscaler allows."""
+"""The most replicas of a workload at peak load, whatever its autoscaler allows."""
 
 
 class Kind(Enum):
-    """What is tried, each with its name for one and for several."""
+    """The type of an operation, with its singular and plural name."""
 
     REST = "start", "starts"
     ROLLOUT = "rollout", "rollouts"
@@ -53,19 +53,21 @@ class Kind(Enum):
 
 @frozen
 class Plan:
-    """One thing to try. ``actions``: one after the other, without a pause. ``said``: in words."""
+    """One operation. ``actions``: taken in order without a pause. ``said``: its description, or
+    "".
+    """
 
     kind: Kind
     actions: tuple[Action, ...] = ()
     said: str = ""
 
     def sentence(self) -> str:
-        """What happens, in words."""
+        """Describe the operation."""
         return self.said or " and ".join(action.sentence() for action in self.actions)
 
 
 def plans(plane: ControlPlane) -> Iterator[Plan]:
-    """What is worth trying in this cluster, the most ordinary first."""
+    """Yield the operations worth simulating in this cluster, the most common first."""
     on = _pods_by_node(plane)
     yield from _drains(on)
     yield from _rollouts(plane)
@@ -75,7 +77,7 @@ def plans(plane: ControlPlane) -> Iterator[Plan]:
 
 
 def _pods_by_node(plane: ControlPlane) -> dict[NodeName, tuple[str, ...]]:
-    """What runs on each node: whose pods, so that nodes can be compared."""
+    """Return the owners of each node's pods, so that equivalent nodes can be recognised."""
     found: dict[NodeName, list[str]] = {node: [] for node in plane.nodes}
     for pod in plane.objects(Pod.kind):
         if pod.spec.node_name in found:
@@ -85,7 +87,7 @@ def _pods_by_node(plane: ControlPlane) -> dict[NodeName, tuple[str, ...]]:
 
 
 def _drains(on: dict[NodeName, tuple[str, ...]]) -> Iterator[Plan]:
-    """A drain of each kind of node, by whose pods it has."""
+    """Yield one drain for each set of nodes whose pods have the same owners."""
     seen = set()
     for node, alike in on.items():
         if alike and alike not in seen:
@@ -100,8 +102,10 @@ def _rollouts(plane: ControlPlane) -> Iterator[Plan]:
 
 
 def _scalings(plane: ControlPlane) -> Iterator[Plan]:
-    """All workloads get a pod less; each that has an autoscaler as many as that may ask for."""
-    most = {
+    """Yield a scale-up of each autoscaled workload to its maximum, and one scale-down of the
+    others.
+    """
+    max_replicas = {
         f"{to.kind} {each.metadata.namespace}/{to.name}": each.spec.max_replicas
         for each in plane.objects(HorizontalPodAutoscaler.kind)
         for to in (each.spec.scale_target_ref,)
@@ -109,10 +113,10 @@ def _scalings(plane: ControlPlane) -> Iterator[Plan]:
     fewer = []
     for owner in (*plane.objects(Deployment.kind), *plane.objects(StatefulSet.kind)):
         name, replicas = rollout_of(owner).deployment, owner.spec.replicas
-        peak = min(most.get(about(owner), 0), PEAK_MOST)
+        peak = min(max_replicas.get(about(owner), 0), PEAK_MOST)
         if peak > replicas:
-            said = f"its autoscaler asks for {peak} pods"
-            yield Plan(Kind.PEAK, (Scale(name, peak),), said)
+            description = f"its autoscaler asks for {peak} pods"
+            yield Plan(Kind.PEAK, (Scale(name, peak),), description)
         elif replicas > 1 and not peak:
             fewer.append(Scale(name, replicas - 1))
     if fewer:
@@ -120,7 +124,7 @@ def _scalings(plane: ControlPlane) -> Iterator[Plan]:
 
 
 def _zones(plane: ControlPlane, on: dict[NodeName, tuple[str, ...]]) -> Iterator[Plan]:
-    """The loss of each kind of zone, where there are several."""
+    """Yield the loss of each distinct zone, if there are several zones."""
     zones: dict[str, list[NodeName]] = {}
     for node in plane.objects(Node.kind):
         if ZONE in node.metadata.labels:
@@ -131,30 +135,30 @@ def _zones(plane: ControlPlane, on: dict[NodeName, tuple[str, ...]]) -> Iterator
         if len(nodes) <= NODES_MAX and any(alike) and alike not in seen:
             seen.add(alike)
             names = ", ".join(nodes[:3]) + (" and others" if len(nodes) > 3 else "")
-            said = f"zone {zone} is lost for good, with {names}"
-            yield Plan(Kind.ZONE, tuple(map(SwitchOff, nodes)), said)
+            description = f"zone {zone} is lost for good, with {names}"
+            yield Plan(Kind.ZONE, tuple(map(SwitchOff, nodes)), description)
 
 
 def _of_services(plane: ControlPlane) -> Iterator[Plan]:
-    """Where several pods of a Service are together: that node is lost, or these two are drained."""
+    """For a Service whose pods share one node, yield its loss. For two nodes, yield both drains."""
     seen: set[tuple[NodeName, ...]] = set()
     pods = [pod for pod in plane.objects(Pod.kind) if pod.status.ready and not is_terminal(pod)]
     for service in plane.objects(Service.kind):
         serving = _serving(service, pods)
         nodes = tuple(sorted({NodeName(pod.spec.node_name) for pod in serving}))
-        # Nobody empties all nodes at once.
+        # Draining every node at once is not realistic.
         if len(serving) < 2 or not 0 < len(nodes) < min(3, len(plane.nodes)) or nodes in seen:
             continue
         seen.add(nodes)
         if len(nodes) == 2:
-            said = f"users drain {nodes[0]} and {nodes[1]} at once"
-            yield Plan(Kind.DRAINS, tuple(map(Drain, nodes)), said)
+            description = f"users drain {nodes[0]} and {nodes[1]} at once"
+            yield Plan(Kind.DRAINS, tuple(map(Drain, nodes)), description)
         else:
             yield Plan(Kind.NODE, (SwitchOff(nodes[0]),))
 
 
 def lone_services(plane: ControlPlane) -> set[str]:
-    """Kind and key of the Services that have a single pod."""
+    """Return the kind and key of each Service that has exactly one pod."""
     pods = plane.objects(Pod.kind)
     return {about(each) for each in plane.objects(Service.kind) if len(_serving(each, pods)) == 1}
 

@@ -1,7 +1,7 @@
-"""Ports that nobody listens on: of probes, and of Services that name a port.
+"""Checks for probes and Services that use a port which no container lists.
 
-Rules of this file: a container may listen on a port that it does not list, so a number that is not
-listed is a warning, and only where others are; a name has to be listed.
+A container may listen on a port that it does not list. An unlisted number is therefore a warning,
+and only if the container lists other ports. A named port must be listed.
 """
 
 from __future__ import annotations
@@ -30,23 +30,23 @@ from wavetank.model.kubelet.probes import probe_named
 from wavetank.model.machines.behaviour import Behaviour
 
 PROBES = ("startup", "liveness", "readiness")
-"""Those of a container; where several fail, the first decides what becomes of it."""
+"""A container's probes. If several fail, the first in this order determines the effect."""
 
 OF_COMPONENTS = range(10_248, 10_260)
-"""Where components of Kubernetes, its ingress controller too, answer probes without listing it."""
+"""The ports on which Kubernetes components and its ingress controller serve probes unlisted."""
 
 
 NOT_LISTED = "a probe asks a port that nobody lists"
 
 
 def port_causes(manifests: Manifests) -> Iterator[Cause]:
-    """Probes and Services that ask for a port which no container lists."""
+    """Yield findings for probes and Services whose port no container lists."""
     for workload in with_pods(manifests):
         for container in _running(workload):
-            asked: dict[Any, list[str]] = {}
+            probes_by_port: dict[Any, list[str]] = {}
             for name in PROBES:
-                asked.setdefault(_port_asked(container, name)[1], []).append(name)
-            for port, names in asked.items():
+                probes_by_port.setdefault(_port_asked(container, name)[1], []).append(name)
+            for port, names in probes_by_port.items():
                 if not _is_open(manifests, workload, container, port):
                     yield _probe(workload, container, names)
     for service in manifests.of_kind("Service"):
@@ -66,47 +66,54 @@ def _listed(*some: Workload) -> tuple[int, ...]:
 
 
 def lists(workload: Workload, port: Any) -> bool:
-    """Whether one of its containers lists the port, by number or by name."""
+    """Return whether one of the workload's containers lists the port, by number or name."""
     return any(
         port in (p.container_port, p.name) for each in _running(workload) for p in each.ports
     )
 
 
 _OF_ANOTHER_HOST = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
-"""The port in ``http://auth:80``, which says nothing of those that are opened here."""
+"""Matches the port in ``http://auth:80``, which belongs to another host."""
 
 
 def _is_told_of(manifests: Manifests, workload: Workload, port: int) -> bool:
-    """Whether the number is in a command line, the environment or a ConfigMap: it will be open."""
+    """Return whether the port appears in a command line, environment or ConfigMap, and so is
+    open.
+    """
     pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
     given = {each.name for each in configuration_of(pod)}
-    said = [
+    settings = [
         each.rest.get(name) for each in _running(workload) for name in ("command", "args", "env")
     ]
-    said += [each.data for each in manifests.of_kind("ConfigMap") if about(each) in given]
-    return re.search(rf"\b{port}\b", _OF_ANOTHER_HOST.sub("", repr(said))) is not None
+    settings += [each.data for each in manifests.of_kind("ConfigMap") if about(each) in given]
+    return re.search(rf"\b{port}\b", _OF_ANOTHER_HOST.sub("", repr(settings))) is not None
 
 
 def as_listed(*some: Workload) -> dict[str, Any]:
-    """The settings of a world in which these pods open the ports that they list, and no other."""
-    does = {
+    """Return configuration settings under which these pods listen only on their listed ports."""
+    behaviours = {
         each.image: Behaviour(ports=_listed(workload) or (0,))
         for workload in some
         for each in _running(workload)
     }
-    return {"behaviours": FrozenMap(does)}
+    return {"behaviours": FrozenMap(behaviours)}
 
 
 def _port_asked(container: Container, name: str) -> tuple[Probe, Any]:
-    """The probe of this name and the port of the pod that it asks, None for none."""
+    """Return the named probe and the pod's port that it targets, or None for no port."""
     read = container.readiness_probe if name == "readiness" else probe_named(container, name)
     probe = read or Probe()
-    asks = probe.rest.get("httpGet") or probe.rest.get("tcpSocket") or probe.rest.get("grpc") or {}
-    return probe, None if asks.get("host") else asks.get("port")
+    handler = (
+        probe.rest.get("httpGet") or probe.rest.get("tcpSocket") or probe.rest.get("grpc") or {}
+    )
+    return probe, None if handler.get("host") else handler.get("port")
 
 
 def _is_open(manifests: Manifests, workload: Workload, container: Container, port: Any) -> bool:
-    """A name is looked up in the container alone; a number may be that of any in the pod."""
+    """Return whether the port is presumably open.
+
+    A name is resolved in this container only. A number may belong to any container of the pod.
+    """
     if not isinstance(port, int):
         return port is None or any(port == each.name for each in container.ports)
     if not container.ports or lists(workload, port) or port in OF_COMPONENTS:
@@ -115,21 +122,21 @@ def _is_open(manifests: Manifests, workload: Workload, container: Container, por
 
 
 def _probe(workload: Workload, container: Container, names: Sequence[str]) -> Cause:
-    """These probes all ask one port that is closed."""
+    """Report these probes, which all target the same closed port."""
     is_name = isinstance(_port_asked(container, names[0])[1], str)
     name = "readiness" if is_name and "readiness" in names else names[0]
     probe, port = _port_asked(container, name)
     owner, opened = (workload.template_of,), as_listed(workload)
     patience = waiting(probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold)
     if name == "readiness" or (is_name and name == "startup"):
-        fate = "it never gets ready"
+        effect = "it never gets ready"
         experiment = Experiment(what_is_asked_for_runs, owner, patience, "not ready", opened)
     elif is_name:
-        fate = "the probe is never made, and a container that hangs stays"
+        effect = "the probe is never made, and a container that hangs stays"
         hanging = {"behaviours": FrozenMap({container.image: Behaviour(hangs_after=1)})}
         experiment = Experiment(a_container_that_hangs_is_restarted, owner, patience, "", hanging)
     else:
-        fate = "it is killed again and again"
+        effect = "it is killed again and again"
         experiment = Experiment(containers_keep_running, owner, patience * 4, "", opened)
     listed = [f"{each.container_port} {each.name}".strip() for each in container.ports]
     probes = f"{' and '.join(names)} probe{'s' * (len(names) > 1)}"
@@ -138,7 +145,7 @@ def _probe(workload: Workload, container: Container, names: Sequence[str]) -> Ca
         (
             f"container {container.name} of {workload.title} has its {probes} on port "
             f"{port}, and lists {', '.join(listed) or 'none'}: "
-            + (fate if is_name else f"if it opens no other, {fate}"),
+            + (effect if is_name else f"if it opens no other, {effect}"),
         ),
         "list the port if the container listens on it, or let the probe ask another",
         Weight.WRONG if is_name else Weight.WARNING,
@@ -180,7 +187,7 @@ def _service(
 
 
 def asked_at(service: Service, port: ServicePort, *some: Workload) -> Experiment:
-    """Clients ask a port of the Service, once these pods have had the time to get ready."""
+    """Return an experiment in which clients call a Service port once these pods could be ready."""
     probes = [each.readiness_probe for workload in some for each in _running(workload)]
     delay = max((each.initial_delay_seconds for each in probes if each is not None), default=0)
     return Experiment(

@@ -1,7 +1,7 @@
-"""What the manifests name and do not have: targets of autoscalers, Services, their pods.
+"""Checks for dangling references: autoscaler targets, Service selectors and Service names.
 
-Rules of this file: what another team may have put into the cluster is a warning; what the same
-manifests contradict is wrong.
+An object that may already exist in the cluster is a warning. A contradiction within the manifests
+is a problem.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches
 
 SCALABLE = ("Deployment", "StatefulSet", "ReplicaSet")
-"""Kinds that an autoscaler can target, of which all is known here."""
+"""The kinds of autoscaler target that the model fully supports."""
 
 
 def reference_causes(manifests: Manifests) -> Iterator[Cause]:
-    """Names that lead nowhere."""
+    """Yield findings for references that resolve to nothing."""
     yield from _scalers(manifests)
     yield from _services(manifests)
     yield from _ingresses(manifests)
@@ -36,10 +36,13 @@ def reference_causes(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _scalers(manifests: Manifests) -> Iterator[Cause]:
-    there = set(map(about, manifests.objects))
+    present = set(map(about, manifests.objects))
     for scaler in manifests.of_kind("HorizontalPodAutoscaler"):
         meta, target = scaler.metadata, scaler.spec.scale_target_ref
-        if target.kind in SCALABLE and f"{target.kind} {meta.namespace}/{target.name}" not in there:
+        if (
+            target.kind in SCALABLE
+            and f"{target.kind} {meta.namespace}/{target.name}" not in present
+        ):
             yield Cause(
                 "an autoscaler scales nothing",
                 (
@@ -69,7 +72,7 @@ def _services(manifests: Manifests) -> Iterator[Cause]:
         labels = ", ".join(f"{key}={value}" for key, value in service.spec.selector.items())
         near = nearest_to(manifests, service, service.spec.selector)
         unless = _unless(manifests, service, near)
-        asks = tuple(asking(service, port) for port in service.spec.ports)
+        requests = tuple(asking(service, port) for port in service.spec.ports)
         yield Cause(
             "a service selects nobody",
             (
@@ -82,17 +85,17 @@ def _services(manifests: Manifests) -> Iterator[Cause]:
             Weight.WARNING if unless else Weight.WRONG,
             about=about(service),
             experiment=Experiment(
-                whoever_asks_is_answered, (service, *(each.template_of for each in near)), asks
+                whoever_asks_is_answered, (service, *(each.template_of for each in near)), requests
             ),
         )
 
 
 _OF_A_ROLE = re.compile("active|leader|master|primary|replica|standby")
-"""In labels that members of a group give themselves, as those of Vault and Patroni do."""
+"""Matches the role labels that pods set on themselves, as those of Vault and Patroni do."""
 
 
 def _unless(manifests: Manifests, service: Any, near: Sequence[Workload]) -> str:
-    """How the Service may come to pods all the same, "" for in no way."""
+    """Return a clause on how the Service may still get pods, or "" if it cannot."""
     wanted, space = service.spec.selector, service.metadata.namespace
     if manifests.may_make_more_pods:
         return ", unless an operator makes pods for it"
@@ -108,7 +111,7 @@ def _unless(manifests: Manifests, service: Any, near: Sequence[Workload]) -> str
 
 
 def nearest_to(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> list[Workload]:
-    """The workload that was meant, if any: it has the object's name, or most of these labels."""
+    """Return the workload that was probably meant, if any, by its name and its matching labels."""
 
     def likeness(each: Workload) -> int:
         same = sum(each.labels.get(key) == value for key, value in labels.items())
@@ -118,12 +121,12 @@ def nearest_to(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> lis
 
 
 def has_labels(workload: Workload) -> str:
-    """Which labels its pods have, in words."""
+    """Describe the labels of the workload's pods."""
     labels = ", ".join(f"{key}={value}" for key, value in workload.labels.items())
     return f"the pods of {workload.title} have {labels or 'no label'}"
 
 
-# -- Services that are named and are not there ---------------------------------------------------
+# -- references to missing Services --------------------------------------------------------------
 
 
 def _ingresses(manifests: Manifests) -> Iterator[Cause]:
@@ -133,7 +136,7 @@ def _ingresses(manifests: Manifests) -> Iterator[Cause]:
         for name, port in dict.fromkeys(_backends(ingress.spec.rest)):
             service = services.get(f"{space}/{name}")
             if port == "use-annotation" or (service and service.spec.type == "ExternalName"):
-                continue  # the Ingress controller knows where that leads
+                continue  # the Ingress controller resolves these
             if service is None:
                 why, weight = "which is not among the manifests", Weight.WARNING
             elif all(port not in (each.port, each.name) for each in service.spec.ports):
@@ -141,7 +144,9 @@ def _ingresses(manifests: Manifests) -> Iterator[Cause]:
             else:
                 continue
             pods = () if service is None else behind(manifests, service)
-            there = () if service is None else (service, *(each.template_of for each in pods))
+            backend_objects = (
+                () if service is None else (service, *(each.template_of for each in pods))
+            )
             yield Cause(
                 "an ingress leads nowhere",
                 (
@@ -154,14 +159,14 @@ def _ingresses(manifests: Manifests) -> Iterator[Cause]:
                 about=about(ingress),
                 experiment=Experiment(
                     whoever_asks_is_answered,
-                    (ingress, *there),
+                    (ingress, *backend_objects),
                     (browsing(f"{space}/{name}", port),),
                 ),
             )
 
 
 def _backends(spec: Any) -> Iterator[tuple[str, Any]]:
-    """(name of the Service, name or number of its port) of all backends."""
+    """Yield (Service name, port name or number) for each backend of an Ingress."""
     paths = [
         path
         for rule in spec.get("rules") or ()

@@ -1,9 +1,9 @@
-"""Requests that fail while a workload is rolled out: each kind of pod is tried by itself.
+"""Checks for requests that fail during a rollout, by simulating each workload under traffic.
 
-Rules of this file: a workload is put up alone with its Services, in a cluster in which nothing
-fails, and clients ask all the time. Those whose pods stop and get ready alike are tried once: what
-is found of one holds for all of them. Requests that fail whatever the pods do are not told here:
-then a rollout is an outage, which an ordinary day shows.
+A workload runs alone with its Services, without faults, while clients send requests continuously.
+Workloads whose pods start and stop in the same way are simulated once. Requests that would fail
+regardless of probes and hooks are not reported here: that is an outage, which the routine
+operations find.
 """
 
 from __future__ import annotations
@@ -33,23 +33,25 @@ from wavetank.traces.record import build_trace
 from wavetank.worlds import layer_named
 
 ROLLED_OUT = ("Deployment", "StatefulSet", "DaemonSet")
-"""Kinds that replace their pods one after the other."""
+"""The kinds that replace their pods gradually."""
 
 PODS_MOST = 3
-"""Pods of a workload that is tried: one is asked, and others answer."""
+"""The most replicas simulated: enough for other pods to serve while one is replaced."""
 
 WARM_UP = 8
-"""Fair rounds until such a small cluster is at rest."""
+"""The fair rounds that such a small cluster needs to converge."""
 
 USUAL = Behaviour(opens_after=3, hook_takes=10)
-"""What containers do: they listen after some seconds, and stop at once when they are told to. Of a
-preStop hook that runs something it is believed that it waits for long enough."""
+"""The assumed container: it listens after a few seconds and exits immediately on termination.
+
+A preStop hook that runs a command is assumed to wait long enough.
+"""
 
 SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
-"""The ``lifecycle`` of a container that goes on until all nodes have heard that its pod goes."""
+"""A ``lifecycle`` that keeps a container serving until all nodes have removed its endpoint."""
 
 PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
-"""Asks whether a container listens; :data:`USUAL` ones do so on all ports at once."""
+"""A probe for whether a container listens. With :data:`USUAL`, all ports open together."""
 
 NAME = "requests fail during a rollout"
 
@@ -57,10 +59,10 @@ NAME = "requests fail during a rollout"
 def request_causes(
     manifests: Manifests, config: KubeConfig, down: Collection[str] = ()
 ) -> Iterator[Cause]:
-    """The workloads of which a rollout costs requests.
+    """Yield findings for workloads whose rollout makes requests fail.
 
-    Not those behind a headless Service: its clients choose their pod, and no node has rules for it.
-    Nor those behind a Service that is known to be ``down`` meanwhile, by kind and key.
+    Headless Services are skipped, since their clients choose a pod without kube-proxy. So are the
+    Services in ``down``, by kind and key, which are already known to have an outage.
     """
     alike: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
     for workload in (*workloads(manifests), *daemons(manifests)):
@@ -75,7 +77,9 @@ def request_causes(
 
 
 def _manner(workload: Workload) -> Hashable:
-    """How the pods of a workload get ready and stop, and in which order they are replaced."""
+    """Return how the workload's pods become ready and stop, and in which order they are
+    replaced.
+    """
     spec = workload.template_of.spec
     order = spec.strategy if workload.kind == "Deployment" else spec.update_strategy
     containers = tuple(
@@ -87,8 +91,9 @@ def _manner(workload: Workload) -> Hashable:
 
 
 def _tried(whole: KubeConfig, workload: Workload, serving: Sequence[Service]) -> Run[Any] | None:
-    """The run in which a request fails that would not if the pods got ready and stopped with care;
-    None when there is none."""
+    """Return a run with a failed request that a readiness probe and preStop hook would prevent, or
+    None.
+    """
     owner = with_at_most(workload.as_scaled, PODS_MOST)
     images = {each.image for each in owner.spec.template.spec.containers}
     config = evolve(
@@ -111,7 +116,7 @@ def _tried(whole: KubeConfig, workload: Workload, serving: Sequence[Service]) ->
 
 
 def _rolled_out(config: KubeConfig, owner: Any) -> Run[Any]:
-    """The workload gets another image, and the cluster comes to rest; or something is found."""
+    """Roll the workload out to another image, until convergence or a violation."""
     layer = layer_named("traffic")
     run = Run(layer, config, ordinary_checker(layer))
     if not run.findings and run.try_step(rollout_of(owner)):
@@ -120,12 +125,14 @@ def _rolled_out(config: KubeConfig, owner: Any) -> Run[Any]:
 
 
 def _loses_requests(run: Run[Any]) -> bool:
-    """What else there is to say of a rollout is found on an ordinary day."""
+    """Return whether a request failed. Other rollout failures are left to the routine
+    operations.
+    """
     return bool(run.findings) and run.findings[0].invariant.name == "no_request_fails"
 
 
 def with_care(spec: PodSpec) -> PodSpec:
-    """The pods as they lose no request: asked whether they listen, and slow to stop."""
+    """Return the spec with a readiness probe, a preStop sleep and a sufficient grace period."""
     grace = max(spec.termination_grace_period_seconds, 30)
     containers = tuple(map(_with_care, spec.containers))
     return evolve(spec, containers=containers, termination_grace_period_seconds=grace)
@@ -137,7 +144,7 @@ def _with_care(container: Container) -> Container:
 
 
 def _without_idle_steps(run: Run[Any]) -> Run[Any]:
-    """The same without what changed nothing, such as the requests that were answered."""
+    """Return the run without the steps that changed nothing, such as successful requests."""
     world = run.layer.start(run.config)
     kept = []
     for action in run.actions:
@@ -152,7 +159,7 @@ def _without_idle_steps(run: Run[Any]) -> Run[Any]:
 
 
 def _cause(run: Run[Any], alike: Sequence[Workload], service: Service) -> Cause:
-    """In the words of the other findings."""
+    """Turn the run into a finding about these workloads."""
     trace = build_trace(run, None, "ordinary day", None)
     is_early = "does not listen" in trace.evidence[1]
     why, suggestion = TOO_EARLY if is_early else TOO_SOON
@@ -186,4 +193,4 @@ TOO_EARLY = (
     "a new pod counts as ready as soon as it runs, and is sent requests before it listens",
     "a readinessProbe that asks the port to which the Service sends",
 )
-"""Why requests fail, and what helps."""
+"""The two causes of failed requests, each as (explanation, suggestion)."""

@@ -1,4 +1,4 @@
-"""Rollouts: those that have nowhere to put their next pod, and those that take all pods at once."""
+"""Checks for rollouts that have no capacity for a surge pod, or that take down all pods at once."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from wavetank.model.same import once
 
 
 def rollout_causes(wanted: Wanted, ends: float) -> Iterator[Cause]:
-    """What is wrong with rollouts when all can be placed; ``ends`` on the monotonic clock."""
+    """Yield rollout findings, given that all pods fit. ``ends`` is a monotonic deadline."""
     manifests = wanted.manifests
     tight: list[Workload] = []
     for workload in workloads(manifests):
@@ -55,13 +55,13 @@ def rollout_causes(wanted: Wanted, ends: float) -> Iterator[Cause]:
 
 
 def _with_one_more(
-    some: Sequence[Workload], wanted: Wanted, ends: float
+    surging: Sequence[Workload], wanted: Wanted, ends: float
 ) -> Feasible | Infeasible | Undecided:
-    """Whether all can be placed with one more pod of each of these than runs or waits.
+    """Decide whether everything fits with one extra pod for each of these workloads.
 
-    What has room for all of them has room for each.
+    If all the extra pods fit together, each fits alone.
     """
-    problem, more = wanted.problem, {workload.title: workload for workload in some}
+    problem, more = wanted.problem, {workload.title: workload for workload in surging}
     groups = tuple(
         evolve(each, count=each.count + 1)
         if _is_one_kind(each) and more.pop(each.name, None) is not None
@@ -73,26 +73,26 @@ def _with_one_more(
 
 
 def _is_one_kind(group: PodGroup) -> bool:
-    """Whether no rule of theirs tells old pods from new ones."""
+    """Return whether the group's affinity and spread rules treat old and new pods alike."""
     terms = (*affinity_of(group.spec), *anti_affinity_of(group.spec))
     spreads = spreads_of(group.spec)
     return not any(term.rest for term in terms) and not any(s.match_label_keys for s in spreads)
 
 
-def _no_time(some: Sequence[Workload]) -> Cause:
-    names = ", ".join(workload.title for workload in some[:3])
-    more = f" and {format_count(len(some) - 3, 'other')}" if len(some) > 3 else ""
+def _no_time(remaining: Sequence[Workload]) -> Cause:
+    names = ", ".join(workload.title for workload in remaining[:3])
+    more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
     return Cause(
         "a rollout is undecided",
         (f"{names}{more}: no time was left to look for room for one more pod",),
         "try again with more time",
         Weight.UNDECIDED,
-        about=about(some[0].template_of),
+        about=about(remaining[0].template_of),
     )
 
 
 def _no_room(workload: Workload, wanted: Wanted, ends: float) -> Iterator[Cause]:
-    """Its first step needs room that does not exist, while no old pod may go."""
+    """Report a rollout whose first surge pod does not fit while no old pod may be deleted."""
     unavailable = workload.template_of.spec.strategy.max_unavailable
     answer = _with_one_more((workload,), wanted, ends)
     if isinstance(answer, Infeasible):
@@ -119,7 +119,7 @@ def _no_room(workload: Workload, wanted: Wanted, ends: float) -> Iterator[Cause]
 
 
 def surging_daemons(manifests: Manifests) -> Iterator[Cause]:
-    """Suspicions: a new daemon is to start beside the old one, which has its ports."""
+    """Suspect that a DaemonSet's surge pod conflicts with the old pod's host ports."""
     for workload in daemons(manifests):
         owner, by = workload.template_of, _of_the_host(workload)
         if by and surge(owner, 1):
@@ -139,7 +139,7 @@ def surging_daemons(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _of_the_host(workload: Workload) -> tuple[str, ...]:
-    """The field by which its pods take ports of their node, if they do."""
+    """Return the field by which the workload's pods use host ports, if any."""
     ports = [port for each in workload.spec.containers for port in each.ports]
     if ports and workload.spec.rest.get("hostNetwork"):
         return ("hostNetwork",)
@@ -147,7 +147,7 @@ def _of_the_host(workload: Workload) -> tuple[str, ...]:
 
 
 def _all_at_once(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
-    """All pods may be unavailable, and a Service sends requests to them."""
+    """Report the outage of a Service whose workload may have all pods unavailable."""
     serving = _served_alone(manifests, workload)
     if serving:
         unavailable = workload.template_of.spec.strategy.max_unavailable
@@ -167,7 +167,7 @@ def _all_at_once(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
 
 
 def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]:
-    """The Services that send requests to its pods."""
+    """Return the Services that select the workload's pods."""
     return tuple(_services(manifests).get(workload.title, ()))
 
 
@@ -181,7 +181,7 @@ def _services(manifests: Manifests) -> dict[str, list[Service]]:
 
 
 def _served_alone(manifests: Manifests, workload: Workload) -> list[Service]:
-    """The Services for which no other workload answers."""
+    """Return the Services that only this workload backs."""
     return [
         service
         for service in services_of(manifests, workload)
@@ -195,7 +195,7 @@ def _outage(workload: Workload, service: Service, step: Step) -> Experiment:
 
 
 def drain_causes(manifests: Manifests) -> Iterator[Cause]:
-    """One pod alone answers for a Service: a drain of its node is an outage. A warning."""
+    """Warn about Services with a single pod, for which a node drain is an outage."""
     for workload in workloads(manifests):
         serving = _served_alone(manifests, workload)
         if workload.kind != "Job" and workload.replicas == 1 and serving:
@@ -214,7 +214,7 @@ def drain_causes(manifests: Manifests) -> Iterator[Cause]:
 
 
 def paused_causes(manifests: Manifests) -> Iterator[Cause]:
-    """Deployments that are paused: nothing that is asked of them happens."""
+    """Warn about paused Deployments, which apply no change."""
     for workload in workloads(manifests):
         if workload.kind == "Deployment" and workload.template_of.spec.paused:
             is_new = not workload.template_of.status.replicas
@@ -230,7 +230,7 @@ def paused_causes(manifests: Manifests) -> Iterator[Cause]:
 
 
 def slow_causes(manifests: Manifests) -> Iterator[Cause]:
-    """A rollout that rightly takes longer than a run waits for it: nobody sees how it ends."""
+    """Report as undecided a rollout that legitimately takes longer than a simulation waits."""
     for deployment in manifests.of_kind("Deployment"):
         if not completes_within_limit(deployment):
             spec = deployment.spec

@@ -1,4 +1,4 @@
-"""Selectors that reach too far: workloads and Services that take the pods of others for theirs."""
+"""Checks for selectors that are too broad and match the pods of other workloads."""
 
 from __future__ import annotations
 
@@ -15,13 +15,15 @@ from wavetank.model.api.selectors import LabelSelector
 
 
 def selector_causes(manifests: Manifests) -> Iterator[Cause]:
-    """Pods that are taken for those of somebody else."""
+    """Yield findings for workloads and Services that select unrelated pods."""
     yield from _two_owners(manifests)
     yield from _strangers(manifests)
 
 
 def _two_owners(manifests: Manifests) -> Iterator[Cause]:
-    """Workloads that select each other's pods; a Job has a selector of its own making."""
+    """Report workloads that select another's pods. Jobs are skipped: their selector is
+    generated.
+    """
     by_selector: dict[tuple[str, LabelSelector], Workload] = {}
     for workload in workloads(manifests):
         if workload.selector is not None and workload.kind != "Job":
@@ -45,28 +47,28 @@ def _two_owners(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _strangers(manifests: Manifests) -> Iterator[Cause]:
-    """Services that reach pods without the port beside some that have it.
+    """Report Services that select both pods with the target port and pods without it.
 
-    A port with a name leads only to pods that have that name.
+    A named port is exempt, since it routes only to pods that define the name.
     """
     for service in manifests.of_kind("Service"):
         meta, reached = service.metadata, behind(manifests, service)
         for port in service.spec.ports if len(reached) > 1 else ():
             target = port.target_port or port.port
-            listen = [each for each in reached if lists(each, target)]
-            deaf = [each for each in reached if not lists(each, target)]
-            if listen and deaf and isinstance(target, int):
+            with_port = [each for each in reached if lists(each, target)]
+            without_port = [each for each in reached if not lists(each, target)]
+            if with_port and without_port and isinstance(target, int):
                 yield Cause(
                     "a service sends requests to pods that do not listen",
                     (
                         f"{format_object_name('Service', meta.namespace, meta.name)} "
                         "selects the pods of "
-                        f"{listen[0].title}, and those of {deaf[0].title} too, which have no "
-                        f"port {target}: part of its requests fails while they run",
+                        f"{with_port[0].title}, and those of {without_port[0].title} too, "
+                        f"which have no port {target}: part of its requests fails while they run",
                     ),
                     "add a label to the selector that only the pods with the port have",
                     Weight.WARNING,
                     about=about(service),
-                    experiment=asked_at(service, port, listen[0], deaf[0]),
+                    experiment=asked_at(service, port, with_port[0], without_port[0]),
                 )
                 break

@@ -1,4 +1,4 @@
-"""A finding is shown by a run: its experiment is made, and what came of it is kept as a trace."""
+"""Reproduces a finding by running its experiment and keeping the trace."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ from wavetank.traces.record import build_trace
 from wavetank.worlds import layer_named
 
 PODS_MOST = 4
-"""Of each workload, where their number does not matter."""
+"""The most replicas of each workload, in experiments where the number does not matter."""
 
 
 WARM_UP = 4
-"""Fair rounds until such a small cluster is at rest."""
+"""The fair rounds that such a small cluster needs to converge."""
 
 
 def shown(cause: Cause, config: KubeConfig) -> Cause:
-    """The cause with the run that shows it; as it was where its experiment shows nothing."""
+    """Return the finding with its trace, or unchanged if the experiment does not reproduce it."""
     experiment = cause.experiment
     if experiment is None or cause.shown is not None:
         return cause
@@ -74,7 +74,9 @@ def _cluster(experiment: Experiment, config: KubeConfig) -> KubeConfig:
 
 
 def _at_once(obj: Any) -> Any:
-    """Of a CronJob one of its Jobs, for nobody waits until it is due; nor for minReadySeconds."""
+    """Remove waiting: replace a CronJob by one of its Jobs, and clear a StatefulSet's
+    minReadySeconds.
+    """
     if isinstance(obj, CronJob):
         return Job(
             ObjectMeta(obj.metadata.name, obj.metadata.namespace), obj.spec.job_template.spec

@@ -1,7 +1,7 @@
-"""A small cluster for a few of the objects: with what their pods need, on nodes that suit them.
+"""Builds a small cluster for a few objects, with their dependencies and suitable nodes.
 
-Rules of this file: what is tried there costs little however large the whole is, and its story is
-about nothing else. Quotas and volumes are there only where they are among the few.
+A simulation in it is cheap however large the input is, and its trace contains nothing unrelated.
+Quotas and volumes are included only if they are among the objects.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from wavetank.model.frozen_map import FrozenMap
 NODES_MOST = 4
 
 GOVERNING = ("LimitRange", "PriorityClass", "RuntimeClass", "CustomResourceDefinition")
-"""Kinds that have a say in what pods and custom resources are."""
+"""The kinds that affect the admission of pods and custom resources."""
 
 
 def alone(config: KubeConfig, objects: Sequence[Any], nodes: int = NODES_MOST) -> KubeConfig:
-    """The cluster of ``config`` with just these objects, so many nodes at most, and no fault."""
+    """Return the configuration with only these objects, at most ``nodes`` nodes, and no faults."""
     objects = [_near_to_who_is_there(obj, objects) for obj in objects]
     spaces = {"", *(obj.metadata.namespace for obj in objects)}
     names = set(map(about, objects))
@@ -56,18 +56,22 @@ def alone(config: KubeConfig, objects: Sequence[Any], nodes: int = NODES_MOST) -
 
 
 def _near_to_who_is_there(obj: Any, objects: Sequence[Any]) -> Any:
-    """Pods do not wait for neighbours that were left out."""
+    """Drop a required pod affinity if the pods that it refers to were left out."""
     pod = pod_of(obj)
     if pod is None or pod.spec.affinity is None:
         return obj
-    affinity, there = pod.spec.affinity, list(filter(None, map(pod_of, objects)))
-    if all(any(matches(t.label_selector, p.metadata.labels) for p in there) for t in affinity.pod):
+    affinity, included = pod.spec.affinity, list(filter(None, map(pod_of, objects)))
+    if all(
+        any(matches(t.label_selector, p.metadata.labels) for p in included) for t in affinity.pod
+    ):
         return obj
     return with_pod_spec(obj, evolve(pod.spec, affinity=evolve(affinity, pod_affinity=None)))
 
 
 def _suited(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> tuple[Node, ...]:
-    """Those first that let the pods in, a zone after the other."""
+    """Choose at most ``most`` nodes, preferring those that accept the pods and alternating
+    zones.
+    """
     if len(nodes) <= most:
         return tuple(nodes)
     pods = [pod for pod in map(pod_of, objects) if pod is not None]
@@ -89,7 +93,7 @@ def _suited(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> tuple[N
 
 
 def pods_in(config: KubeConfig) -> int:
-    """About how many pods the cluster has when it is at rest."""
+    """Estimate the number of pods in the converged cluster."""
     owners: list[Any] = [obj for obj in config.objects if pod_of(obj) is not None]
     return sum(
         len(config.nodes) if obj.kind == "DaemonSet" else getattr(obj.spec, "replicas", 1)

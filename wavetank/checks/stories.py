@@ -1,6 +1,6 @@
-"""What happened in a run, as somebody who looks at a cluster tells it: pods and who asked for what.
+"""Summarizes a run as a cluster operator would see it: user operations and changes to pods.
 
-The whole story, with what every controller looked at, is that of the trace.
+The trace has the full detail, including every reconcile.
 """
 
 from __future__ import annotations
@@ -34,16 +34,17 @@ SCALED = ("Deployment", "ReplicaSet", "StatefulSet")
 ROUNDS_TOLD = 4
 
 LINES_MAX = 5
-"""Of what happened; the end is what counts."""
+"""The number of final events that are always listed. Earlier ones are collapsed."""
 
 
 ASKED = (Drain, RollOut, Apply, SwitchOff, Scale, Cordon, DeleteObject, DeletePod)
 
 
 def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
-    """What somebody asked for in a run with a finding, and what became of pods, nodes and sets.
+    """Return the user operations of a failed run, and the changes to pods, nodes and replica
+    counts.
 
-    ``with_evidence``: it ends with all that the invariant says, for the finding has other words.
+    ``with_evidence``: end with the invariant's evidence, for a finding that is worded differently.
     """
     lines: list[tuple[str, bool]] = []
     world = run.layer.start(run.config)
@@ -55,47 +56,53 @@ def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
         if isinstance(action, ASKED):
             lines.append((action.sentence(), True))
         lines += [(line, False) for line in _told(moved.observed, named)]
-    told = [] if lines and lines[0][1] else ["the manifests are applied"]
-    for is_asked, some in groupby(lines[:-LINES_MAX], key=itemgetter(1)):
-        said = [line for line, _ in some]
-        told += said if is_asked or len(said) == 1 else [f"... {len(said):,} things later"]
-    told += [line for line, _ in lines[-LINES_MAX:]]
+    summary = [] if lines and lines[0][1] else ["the manifests are applied"]
+    for is_user_action, group in groupby(lines[:-LINES_MAX], key=itemgetter(1)):
+        texts = [line for line, _ in group]
+        summary += (
+            texts if is_user_action or len(texts) == 1 else [f"... {len(texts):,} things later"]
+        )
+    summary += [line for line, _ in lines[-LINES_MAX:]]
     if run.calm is not None:
         first, *rest = evidence[1:4] or evidence
         minutes = format_count(run.calm.rounds * SECONDS_PER_ROUND // 60, "minute")
-        told += [f"{minutes} later: {first}", *(rest if with_evidence else ())]
-    elif evidence[0] not in told:
-        told.append(evidence[0])
-    return tuple(told)
+        summary += [f"{minutes} later: {first}", *(rest if with_evidence else ())]
+    elif evidence[0] not in summary:
+        summary.append(evidence[0])
+    return tuple(summary)
 
 
 _KEY = re.compile(r"[\w-]+/[\w.-]+")
 
 
 def _workload(key: str) -> str:
-    """``default/web`` of its ReplicaSet ``default/web-1``, and of a pod of that."""
+    """Return ``default/web`` for its ReplicaSet ``default/web-1``, or for one of that set's
+    pods.
+    """
     return re.sub(r"(-\d+(c\d+)?)+$", "", key)
 
 
 def _first_rounds(run: Run[Any]) -> tuple[Action, ...]:
-    """How it has come to a standstill, where that is the finding."""
+    """Return the first rounds of the calm phase, if the finding is a liveness violation."""
     if run.calm is None:
         return ()
     return run.calm.actions[: max(run.calm.round_ends[:ROUNDS_TOLD], default=0)]
 
 
 def _told(observed: tuple[Any, ...], named: set[str]) -> Iterator[str]:
-    """Of nodes, requests, and the workloads ``named``; of all where none is."""
+    """Describe node changes, failed requests and the workloads in ``named`` (all, if it is
+    empty).
+    """
     for seen in observed:
-        if isinstance(seen, ApiEvent) and (said := _sentence(seen)):
+        if isinstance(seen, ApiEvent) and (text := _sentence(seen)):
             if not named or seen.kind == "Node" or _workload(seen.key) in named:
-                yield said
+                yield text
         elif isinstance(seen, Requested) and seen.outcome.fate != ANSWERED:
             yield seen.sentence()
 
 
 def _sentence(seen: ApiEvent) -> str:
-    """The write in a few words, "" for what few people look at."""
+    """Describe an API event in a few words, or return "" for one of little interest."""
     was, now = seen.before, seen.obj
     if seen.kind == "Pod":
         return f"pod {seen.key} {change}" if (change := _of_pod(seen)) else ""

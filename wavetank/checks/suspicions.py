@@ -1,4 +1,4 @@
-"""What has befallen others with such manifests. Each is told only where a run shows it of these."""
+"""Known misconfigurations. Each is reported only if a simulation of these manifests confirms it."""
 
 from __future__ import annotations
 
@@ -42,17 +42,17 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
 OF_KUBERNETES = re.compile(r"(^|\.)(kubernetes|k8s)\.io/|^(kubernetes|orphan|foregroundDeletion)$")
-"""Finalizers that the cluster itself takes off."""
+"""Matches the finalizers that Kubernetes itself removes."""
 
 OPERATOR = re.compile("operator|controller|manager")
-"""What workloads are called that look after other objects."""
+"""Matches the usual names of workloads that manage other objects."""
 
 JUST_BELOW = 89
-"""Percent of its target that a pod uses: a little less than what an autoscaler lets pass."""
+"""A pod's usage in percent of its target, just outside the autoscaler's tolerance."""
 
 
 def suspicions(manifests: Manifests) -> Iterator[Cause]:
-    """What may come about, each with its experiment."""
+    """Yield the suspected findings, each with its experiment."""
     yield from container_suspicions(manifests)
     yield from absences(manifests)
     yield from surging_daemons(manifests)
@@ -72,7 +72,9 @@ def suspicions(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _deletions(manifests: Manifests) -> Iterator[Cause]:
-    """A namespace is deleted, and with it whoever would take the finalizers off what is in it."""
+    """Suspect finalizers that block a deletion, as when their operator is deleted with the
+    namespace.
+    """
     spaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
     for obj in manifests.objects:
         space = obj.metadata.namespace
@@ -99,7 +101,7 @@ def _deletions(manifests: Manifests) -> Iterator[Cause]:
                     (doing(DeleteObject(about(deleted))), *rounds(6)),
                 ),
             )
-        elif not obj.metadata.uid:  # in a dump somebody has put it there, and is at work
+        elif not obj.metadata.uid:  # in a dump, a running controller has added it
             yield Cause(
                 "a deletion does not end",
                 (f"{stays}, and nothing that is run here does",),
@@ -111,7 +113,7 @@ def _deletions(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _webhooks(manifests: Manifests) -> Iterator[Cause]:
-    """All pods of a webhook are lost, and it is asked whether new ones may be made."""
+    """Suspect a webhook that must admit its own pods, and so cannot recover once all are lost."""
 
     def all_are_lost(plane: ControlPlane) -> list[Action]:
         return [*(DeletePod(key, force=True) for key in plane.pods), CatchUp(ENDPOINTS.name)]
@@ -122,12 +124,14 @@ def _webhooks(manifests: Manifests) -> Iterator[Cause]:
             for hook in obj.rest.get("webhooks") or ():
                 to = hook["clientConfig"].get("service") or {}
                 service = services.get(f"{to.get('namespace')}/{to.get('name')}")
-                asked = {each for rule in hook.get("rules") or () for each in rule["resources"]}
+                resources = {each for rule in hook.get("rules") or () for each in rule["resources"]}
                 if service is None or hook.get("matchConditions"):
                     continue
-                notes = FrozenMap({f"{ANNOTATION}{hook['name']}": "in-cluster"})
-                guard = evolve(obj, metadata=evolve(obj.metadata, annotations=notes))
-                for workload in behind(manifests, service) if asked & {"pods", "*", "*/*"} else ():
+                annotations = FrozenMap({f"{ANNOTATION}{hook['name']}": "in-cluster"})
+                guard = evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
+                for workload in (
+                    behind(manifests, service) if resources & {"pods", "*", "*/*"} else ()
+                ):
                     space = workload.namespace
                     known = (n for n in manifests.of_kind("Namespace") if n.metadata.name == space)
                     labels = FrozenMap({"kubernetes.io/metadata.name": space})
@@ -152,30 +156,37 @@ def _webhooks(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _churn(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
-    """A pod that stands a taint for a while is sent to its node, driven out, and sent again."""
-    for stood in workload.spec.tolerations:
-        if stood.toleration_seconds is None or stood.key.startswith("node.kubernetes.io/"):
+    """Suspect that a pod with ``tolerationSeconds`` is repeatedly scheduled to a node and
+    evicted.
+    """
+    for toleration in workload.spec.tolerations:
+        if toleration.toleration_seconds is None or toleration.key.startswith(
+            "node.kubernetes.io/"
+        ):
             continue
         taints = (taint for node in manifests.of_kind("Node") for taint in node.spec.taints)
-        if any(each.effect == "NoExecute" and each.key == stood.key for each in taints):
+        if any(each.effect == "NoExecute" and each.key == toleration.key for each in taints):
             yield Cause(
                 CHURN,
                 (
-                    f"the pods of {workload.title} are let onto nodes with the taint {stood.key}, "
-                    f"and evicted from there after {stood.toleration_seconds:,} seconds",
+                    f"the pods of {workload.title} are let onto nodes with the taint "
+                    f"{toleration.key}, "
+                    f"and evicted from there after {toleration.toleration_seconds:,} seconds",
                 ),
                 "leave tolerationSeconds out, or give the nodes the same taint with NoSchedule too",
                 about=about(workload.template_of),
                 experiment=Experiment(
                     pods_are_not_replaced_without_end,
                     (workload.template_of,),
-                    waiting(max(stood.toleration_seconds, 1)) * (MAX_CONSECUTIVE_LOSSES + 2),
+                    waiting(max(toleration.toleration_seconds, 1)) * (MAX_CONSECUTIVE_LOSSES + 2),
                 ),
             )
 
 
 def _rollback(workload: Workload, others: Sequence[str]) -> Iterator[Cause]:
-    """A version that never gets ready is rolled out, and back (kubernetes/kubernetes#67250)."""
+    """Suspect that a rollback from a never-ready version gets stuck
+    (kubernetes/kubernetes#67250).
+    """
     owner, good = workload.template_of, workload.spec.containers[0].image
     bad = f"{good}-bad"
     yield Cause(
@@ -199,9 +210,9 @@ def _rollback(workload: Workload, others: Sequence[str]) -> Iterator[Cause]:
 
 
 def _surge(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[Cause]:
-    """The autoscaler looks while new pods are ready and the old ones are still there.
+    """Suspect that an autoscaler scales up while old and new pods of a rollout are both ready.
 
-    Not of cpu: what new pods take of that is taken from the others at once.
+    CPU is exempt, because the load that new pods take is immediately taken from the others.
     """
 
     def before_old_pods_go(plane: ControlPlane) -> list[Action]:
@@ -238,14 +249,14 @@ def _surge(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[Caus
 
 
 def _usual_use(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[tuple[str, int]]:
-    """(metric, thousandths of it) of one pod that is just below its target."""
+    """Yield (metric, usage in thousandths) for a pod that is just below its target."""
     for metric in scaler.spec.metrics:
-        of = metric.get("resource") or metric.get("pods")
-        if not of:
+        source = metric.get("resource") or metric.get("pods")
+        if not source:
             continue
-        name, target = of.get("name") or of["metric"]["name"], of["target"]
+        name, target = source.get("name") or source["metric"]["name"], source["target"]
         if target.get("averageValue"):
             yield name, parse_quantity(str(target["averageValue"]), 1000) * JUST_BELOW // 100
         elif target.get("averageUtilization"):
-            asked = sum(each.requests.get(name, 0) for each in workload.spec.containers)
-            yield name, asked * target["averageUtilization"] * JUST_BELOW // 10
+            requested = sum(each.requests.get(name, 0) for each in workload.spec.containers)
+            yield name, requested * target["averageUtilization"] * JUST_BELOW // 10

@@ -1,7 +1,7 @@
-"""What is tried with one workload alone: its manifest is applied again, it fails, it hangs.
+"""Trials of a single workload: its manifest is reapplied, its pods fail, or its Job hangs.
 
-Rules of this file: only the nodes and what it is about are in the cluster, so that a trial costs
-little and its story is about nothing else.
+The cluster has only the nodes and the objects concerned, so a trial is cheap and its trace contains
+nothing unrelated.
 """
 
 from __future__ import annotations
@@ -25,23 +25,23 @@ from wavetank.model.cluster.users import Apply
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 
 AT_REST = 4
-"""Fair rounds before a manifest is applied again: the autoscaler has looked by then."""
+"""The fair rounds before a manifest is reapplied, by which the autoscaler has reconciled."""
 
 MORE_MOST = 8
-"""Pods that the load asks for beyond those of the manifest, where the autoscaler allows so many."""
+"""The extra replicas that the simulated load requires, if the autoscaler allows that many."""
 
 MADE_ANEW = ("Deployment", "ReplicaSet", "StatefulSet")
 
 DEADLINE_MAX = 60
-"""Seconds; a run that is ended after a longer time is ended all the same."""
+"""The cap on ``activeDeadlineSeconds``. A longer deadline would end the Job just the same."""
 
 
 @frozen
 class Trial:
-    """A small cluster and what is done in it.
+    """A small cluster and the operation to simulate in it.
 
-    ``others``: the objects for which it stands too, as they are alike in all that matters.
-    ``step``: the actions of the plan, where they depend on how the cluster has come to rest.
+    ``others``: the equivalent objects that it also represents. ``step``: computes the operation's
+    actions, if they depend on the converged state.
     """
 
     config: KubeConfig
@@ -51,7 +51,7 @@ class Trial:
 
 
 def trials(manifests: Manifests, config: KubeConfig) -> Iterator[Trial]:
-    """What is worth trying with single workloads of these manifests."""
+    """Yield the trials worth running for single workloads of these manifests."""
     scaled = (
         ((each.template_of.spec.replicas, *_bounds(scaler_of(manifests, each))), each.title, each)
         for each in workloads(manifests)
@@ -72,7 +72,7 @@ def trials(manifests: Manifests, config: KubeConfig) -> Iterator[Trial]:
 
 
 def sorts(some: Iterable[tuple[Hashable, str, Any]]) -> Iterator[tuple[Any, tuple[str, ...]]]:
-    """Of (sort, name, thing): the first thing of each sort, with the names of the others."""
+    """Group (key, name, item) triples by key. Yield each group's first item and the other names."""
     alike: dict[Hashable, list[tuple[str, Any]]] = {}
     for sort, name, thing in some:
         alike.setdefault(sort, []).append((name, thing))
@@ -85,7 +85,7 @@ def _bounds(scaler: HorizontalPodAutoscaler) -> tuple[Hashable, ...]:
 
 
 def _ends_by(obj: Any) -> Hashable:
-    """What may end a run of a Job or CronJob."""
+    """Return the settings that can end a run of a Job or CronJob."""
     job = obj.spec.job_template.spec if isinstance(obj, CronJob) else obj.spec
     return getattr(obj.spec, "concurrency_policy", ""), job.active_deadline_seconds is None
 
@@ -99,21 +99,21 @@ def _guarded(manifests: Manifests) -> Iterator[tuple[Hashable, str, Any]]:
 
 
 def _drained_while_failing(config: KubeConfig, budget: Any, workload: Workload) -> Trial:
-    """Pods that a budget guards never become ready, and the node of one is drained."""
+    """Return a trial that drains a node while the budget's pods never become ready."""
     small = alone(config, (with_at_most(workload.as_scaled, MORE_MOST), budget), MORE_MOST)
     images = {container.image for container in workload.spec.containers}
     small = evolve(small, bad_images=tuple(sorted(images)), warm_up=AT_REST)
-    said = f"a node is drained while the pods of {about(workload.template_of)} fail"
-    return Trial(small, Plan(Kind.FAILING, said=said), step=drain)
+    description = f"a node is drained while the pods of {about(workload.template_of)} fail"
+    return Trial(small, Plan(Kind.FAILING, said=description), step=drain)
 
 
 def _applied_again(manifests: Manifests, config: KubeConfig, workload: Workload) -> Iterator[Trial]:
-    """There is enough to do for many more pods, and somebody applies the manifest."""
+    """Yield a trial that reapplies the manifest while load keeps the workload scaled up."""
     wanted = workload.template_of
     scaler = scaler_of(manifests, workload)
     most = min(scaler.spec.max_replicas, workload.replicas + MORE_MOST)
     busy = loaded(wanted, scaler, most)
-    if busy is None:  # it looks at what is not known here: then only its lower bound is sure
+    if busy is None:  # its metrics are not modelled, so only minReplicas is certain
         busy, pods = wanted, scaler.spec.min_replicas
     else:
         pods = most
@@ -129,7 +129,7 @@ def _applied_again(manifests: Manifests, config: KubeConfig, workload: Workload)
 
 
 def _hanging(obj: Any) -> Any:
-    """The Job, or a CronJob that is due each minute, with containers that never come to an end."""
+    """Return the Job, or the CronJob scheduled every minute, with containers that never exit."""
     if isinstance(obj, CronJob):
         inner = obj.spec.job_template
         template = evolve(inner, spec=_never_ending(inner.spec))
@@ -140,7 +140,7 @@ def _hanging(obj: Any) -> Any:
 
 def _never_ending(spec: Any) -> Any:
     template, limit = spec.template, spec.active_deadline_seconds
-    notes = template.annotations.set(EXIT_CODES, HANGS)
-    template = evolve(template, metadata=evolve(template.metadata, annotations=notes))
+    annotations = template.annotations.set(EXIT_CODES, HANGS)
+    template = evolve(template, metadata=evolve(template.metadata, annotations=annotations))
     deadline = None if limit is None else min(limit, DEADLINE_MAX)
     return evolve(spec, template=template, active_deadline_seconds=deadline)

@@ -1,7 +1,7 @@
-"""What is wrong now in a cluster, as its dump says: containers that fail, nodes that are away.
+"""Reports what a dump shows to be failing now: containers, nodes and stuck deletions.
 
-Rules of this file: only statuses are read, which a manifest that nobody has applied does not have.
-Pods of one workload that fail alike are told together.
+Only statuses are read, which unapplied manifests do not have. Pods of one workload that fail in the
+same way are reported together.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ OUT_OF_MEMORY = "raise the memory limit, or find what uses so much"
 
 
 def trouble_causes(manifests: Manifests) -> Iterator[Cause]:
-    """What does not work at the moment."""
+    """Yield findings for what is failing in the dumped cluster."""
     yield from _containers(manifests)
     yield from _nodes(manifests)
     yield from _deletions(manifests)
@@ -49,7 +49,7 @@ def _containers(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _workload_of(manifests: Manifests, pod: Pod) -> str:
-    """The workload that a pod belongs to: of a ReplicaSet its Deployment, where that is there."""
+    """Return the kind and key of the pod's workload: the Deployment, if its ReplicaSet is known."""
     owner = controller_of(pod)
     if owner is None:
         return about(pod)
@@ -61,14 +61,18 @@ def _workload_of(manifests: Manifests, pod: Pod) -> str:
 
 def _nodes(manifests: Manifests) -> Iterator[Cause]:
     for node in manifests.of_kind("Node"):
-        for told in node.status.conditions:
-            is_bad = told.status != "True" if told.type == "Ready" else told.status == "True"
+        for condition in node.status.conditions:
+            is_bad = (
+                condition.status != "True"
+                if condition.type == "Ready"
+                else condition.status == "True"
+            )
             if is_bad:
-                what = "is not ready" if told.type == "Ready" else f"has {told.type}"
-                said = told.message
+                what = "is not ready" if condition.type == "Ready" else f"has {condition.type}"
+                message = condition.message
                 yield Cause(
                     "a node is not well",
-                    (f"Node {node.metadata.name} {what}" + (f": {said}" if said else ""),),
+                    (f"Node {node.metadata.name} {what}" + (f": {message}" if message else ""),),
                     "kubectl describe node tells since when; in the runs here it works",
                     Weight.WARNING,
                     about=about(node),

@@ -244,18 +244,20 @@ def with_resources(
 
 
 def _with_label_keys(terms: PodAffinity | None, group: PodGroup) -> PodAffinity | None:
-    """``matchLabelKeys`` and ``mismatchLabelKeys`` as part of each selector."""
+    """Merge ``matchLabelKeys`` and ``mismatchLabelKeys`` into each required term's selector."""
 
     def merged(term: PodAffinityTerm) -> PodAffinityTerm:
-        more = [
+        added = [
             Requirement(key, operator, (group.labels[key],))
             for field, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn"))
             for key in term.rest.get(field) or ()
             if key in group.labels
         ]
-        if not more or term.label_selector is None:
+        if not added or term.label_selector is None:
             return term
-        every = tuple(dict.fromkeys((*term.label_selector.match_expressions, *more)))
-        return evolve(term, label_selector=evolve(term.label_selector, match_expressions=every))
+        expressions = tuple(dict.fromkeys((*term.label_selector.match_expressions, *added)))
+        return evolve(
+            term, label_selector=evolve(term.label_selector, match_expressions=expressions)
+        )
 
     return None if terms is None else evolve(terms, required=tuple(map(merged, terms.required)))

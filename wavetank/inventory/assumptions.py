@@ -1,4 +1,4 @@
-"""Where the pods and nodes of a dump are not the whole truth, for ``feasible`` and ``whatif``."""
+"""Assumptions that ``feasible`` and ``whatif`` make where a dump is incomplete."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ STAYS_UNREADY = "a pod that is not ready stays so, and so does its replacement"
 
 
 def asks_for_more(template: PodSpec, spec: PodSpec) -> bool:
-    """Whether the template wants what a pod lacks. Admission only adds, so it has changed since."""
+    """Return whether the template has a request or scheduling constraint that the pod lacks.
+
+    Admission only adds to a pod, so the template has changed since the pod was created.
+    """
     has, rules = requests_of(spec), (affinity_of, anti_affinity_of, spreads_of)
     return (
         any(amount > has.get(name, 0) for name, amount in requests_of(template).items())
@@ -35,7 +38,10 @@ def asks_for_more(template: PodSpec, spec: PodSpec) -> bool:
 
 
 def is_replaced_by_another(workload: Any, pod: Pod) -> bool:
-    """Whether its successor has fewer places. A Deployment's ReplicaSets keep their templates."""
+    """Return whether the pod's replacement has stricter constraints than the pod.
+
+    A Deployment's pods are replaced from their ReplicaSet's template, which does not change.
+    """
     template = workload.spec.template.spec
     return bool(template.node_name) or (
         workload.kind != "Deployment" and asks_for_more(template, pod.spec)
@@ -43,16 +49,16 @@ def is_replaced_by_another(workload: Any, pod: Pod) -> bool:
 
 
 def gaps(nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[tuple[str, str]]:
-    """(what is assumed, about whom)."""
+    """Yield (assumption, name of the node or pod that it concerns)."""
     for name in ("cpu", "memory"):
-        silent = [n for n in nodes if n.status.allocatable and name not in n.status.allocatable]
-        if silent and any(name in each.requests for pod in pods for each in pod.spec.containers):
-            for node in silent:
+        lacking = [n for n in nodes if n.status.allocatable and name not in n.status.allocatable]
+        if lacking and any(name in each.requests for pod in pods for each in pod.spec.containers):
+            for node in lacking:
                 yield f"a node whose allocatable names no {name} has none", node.metadata.name
     if not any(requests_of(pod.spec).keys() - {"pods"} for pod in pods):
         for pod in pods:
             yield "pods request nothing, for none of them says resources", key_of(pod)
     for pod in pods:
-        for said in pod.status.conditions:
-            if said.type in RESIZING and said.status == "True":
+        for condition in pod.status.conditions:
+            if condition.type in RESIZING and condition.status == "True":
                 yield "a pod that is being resized has the size of its spec", key_of(pod)

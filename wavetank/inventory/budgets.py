@@ -1,6 +1,6 @@
-"""What the PodDisruptionBudgets of a dump need, as the disruption controller counts it.
+"""PodDisruptionBudget status for the pods of the input, by the model's disruption controller.
 
-Rules of this file: a budget's status is believed only about owners that are not in the input.
+A budget's own ``status`` is used only for owners that are not in the input.
 """
 
 from __future__ import annotations
@@ -24,7 +24,12 @@ WITHOUT_SCALE = ("DaemonSet", "Node", "Job")
 
 
 class Owned(NamedTuple):
-    """So many ``pods`` of one owner of this ``kind``, Pod for none; its ``replicas``, if known."""
+    """The pods that a budget selects from one owner.
+
+    - ``kind``: the owner's kind, or Pod for pods without an owner.
+    - ``pods``: the number of selected pods.
+    - ``replicas``: the owner's scale, or None if it is unknown.
+    """
 
     kind: str
     pods: int
@@ -32,7 +37,9 @@ class Owned(NamedTuple):
 
 
 def needs(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> PodDisruptionBudgetStatus | None:
-    """The pods that it expects and needs; None where that takes a scale which an owner lacks."""
+    """Return the expected and desired pod counts, or None if they need a scale that an owner
+    lacks.
+    """
     expected = sum(
         each.pods if each.replicas is None else each.replicas
         for each in owned
@@ -41,8 +48,8 @@ def needs(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> PodDisruptionB
     has_scale = all(each.kind not in WITHOUT_SCALE for each in owned)
     if any(each.replicas is None and each.kind != Pod.kind for each in owned):
         expected = budget.status.expected_pods or expected
-        said = budget.status.rest.get("conditions") or ()
-        has_scale &= all(each.get("reason") != "SyncFailed" for each in said)
+        conditions = budget.status.rest.get("conditions") or ()
+        has_scale &= all(each.get("reason") != "SyncFailed" for each in conditions)
     counts = arithmetic.expected_and_desired(
         arithmetic.Budget(budget.spec.min_available, budget.spec.max_unavailable),
         sum(each.pods for each in owned),
@@ -71,12 +78,15 @@ def describe_limit(budget: PodDisruptionBudget) -> str:
 
 
 def is_unready(pod: Pod) -> bool:
-    """Whether it says so; a dump may leave conditions out."""
+    """Return whether the pod reports that it is not ready. A dump may omit conditions."""
     return any(said.type == READY and said.status != "True" for said in pod.status.conditions)
 
 
 def budgets(wanted: Wanted) -> Iterator[DisruptionBudget]:
-    """A pod that is placed becomes ready; one that runs and says that it is not, stays so."""
+    """Yield the input's PodDisruptionBudgets in the form that the feasibility solver uses.
+
+    A pod is assumed to become ready once it is placed. A bound pod that is not ready stays so.
+    """
     for each in wanted.manifests.of_kind(PodDisruptionBudget.kind):
         meta, selector = each.metadata, each.spec.selector
         budget = DisruptionBudget(
@@ -85,14 +95,18 @@ def budgets(wanted: Wanted) -> Iterator[DisruptionBudget]:
         pods = wanted.selected(meta.namespace, selector)
         owned = _owned(wanted, budget, pods)
         status = needs(each, owned) or PodDisruptionBudgetStatus()
-        ill = [pod for pod in pods if pod.spec.node_name and is_unready(pod)]
-        healthy = sum(own.pods for own in owned) - len(ill)
-        lets_go = may_go_unready(evolve(each, status=evolve(status, current_healthy=healthy)))
-        unstarted = frozenset(pod.metadata.name for pod in ill if pod.status.phase == "Pending")
+        unready = [pod for pod in pods if pod.spec.node_name and is_unready(pod)]
+        healthy = sum(own.pods for own in owned) - len(unready)
+        may_evict_unready = may_go_unready(
+            evolve(each, status=evolve(status, current_healthy=healthy))
+        )
+        unstarted = frozenset(pod.metadata.name for pod in unready if pod.status.phase == "Pending")
         yield evolve(
             budget,
-            allowed=healthy - status.desired_healthy if status.expected_pods else -len(ill),
-            free=frozenset(pod.metadata.name for pod in ill) if lets_go else unstarted,
+            allowed=healthy - status.desired_healthy if status.expected_pods else -len(unready),
+            free=frozenset(pod.metadata.name for pod in unready)
+            if may_evict_unready
+            else unstarted,
             unstarted=unstarted,
             why=f"it needs {status.desired_healthy} healthy and has {healthy}"
             if status.expected_pods
@@ -101,14 +115,14 @@ def budgets(wanted: Wanted) -> Iterator[DisruptionBudget]:
 
 
 def _owned(wanted: Wanted, budget: DisruptionBudget, pods: Sequence[Pod]) -> list[Owned]:
-    """These pods, and those that the budget will select once they are made."""
+    """Count by owner these pods and the missing pods that the budget will select."""
     owners: Counter[tuple[str, str, int | None]] = Counter()
     for pod in pods:
         if (workload := wanted.workload_of(pod)) is not None:
             owners[workload.kind, workload.name, workload.replicas] += 1
         else:
-            said = controller_of(pod)
-            owners[Pod.kind if said is None else said.kind, "", None] += 1
+            owner = controller_of(pod)
+            owners[Pod.kind if owner is None else owner.kind, "", None] += 1
     for workload, group in wanted.lacking:
         if budget.guards(group):
             owners[workload.kind, workload.name, workload.replicas] += group.count

@@ -1,4 +1,4 @@
-"""A ``kube`` world that is made of manifests, and what had to be made up or left out for it."""
+"""Builds a configuration of the ``kube`` model from manifests, for check, hunt and serve."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.support.errors import BadInput
 
 PODS_MAX = 3_000
-"""So many pods are run at most: a step of a world costs with what is in it."""
+"""The most pods that are simulated. The cost of a step grows with the size of the state."""
 
 
 def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
-    """A ``kube`` world of what was read, and whether its nodes had to be made up."""
+    """Return the configuration for the manifests, and whether its nodes are generated."""
     nodes = nodes_of(manifests)
     scaled = {about(each.template_of): each.as_scaled for each in workloads(manifests)}
     objects = [as_created(scaled.get(about(o), o)) for o in filter(is_created, manifests.objects)]
@@ -52,7 +52,10 @@ def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
 
 @frozen
 class ManifestWorld:
-    """A ``kube`` world of manifests. ``made_up``, ``left_out``: sentences about what it is not."""
+    """A ``kube`` configuration built from manifests.
+
+    ``made_up`` and ``left_out`` are messages about what was generated and what is not simulated.
+    """
 
     config: KubeConfig
     made_up: tuple[str, ...] = ()
@@ -60,9 +63,9 @@ class ManifestWorld:
 
 
 def world_of(paths: Sequence[str]) -> ManifestWorld:
-    """A ``kube`` world of these manifests, with what had to be made up or left out for it.
+    """Read manifests and build their configuration.
 
-    Raises ``BadInput``, also for more pods than can be run.
+    Raises ``BadInput`` for invalid manifests, and for more pods than can be simulated.
     """
     manifests = as_installed(read_manifests(paths))
     config, made_up = config_of(manifests)
@@ -84,7 +87,7 @@ def world_of(paths: Sequence[str]) -> ManifestWorld:
 
 
 def not_run_remark(unseen: Sequence[str]) -> str:
-    """Which kinds with pods are left out of a run."""
+    """Return the message for workload kinds that the model has no controller for."""
     return f"not run, the model has no controller for these kinds: {', '.join(unseen)}"
 
 
@@ -93,7 +96,7 @@ def _unknown_remark(unknown: Sequence[str]) -> str:
 
 
 def too_many_pods(manifests: Manifests) -> str:
-    """That more pods are asked for than are run, "" where they are not."""
+    """Return a message if the manifests want more pods than are simulated, else ""."""
     pods = sum(each.replicas for each in workloads(manifests) if each.kind in RUN)
     if pods > PODS_MAX:
         return (

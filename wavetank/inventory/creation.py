@@ -1,8 +1,8 @@
-"""Which of the pods that workloads want the API server admits.
+"""Decides how many of the pods that workloads want the API server admits.
 
-``check``, ``feasible`` and ``whatif`` all decide this here. A pod passes the admission chain and
-is then charged to its quotas, as are the objects that its controller creates before it: a
-Deployment's ReplicaSet and a StatefulSet member's claims.
+``feasible`` and ``whatif`` both create their pods here. A pod passes the admission chain and is
+then charged to its quotas, as are the objects that its controller creates before it: a Deployment's
+ReplicaSet and a StatefulSet member's claims.
 
 In a cluster, workloads that share a quota race for it. Here pods that exist come first, then new
 pods without a controller, then workloads in the order of the input.

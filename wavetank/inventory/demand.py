@@ -1,7 +1,7 @@
-"""All that manifests want to run, beside what a dump says runs already, as a problem.
+"""The pods that manifests want, beside those already running, as a placement problem.
 
-Rules of this file: a workload's pods that are in the dump count for it, the missing ones are to be
-placed. Those of a DaemonSet can be on their node alone, and are there before the others.
+A workload's pods in the dump count towards its replicas, and the missing ones are to be placed. A
+DaemonSet's pods fit only their own node, and are placed first.
 """
 
 from __future__ import annotations
@@ -47,21 +47,24 @@ REVISIONS = {
     "StatefulSet": "controller-revision-hash",
     "DaemonSet": "controller-revision-hash",
 }
-"""The label by which each kind tells the pods of one template from those of the next."""
+"""The label that distinguishes the pods of successive templates, by workload kind."""
 
 PODS_MAX = 150_000
 """The number of a StatefulSet's members up to which their claims are admitted."""
 
 
 class Wanted:
-    """The ``problem`` of the manifests on some nodes.
+    """The inventory as ``feasible`` and ``check`` see it: what is to be placed on these nodes.
 
-    ``pods``: those of the manifests; ``strays``: names of nodes that some are on and that are not
-    there, whose pods are taken to wait. ``refused``: why pods of DaemonSets have no room.
-    ``lacking``: workloads with the pods that they are yet to make.
-    ``creator``: has been charged with all pods that exist or are admitted. ``rejected``: the
-    workloads and pods that the API server rejects pods of, by title. Rejected pods stay in the
-    problem, so that a lack of capacity is reported too.
+    - ``problem``: the input to the feasibility solver.
+    - ``pods``: the Pods of the input.
+    - ``strays``: for each pod bound to a node that the input lacks, that node's name. Such pods are
+      treated as pending.
+    - ``lacking``: each workload with a group of pods that it has yet to create.
+    - ``refused``: the reasons why DaemonSet pods do not fit on their nodes.
+    - ``creator``: charged with all pods that exist or are admitted.
+    - ``rejected``: by title, the workloads and Pods whose pods the API server rejects. These stay
+      in the problem, so that a lack of capacity is reported too.
     """
 
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
@@ -183,8 +186,8 @@ class Wanted:
         for pod in self.manifests.of_kind("Pod"):
             owner, meta = controller_of(pod) if is_deleting(pod) else None, pod.metadata
             if owner is not None and owner.kind == "StatefulSet":
-                # Its successor has its name, so the two are never there at once.
-                if pod.spec.node_name in silent:  # nobody confirms its end
+                # Its replacement has the same name, so the two never exist together.
+                if pod.spec.node_name in silent:  # no kubelet confirms the deletion
                     down = PodStatus("Running", (Condition(READY, "False"),))
                     yield Pod(evolve(meta, deletion_timestamp=None), pod.spec, down)
                 elif (owner.kind, meta.namespace, owner.name) not in self._named:
@@ -197,12 +200,12 @@ class Wanted:
                     yield evolve(pod, spec=evolve(pod.spec, node_name=""))
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Pod]:
-        """The pods of the manifests that it selects, but those that have ended or stop."""
+        """Return the active pods of the input that the selector matches."""
         alike = (pods for label in index_labels(selector) for pods in self._with[namespace, label])
         return [pod for pods in alike if matches(selector, pods[0].metadata.labels) for pod in pods]
 
     def pods_of(self, workload: Workload) -> list[Pod]:
-        """Those that it selects and that nobody else controls."""
+        """Return the active pods that the workload selects and no other owner controls."""
 
         def is_own(pod: Pod) -> bool:
             owner = controller_of(pod)
@@ -222,16 +225,18 @@ class Wanted:
         return list(filter(is_own, selected))
 
     def workload_of(self, pod: Pod) -> Workload | None:
-        """Whose it is, if that is among the manifests; None for a DaemonSet too."""
+        """Return the pod's workload. Return None if it is a DaemonSet or not in the input."""
         return self._owners.get(id(pod))
 
     def template(self, workload: Workload, count: int, revision: str) -> PodGroup:
-        """So many new pods of the workload, as they come to a scheduler."""
+        """Return a group of ``count`` new pods of the workload, as the scheduler sees them."""
         group = self.admission.admit(self._written(workload, count, revision), True)
         return with_claims(group, self.storage)
 
     def _written(self, workload: Workload, count: int, revision: str, pod: str = "") -> PodGroup:
-        """As its controller makes them; in a StatefulSet with the claims of that ``pod``."""
+        """Return new pods before admission. A StatefulSet's use the claims of the member
+        ``pod``.
+        """
         spec, labels = workload.template_of.spec.template.spec, workload.labels
         is_daemon = workload.kind == "DaemonSet"
         if revision and workload.kind in REVISIONS:
@@ -249,18 +254,20 @@ class Wanted:
         return PodGroup(workload.title, count, workload.namespace, labels, spec, tied=is_daemon)
 
     def _missing(self, workload: Workload) -> Iterator[PodGroup]:
-        there = self.pods_of(workload)
-        self._owners.update(dict.fromkeys(map(id, there), workload))
-        missing = workload.active_replicas - len(there)
+        existing = self.pods_of(workload)
+        self._owners.update(dict.fromkeys(map(id, existing), workload))
+        missing = workload.active_replicas - len(existing)
         if missing <= 0:
             return
-        newest = max(there, key=lambda pod: pod.metadata.creation_timestamp, default=None)
+        newest = max(existing, key=lambda pod: pod.metadata.creation_timestamp, default=None)
         label = REVISIONS.get(workload.kind, "")
         revision = "current" if newest is None else newest.metadata.labels.get(label, "")
         if templates := _claim_templates(workload):
-            start, names = workload.template_of.spec.start, {pod.metadata.name for pod in there}
-            every = (f"{workload.name}-{n}" for n in range(start, start + workload.replicas))
-            for pod in islice((each for each in every if each not in names), min(missing, 10_000)):
+            start, names = workload.template_of.spec.start, {pod.metadata.name for pod in existing}
+            all_names = (f"{workload.name}-{n}" for n in range(start, start + workload.replicas))
+            for pod in islice(
+                (each for each in all_names if each not in names), min(missing, 10_000)
+            ):
                 if any(f"{workload.namespace}/{t}-{pod}" in self.storage.claims for t in templates):
                     missing -= 1
                     yield self._written(workload, 1, revision, pod)
@@ -268,7 +275,9 @@ class Wanted:
             yield self._written(workload, missing, revision)
 
     def _daemon_steps(self, workload: Workload) -> Iterator[PlacementStep]:
-        """A pod on each node that lets one in and has none yet, running or waiting."""
+        """Yield a placement for each eligible node that has no running or pending pod of the
+        DaemonSet.
+        """
         group, served = self.template(workload, 1, "current"), set()
         for pod in self.pods_of(workload):
             served.add(pod.spec.node_name)
@@ -284,30 +293,34 @@ class Wanted:
                 yield PlacementStep(group, name)
 
     def _place_daemons(self) -> None:
-        """One that is refused and might yet be let in, after others or in their stead, waits."""
+        """Place the DaemonSets' new pods.
+
+        A pod that does not fit stays pending if it could preempt others, or could fit once they are
+        placed.
+        """
         placing, placed, waiting = PlacementChecker(self.problem), [], []
         ranks = (pod.group.spec.priority for room in self.problem.nodes for pod in room.running)
         lowest = min(ranks, default=2**32)
         refused: dict[str, list[tuple[str, str]]] = defaultdict(list)
         for step in self.daemon_steps:
-            group, wrong = step.group, placing.take((step,))
-            if wrong is None:
+            group, error = step.group, placing.take((step,))
+            if error is None:
                 placed.append(step)
             elif group.spec.priority > lowest or affinity_of(group.spec) or spreads_of(group.spec):
                 waiting.append(evolve(group, spec=evolve(group.spec, node_name=step.node)))
             else:
-                refused[group.name].append((step.node, wrong))
+                refused[group.name].append((step.node, error))
         self.problem = apply_steps(self.problem, placed, (*self.problem.groups, *waiting))
         self.refused = [
             f"the pods of {name} must be on "
-            f"{format_names([node for node, _ in own], 'more nodes')}, "
-            f"and {own[0][1]}"
-            for name, own in refused.items()
+            f"{format_names([node for node, _ in failures], 'more nodes')}, "
+            f"and {failures[0][1]}"
+            for name, failures in refused.items()
         ]
 
 
 def _with_hostname(node: Node) -> Node:
-    """Every kubelet gives its node this label."""
+    """Add the hostname label if it is missing, as every kubelet does."""
     meta = node.metadata
     if HOSTNAME_LABEL in meta.labels:
         return node

@@ -19,12 +19,15 @@ HELP = {
     "CreateContainerError": "kubectl describe pod tells what the container runtime says",
     "RunContainerError": "kubectl describe pod tells what the container runtime says",
 }
-"""Why containers wait that do not get on by themselves, and what helps."""
+"""The waiting reasons from which a container does not recover by itself, with advice."""
 
 
 @frozen
 class FailingContainer:
-    """A container that does not get on. ``why``: as the kubelet says; ``last``: how it ended."""
+    """A container that is stuck waiting.
+
+    ``why``: the kubelet's waiting reason. ``last``: how its last run ended, or "".
+    """
 
     pod: Pod
     name: str
@@ -35,33 +38,34 @@ class FailingContainer:
 
 
 def find_failing_containers(manifests: Manifests) -> Iterator[FailingContainer]:
+    """Yield the stuck containers of all pods that have not terminated."""
     for pod in manifests.of_kind("Pod"):
         images = {
             each.name: each.image for each in (*pod.spec.init_containers, *pod.spec.containers)
         }
-        for told in (*pod.status.init_container_statuses, *pod.status.container_statuses):
-            waiting = told.state.waiting
+        for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
+            waiting = status.state.waiting
             if waiting is not None and waiting.reason in HELP and not is_terminal(pod):
-                image = images.get(told.name, told.image)
+                image = images.get(status.name, status.image)
                 yield FailingContainer(
                     pod,
-                    told.name,
+                    status.name,
                     image,
                     waiting.reason,
-                    told.restart_count,
-                    _describe_last_exit(told),
+                    status.restart_count,
+                    _describe_last_exit(status),
                 )
 
 
-def _describe_last_exit(told: ContainerStatus) -> str:
-    last = told.last_state.terminated
+def _describe_last_exit(status: ContainerStatus) -> str:
+    last = status.last_state.terminated
     if last is None:
         return ""
     return last.reason if last.reason not in ("", "Error") else f"exit code {last.exit_code}"
 
 
 def failing_images(manifests: Manifests) -> frozenset[str]:
-    """The images of which no container works: in the runs they do not work either."""
+    """Return the images with a failing container and no ready one. They fail in simulations too."""
     bad = {each.image for each in find_failing_containers(manifests)}
     for pod in manifests.of_kind("Pod") if bad else ():
         ready = {each.name for each in pod.status.container_statuses if each.ready}

@@ -1,7 +1,7 @@
-"""What of manifests and dumps is put up, and as what.
+"""Selects the objects of manifests or a dump that a simulation starts with, and adapts them.
 
-Rules of this file: a world gives every object a new uid, so nothing in it may name an old one. What
-a controller makes anew is left to that controller.
+A simulation gives every object a new UID, so no object may refer to an old one. Objects that a
+controller recreates are left to that controller.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ JOB_UID = ("controller-uid", "batch.kubernetes.io/controller-uid")
 
 
 def as_installed(manifests: Manifests) -> Manifests:
-    """Without the hooks that Helm keeps for tests and for the end, and Jobs that are over.
+    """Drop finished Jobs and pods, and the Helm hooks for tests, rollback and deletion.
 
-    The workloads of operators stand by themselves, for no operator runs here. Raises ``BadInput``
-    for Services that cannot both be there.
+    An operator's workloads lose their owner, because no operator runs here. Raises ``BadInput`` for
+    Services that use the same node port.
     """
     _check_node_ports(manifests)
-    there = set(map(about, manifests.objects))
+    present = set(map(about, manifests.objects))
     objects: list[Any] = []
     places, passed_over = [], list(manifests.passed_over)
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
@@ -41,13 +41,13 @@ def as_installed(manifests: Manifests) -> Manifests:
             passed_over.append(remark)
         elif not _is_over(obj):
             owner = controller_of(obj)
-            is_made = isinstance(obj, Pod) or (
+            is_recreated = isinstance(obj, Pod) or (
                 owner is not None
                 and owner.kind in MAKE_WORKLOADS
-                and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in there
+                and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in present
             )
-            obj = _for_this_cluster(obj, there, len(objects))
-            objects.append(obj if is_made or pod_of(obj) is None else _ownerless(obj))
+            obj = _for_this_cluster(obj, present, len(objects))
+            objects.append(obj if is_recreated or pod_of(obj) is None else _ownerless(obj))
             places.append(place)
     return evolve(
         manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
@@ -77,15 +77,15 @@ def _describe_idle_hook(obj: Any) -> str:
     return ""
 
 
-def _for_this_cluster(obj: Any, there: set[str], number: int) -> Any:
-    """With a name where one is to be generated; a claim without a volume that is not here."""
+def _for_this_cluster(obj: Any, present: set[str], number: int) -> Any:
+    """Resolve ``generateName``, and unbind a claim whose volume is not in the input."""
     if not obj.metadata.name:
         name = f"{obj.metadata.generate_name[:58]}{number}"
         obj = evolve(obj, metadata=evolve(obj.metadata, name=name, generate_name=""))
     if obj.kind == "PersistentVolumeClaim" and obj.status.phase == "Bound":
-        said = obj.spec.rest
-        if f"PersistentVolume {said.get('volumeName')}" not in there:
-            return evolve(obj, spec=evolve(obj.spec, rest=said.discard("volumeName")))
+        fields = obj.spec.rest
+        if f"PersistentVolume {fields.get('volumeName')}" not in present:
+            return evolve(obj, spec=evolve(obj.spec, rest=fields.discard("volumeName")))
     return obj
 
 
@@ -101,8 +101,10 @@ def _check_node_ports(manifests: Manifests) -> None:
 
 def _is_over(obj: Any) -> bool:
     if isinstance(obj, Job):
-        said = obj.status.conditions
-        return any(each.type in ("Complete", "Failed") and each.status == "True" for each in said)
+        conditions = obj.status.conditions
+        return any(
+            each.type in ("Complete", "Failed") and each.status == "True" for each in conditions
+        )
     return isinstance(obj, Pod) and is_terminal(obj)
 
 
@@ -113,7 +115,7 @@ def _ownerless(obj: Any) -> Any:
 
 
 def is_created(obj: Any) -> bool:
-    """Whether a world begins with it, and not makes it by itself."""
+    """Return whether the object belongs in the initial state, and is not created by the cluster."""
     if obj.kind in MADE_BY_THE_CLUSTER or (obj.kind, obj.metadata.name) == (
         "ServiceAccount",
         "default",
@@ -125,19 +127,25 @@ def is_created(obj: Any) -> bool:
 
 
 BLANK = "e30="
-"""``{}`` in base64, which every type of Secret takes."""
+"""``{}`` in base64, which is valid for every type of Secret."""
 
 
 def as_created(obj: Any) -> Any:
-    """The object as it is put into a world, and so into traces: of a Secret only the keys."""
+    """Return the object as it is put into the initial state, and thus into traces.
+
+    Old UIDs, a pod's node and scheduling gates are removed. A Secret keeps its keys but not its
+    values.
+    """
     if obj.metadata.uid:
         obj = _without_uids(obj)
     if isinstance(obj, Secret):
         keys = (*obj.data, *(obj.rest.get("stringData") or ()))
-        notes = obj.metadata.annotations.discard("kubectl.kubernetes.io/last-applied-configuration")
+        annotations = obj.metadata.annotations.discard(
+            "kubectl.kubernetes.io/last-applied-configuration"
+        )
         return evolve(
             obj,
-            metadata=evolve(obj.metadata, annotations=notes),
+            metadata=evolve(obj.metadata, annotations=annotations),
             data=FrozenMap(dict.fromkeys(keys, BLANK)),
             rest=obj.rest.discard("stringData"),
         )
@@ -150,11 +158,11 @@ def as_created(obj: Any) -> Any:
 
 
 GATES = "schedulingGates"
-"""Whoever would lift them does not run here."""
+"""Removed from pods, because the controllers that would lift them do not run here."""
 
 
 def _without_uids(obj: Any) -> Any:
-    """An object of a dump that names no owner, no claim and not itself by a uid."""
+    """Remove a dumped object's references by UID to its owner, its claim or itself."""
     if isinstance(obj, Job) and obj.metadata.uid in obj.spec.template.labels.values():
         template = obj.spec.template
         labels = FrozenMap({k: v for k, v in template.labels.items() if k not in JOB_UID})

@@ -10,21 +10,21 @@ from wavetank.inventory.workloads import PLACED
 from wavetank.manifests import Manifests
 
 WITH_PODS = (*PLACED, "DaemonSet", "CronJob", "ReplicationController")
-"""All kinds that have pods."""
+"""All kinds that create pods."""
 
 RUN = (*PLACED, "DaemonSet", "CronJob")
-"""Kinds that the model's controllers run."""
+"""The workload kinds that the model has controllers for."""
 
 LOOKED_AT = (
     *WITH_PODS,
     *("Pod", "Node", "Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota"),
     "Ingress",
 )
-"""Kinds that are run, or of which a check says what is wrong; others only serve these."""
+"""The kinds that are simulated or checked. Other kinds matter only through these."""
 
 
 def unseen_workloads(manifests: Manifests, seen: Sequence[str]) -> tuple[str, ...]:
-    """Kinds with pods that were left out: ``StatefulSet (2)``."""
+    """Return the input's workload kinds that are not in ``seen``, as in ``StatefulSet (2)``."""
     found = Counter({kind.rpartition("/")[2]: number for kind, number in manifests.skipped.items()})
     found.update(obj.kind for obj in manifests.objects)
     return tuple(
@@ -33,9 +33,10 @@ def unseen_workloads(manifests: Manifests, seen: Sequence[str]) -> tuple[str, ..
 
 
 def unlooked(manifests: Manifests) -> str:
-    """What the manifests hold, where nothing of it is run or looked at by a check; else "".
+    """List the input's kinds if none of them is simulated or checked, else return "".
 
-    The user's own controllers and invariants may look at any kind.
+    With extensions loaded the result is always "": a user's controllers and invariants may use any
+    kind.
     """
     if loaded_extensions() or any(obj.kind in LOOKED_AT for obj in manifests.objects):
         return ""

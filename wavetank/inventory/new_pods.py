@@ -1,4 +1,4 @@
-"""The pods that a workload asks for and that are not there, as the API server would let them in."""
+"""Creates the pods that workloads lack, and replacements, as the API server would admit them."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from wavetank.model.sorts import Uid
 from wavetank.support.errors import BadInput
 
 PODS_MOST = 150_000
-"""Of one workload: as many as Kubernetes supports in a cluster."""
+"""The limit for one workload: as many pods as Kubernetes supports in a cluster."""
 
 
 def admitted(facts: Facts, pod: Pod) -> PodSpec:
@@ -165,7 +165,7 @@ def review_successor(facts: Facts, pod: Pod, *, is_made: bool = True) -> Review:
 
 
 def node_of_daemon(pod: Pod) -> str:
-    """The node that it runs on or waits for."""
+    """Return the node that a DaemonSet's pod runs on or is pending for."""
     terms = node_terms_of(pod.spec) or ()
     names = (name for term in terms for each in term.match_fields for name in each.values)
     return pod.spec.node_name or next(names, "")

@@ -1,4 +1,4 @@
-"""Nodes for manifests that have none: as kubelets would register them, in three zones."""
+"""Generates nodes in three zones for manifests that have none, as kubelets would register them."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
 
 ROOM = {"cpu": 2000, "memory": 4 * GIB, "ephemeral-storage": 50 * GIB}
-"""Of the smallest node that is made up: millicores, bytes, bytes."""
+"""The allocatable resources of the smallest generated node, in millicores and bytes."""
 
 SIZES = (1, 2, 4, 8, 16, 32)
-"""How many times that a node may have."""
+"""The multiples of the smallest node that a generated node may have."""
 
 PODS = 110
 
 
 POOL_SIZES = range(3, 100, 3)
-"""How many nodes of one sort there may be."""
+"""The possible numbers of nodes in a pool."""
 
 ZONES = ("zone-a", "zone-b", "zone-c")
 
@@ -43,14 +43,15 @@ REGISTERED = {
     "beta.kubernetes.io/arch": "amd64",
     "topology.kubernetes.io/region": "region-1",
 }
-"""Labels that every kubelet sets, beside the name and the zone."""
+"""The labels that every kubelet sets, apart from the hostname and the zone."""
 
 
 def nodes_of(manifests: Manifests) -> tuple[Node, ...]:
-    """The nodes among the manifests; where there are none, three or more that are made up.
+    """Return the nodes of the input. If there are none, generate three or more.
 
-    They have the labels and the devices that pods ask for, in several pools where one cannot suit
-    all. Two zones have room for all pods and one more, unless no usual machine is as large.
+    Generated nodes have the labels and devices that pods require, in several pools if one cannot
+    suit all pods. Two zones have capacity for all pods and one more, unless that exceeds the
+    largest size.
     """
     nodes: tuple[Node, ...] = manifests.of_kind("Node")
     if nodes:
@@ -63,37 +64,39 @@ def nodes_of(manifests: Manifests) -> tuple[Node, ...]:
     return nodes
 
 
-def _room_for(some: Sequence[Workload]) -> tuple[int, dict[str, int]]:
-    """How many nodes a pool has, and what each of them has."""
-    asked = [(each, requests_of(each.spec)) for each in some]
+def _room_for(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
+    """Return the number of nodes in a pool, and the allocatable resources of each."""
+    demands = [(each, requests_of(each.spec)) for each in workloads]
 
     def share(name: str, nodes: int) -> int:
-        amounts = [(each, requests.get(name, 0)) for each, requests in asked]
+        amounts = [(each, requests.get(name, 0)) for each, requests in demands]
         everywhere = sum(amount for each, amount in amounts if each.kind == "DaemonSet")
         spread = sum(each.replicas * amount for each, amount in amounts)
         largest = max((amount for _, amount in amounts), default=0)
         return everywhere + largest + -(-spread // (nodes // 3 * 2))
 
-    rooms = [{name: size * has for name, has in ROOM.items()} | {"pods": PODS} for size in SIZES]
+    capacities = [
+        {name: size * has for name, has in ROOM.items()} | {"pods": PODS} for size in SIZES
+    ]
     enough = (
-        (number, room)
+        (number, capacity)
         for number in POOL_SIZES
-        for room in rooms
-        if all(share(name, number) <= has for name, has in room.items())
+        for capacity in capacities
+        if all(share(name, number) <= has for name, has in capacity.items())
     )
-    number, room = next(enough, (POOL_SIZES[0], rooms[-1]))
-    devices = {name for _, requests in asked for name in requests} - room.keys()
-    return number, room | {name: share(name, number) for name in devices}
+    number, capacity = next(enough, (POOL_SIZES[0], capacities[-1]))
+    devices = {name for _, requests in demands for name in requests} - capacity.keys()
+    return number, capacity | {name: share(name, number) for name in devices}
 
 
 Labels = dict[str, tuple[str, ...]]
-"""The values of each label, which the nodes of a pool have by turns."""
+"""The values of each label. The nodes of a pool take them in turn."""
 
 
-def _pools(some: Sequence[Workload]) -> list[Labels]:
-    """As few sorts of nodes as it takes; a pod that names a machine gets none for that."""
+def _pools(workloads: Sequence[Workload]) -> list[Labels]:
+    """Return the labels of as few pools as suit all workloads. A required hostname gets no pool."""
     pools: list[tuple[Labels, list[PodSpec]]] = [({}, [])]
-    for spec in {(w.spec.node_selector, node_terms_of(w.spec)): w.spec for w in some}.values():
+    for spec in {(w.spec.node_selector, node_terms_of(w.spec)): w.spec for w in workloads}.values():
         wanted = _labels_for(spec)
         for labels, members in pools:
             more = {} if _suits(labels, spec) else wanted
@@ -124,18 +127,18 @@ def _suits(labels: Labels, spec: PodSpec) -> bool:
     return any(node_affinity_matches(spec.node_selector, terms, n.labels, n.name) for n in nodes)
 
 
-def _made_up(nth: int, labels: Labels, room: dict[str, int]) -> Node:
+def _made_up(nth: int, labels: Labels, capacity: dict[str, int]) -> Node:
     node = example_node(f"n{nth + 1}", ZONES[nth % len(ZONES)])
     own = {key: values[nth % len(values)] for key, values in labels.items()}
     return evolve(
         node,
         metadata=evolve(node.metadata, labels=node.metadata.labels.update(REGISTERED | own)),
-        status=evolve(node.status, allocatable=FrozenMap(room)),
+        status=evolve(node.status, allocatable=FrozenMap(capacity)),
     )
 
 
 def nodes_remark(nodes: Sequence[Node]) -> str:
-    """That they are made up, and what they have."""
+    """Return the message that the nodes are generated, with their size and special labels."""
     room = nodes[0].status.allocatable
     names = "three, n1, n2, n3" if len(nodes) == 3 else f"{len(nodes)}, n1 to n{len(nodes)}"
     cpu, memory, disk = (format_amount(name, room[name]) for name in ROOM)
@@ -151,6 +154,9 @@ def nodes_remark(nodes: Sequence[Node]) -> str:
 
 
 def schedulers_for(manifests: Manifests) -> tuple[SchedulerConfig, ...]:
-    """Where pods name schedulers of their own, the default one stands in for all of them."""
+    """Return a configuration in which the default scheduler also serves every other scheduler name.
+
+    The result is empty if all pods use the default scheduler.
+    """
     names = {DEFAULT_SCHEDULER, *(each.spec.scheduler_name for each in with_pods(manifests))}
     return (SchedulerConfig(tuple(map(ProfileConfig, sorted(names)))),) if len(names) > 1 else ()

@@ -18,19 +18,20 @@ from wavetank.model.kubelet.references import Reference, in_environment, in_volu
 from wavetank.model.kubelet.reporting import gates_of
 
 MADE_UP = "disks.example.com"
-"""The provisioner of classes that are not among the manifests."""
+"""The provisioner of generated StorageClasses."""
 
 ANY_CLASS = StorageClass(
     ObjectMeta("default-of-the-cluster", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
     MADE_UP,
 )
-"""The class of claims that name none."""
+"""The generated default StorageClass, for claims that name none."""
 
 
 def made_up_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
-    """The classes that claims ask for and that the cluster of these manifests will have.
+    """Generate the StorageClasses that claims name and the input lacks.
 
-    None where nobody looks after volumes, and none beside nodes: then all of the cluster is there.
+    Generate none if the input has no volume or class, since storage is then not simulated. Also
+    generate none if it has nodes, since it then describes the whole cluster.
     """
     volumes = manifests.of_kind("PersistentVolume")
     classes = manifests.of_kind("StorageClass")
@@ -39,26 +40,27 @@ def made_up_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     wanted = {class_name(each) for each in manifests.of_kind("PersistentVolumeClaim")}
     for owner in manifests.of_kind("StatefulSet"):
         for claim in owner.spec.volume_claim_templates:
-            notes = (claim.get("metadata") or {}).get("annotations") or {}
-            wanted.add(notes.get(CLASS, (claim.get("spec") or {}).get("storageClassName")))
+            annotations = (claim.get("metadata") or {}).get("annotations") or {}
+            wanted.add(annotations.get(CLASS, (claim.get("spec") or {}).get("storageClassName")))
     has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
-    there = {each.metadata.name for each in classes} | {class_name(each) for each in volumes}
-    named = sorted(name for name in wanted if name and name not in there)
-    made = [StorageClass(ObjectMeta(name, ""), MADE_UP) for name in named]
+    present = {each.metadata.name for each in classes} | {class_name(each) for each in volumes}
+    named = sorted(name for name in wanted if name and name not in present)
+    generated = [StorageClass(ObjectMeta(name, ""), MADE_UP) for name in named]
     if None in wanted and not has_default:
-        made.append(ANY_CLASS)
-    return tuple(made)
+        generated.append(ANY_CLASS)
+    return tuple(generated)
 
 
 CLASSES = {"priorityClassName": PriorityClass.kind, "runtimeClassName": RuntimeClass.kind}
-"""Fields of a pod that name an object of the whole cluster, and its kind."""
+"""The pod fields that name a cluster-scoped object, with its kind."""
 
 
 def granted(objects: Sequence[Any]) -> tuple[str, ...]:
-    """ConfigMaps and Secrets that pods need and that are not among the objects; and readiness
-    gates, which a controller of their cluster opens.
+    """Return the ConfigMaps and Secrets that pods need and the objects lack, and all readiness
+    gates.
 
-    As ``KubeConfig.granted`` has them: in a run pods find them.
+    The result is for ``KubeConfig.granted``: in a simulation pods find these objects, and the gates
+    are open, as a controller of the real cluster would open them.
     """
     pods = [pod for pod in map(pod_of, objects) if pod is not None]
     needed = {each.name for pod in pods for each in configuration_of(pod)}
@@ -67,26 +69,27 @@ def granted(objects: Sequence[Any]) -> tuple[str, ...]:
 
 
 def made_up_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
-    """The PriorityClasses and RuntimeClasses that pods name, and that their cluster will have."""
+    """Generate the PriorityClasses and RuntimeClasses that pods name and the input lacks."""
     pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
-    there = set(map(about, manifests.objects))
+    present = set(map(about, manifests.objects))
     return tuple(
         PriorityClass(ObjectMeta(each.key, ""))
         if each.kind == PriorityClass.kind
         else RuntimeClass(ObjectMeta(each.key, ""), "made-up")
         for each in dict.fromkeys(each for pod in pods for each in class_references(pod))
-        if each.name not in there
+        if each.name not in present
     )
 
 
 def configuration_of(pod: Pod) -> Iterator[Reference]:
-    """The ConfigMaps and Secrets that a pod is given."""
+    """Yield the pod's references to ConfigMaps and Secrets."""
     yield from in_volumes(pod)
     for container in (*pod.spec.init_containers, *pod.spec.containers):
         yield from in_environment(pod, container)
 
 
 def class_references(pod: Pod) -> Iterator[Reference]:
+    """Yield the pod's references to a PriorityClass or RuntimeClass, except built-in ones."""
     for name, kind in CLASSES.items():
         named = pod.spec.rest.get(name)
         if named and not named.startswith("system-"):
@@ -94,5 +97,5 @@ def class_references(pod: Pod) -> Iterator[Reference]:
 
 
 def next_of(image: str) -> str:
-    """The image that it is rolled out to."""
+    """Return the image that a simulated rollout changes this one to."""
     return f"{image.partition('@')[0]}-next"

@@ -1,4 +1,4 @@
-"""What stays the same while pods move: whose they are, and which budgets guard them."""
+"""Index of what does not change while ``whatif`` moves pods: their owners and their budgets."""
 
 from __future__ import annotations
 
@@ -19,11 +19,16 @@ from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.profile import Profile
 
 STAY = ("DaemonSet", "Node")
-"""Owners whose pods belong to one node: a drain leaves them, and they end with it."""
+"""Owner kinds whose pods belong to one node. A drain skips these pods, and they end with the
+node.
+"""
 
 
 class Owner(NamedTuple):
-    """Who makes a pod anew, by ``kind``, ``namespace`` and ``name``; the Pod itself for nobody."""
+    """The workload that replaces a pod, by ``kind``, ``namespace`` and ``name``.
+
+    A pod without a controller is its own owner.
+    """
 
     kind: str
     namespace: str
@@ -35,18 +40,24 @@ class Owner(NamedTuple):
 
 @define
 class Facts:
-    """``config``: of the scheduler, and its ``profiles`` by name. ``objects``: by kind.
+    """The inventory as ``whatif`` sees it. Pods and budgets are identified by key.
 
-    ``admission``: what the API server adds to new pods.
-    ``pods``: by key, as they were at first; ``owners``: of each; ``members``: their keys by owner.
-    ``workloads``: the objects of owners, where known; ``replicas``: what they ask for. ``unwell``:
-    pods that never get ready. ``budgets``: by key, with the pods that they expect and need;
-    ``uncountable``: those that allow nothing, with the owner that has no scale; ``guards``: their
-    keys by pod. ``least_priority``: of all pods. ``assumptions``: sentences, and about whom.
-    ``unserved``: by node, the keys of daemons that wait for it from the start.
-    ``written_off``: pods that never end terminating, and that nobody misses.
-    ``creator``: admits new pods and tracks quota usage. ``rejected``: by owner, the latest attempt
-    to create pods, if the API server rejected some.
+    - ``config``, ``profiles``: the scheduler's configuration, and its profiles by name.
+    - ``objects``: the input, by kind.
+    - ``admission``, ``creator``: the admission policy, and the creator that tracks quota usage.
+    - ``pods``: every pod in its initial state.
+    - ``owners``, ``members``: the owner of each pod, and the pods of each owner.
+    - ``workloads``, ``replicas``: each owner's object and desired replicas, where known.
+    - ``unwell``: the pods that never become ready.
+    - ``budgets``: the PodDisruptionBudgets, with their expected and desired pod counts.
+    - ``uncountable``: the budgets that allow no disruption because an owner has no scale, with that
+      owner.
+    - ``guards``: the budgets that select each pod.
+    - ``least_priority``: the lowest priority of any pod.
+    - ``assumptions``: each assumption, with the objects that it concerns.
+    - ``unserved``: by node, the DaemonSet pods that are pending for it from the start.
+    - ``written_off``: the pods that are stuck terminating and need no replacement.
+    - ``rejected``: by owner, the latest attempt to create pods, if the API server rejected some.
     """
 
     config: SchedulerConfig
@@ -74,26 +85,28 @@ class Facts:
         return PodCreator(self.admission)
 
     def assume(self, sentence: str, *about: str) -> None:
-        """Note what is taken for granted; each sentence is told once."""
+        """Record an assumption about these objects. Each sentence is reported once."""
         self.assumptions.setdefault(sentence, []).extend(about)
 
     def enrol(self, pod: Pod, owner: Owner) -> None:
-        """There is one more pod."""
+        """Add a pod to the index."""
         key = key_of(pod)
         self.pods[key], self.owners[key] = pod, owner
         self.members.setdefault(owner, []).append(key)
         self.least_priority = min(self.least_priority, pod.spec.priority)
 
     def stays(self, key: str) -> bool:
-        """Whether the pod belongs to its node, as the copies on a new node do."""
+        """Return whether the pod is tied to its node. Unindexed pods, copied to a new node, are
+        too.
+        """
         return key not in self.owners or self.owners[key].kind in STAY
 
     def profile_of(self, pod: Pod) -> Profile:
-        """The first one stands in for schedulers that are not known."""
+        """Return the pod's scheduler profile, or the first one for an unknown scheduler."""
         return self.profiles.get(pod.spec.scheduler_name) or next(iter(self.profiles.values()))
 
     def count_budgets(self) -> None:
-        """Find the pods of each budget, and what it needs of them."""
+        """Find the pods of each budget, and compute its expected and desired pod counts."""
         alike: dict[str, dict[Any, list[str]]] = defaultdict(lambda: defaultdict(list))
         for key, pod in self.pods.items() if self.objects[PodDisruptionBudget.kind] else ():
             alike[pod.metadata.namespace][pod.metadata.labels].append(key)
@@ -115,6 +128,8 @@ class Facts:
         return evolve(status, observed_generation=budget.metadata.generation)
 
     def _scale(self, owner: Owner, selected: int) -> int | None:
-        """Its replicas; without them all its pods, where a budget selects only some."""
-        there = len(self.members[owner])
-        return self.replicas.get(owner, there if there > selected else None)
+        """Return the owner's replicas. If unknown, return its pod count if the budget selects
+        fewer.
+        """
+        existing = len(self.members[owner])
+        return self.replicas.get(owner, existing if existing > selected else None)

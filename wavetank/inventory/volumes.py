@@ -1,4 +1,4 @@
-"""Claims get their volumes, which from then on tie pods to a zone or to a node."""
+"""Binds claims to volumes, which then tie their pods to a zone or a node."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ ANYWHERE = "a claim whose volume is not known can be had on every node (add pvc,
 
 
 def with_claims_of(snapshot: Snapshot, pods: Iterable[Pod], facts: Facts) -> Snapshot:
-    """The snapshot that has the claims of these pods, bound unless they wait for a pod's node."""
+    """Return the snapshot with these pods' claims, bound unless they wait for a first consumer."""
     known = {key_of(each): each for each in facts.objects[PersistentVolumeClaim.kind]}
     storage = snapshot.storage or Storage({}, {})
     claims = FrozenMap({**known, **storage.claims})
@@ -43,7 +43,10 @@ def with_claims_of(snapshot: Snapshot, pods: Iterable[Pod], facts: Facts) -> Sna
 
 
 def bound(storage: Storage, key: str, node: Node | None) -> Storage:
-    """With the claim of this key bound, if that can be; ``node``: of its pod, None for none yet."""
+    """Return the storage with this claim bound, if it can be.
+
+    ``node`` is the node of the claim's pod, or None while the pod is pending.
+    """
     space, _, name = key.partition("/")
     claim = storage.claims.get(key)
     if claim is None:
@@ -52,15 +55,15 @@ def bound(storage: Storage, key: str, node: Node | None) -> Storage:
         return storage
     if claim.spec.rest.get("volumeName"):
         return _with(storage, claim, storage.volume_of(key))
-    of = class_of(claim, storage.classes)
-    if waits_for_a_pod(of) and node is None:
+    storage_class = class_of(claim, storage.classes)
+    if waits_for_a_pod(storage_class) and node is None:
         return storage
     volume = next(iter(storage.choices(claim, node)), None)
-    if volume is None and of is not None and of.provisioner == BY_HAND:
+    if volume is None and storage_class is not None and storage_class.provisioner == BY_HAND:
         return storage
-    if volume is None and of is not None and node is not None:
+    if volume is None and storage_class is not None and node is not None:
         unique = evolve(claim.metadata, uid=Uid(f"{space}.{name}"))
-        volume = provisioned(evolve(claim, metadata=unique), of, node)
+        volume = provisioned(evolve(claim, metadata=unique), storage_class, node)
     return _with(storage, claim, volume)
 
 

@@ -1,8 +1,8 @@
-"""What the manifests want to run: every kind that has pods, in one form.
+"""The workloads of the input: every kind that has pods, in one form.
 
-Rules of this file: a workload is what its author wrote, with what others say of it: an autoscaler
-decides how many pods there are at least, a namespace selector is put as the namespaces that it
-selects. Nothing is judged here.
+A workload is the object as written, with two things resolved from other objects. An autoscaler sets
+its minimum replicas, and a namespace selector is replaced by the namespaces that it selects.
+Nothing is checked here.
 """
 
 from __future__ import annotations
@@ -26,19 +26,19 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
 
 PLACED = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
-"""Kinds whose pods are counted; those of a DaemonSet are tied to their nodes."""
+"""The workload kinds that have a replica count. A DaemonSet's pods depend on the nodes."""
 
 
 @frozen
 class Workload:
-    """Pods of one template.
+    """An object that wants pods of one template.
 
-    ``kind``, ``namespace``, ``name``: of the object that asks for them.
-    ``replicas``: how many there are, at least where an autoscaler decides.
-    ``labels``, ``spec``: of each pod.
-    ``selector``: by which its controller knows its pods, None before the API server has made one.
-    ``template_of``: the object itself.
-    ``scaled_by``: the autoscaler that decides how many there are, "" for none.
+    - ``kind``, ``namespace``, ``name``: those of the object.
+    - ``replicas``: the desired pods, raised to the minimum of an autoscaler.
+    - ``labels``, ``spec``: those of each pod.
+    - ``selector``: the controller's selector, or None if the API server has yet to generate it.
+    - ``template_of``: the object itself.
+    - ``scaled_by``: the name of its HorizontalPodAutoscaler, or "".
     """
 
     kind: str
@@ -53,12 +53,14 @@ class Workload:
 
     @property
     def title(self) -> str:
-        """``Deployment web``; with its namespace where that is not ``default``."""
+        """The name for messages, such as ``Deployment web``. The namespace is added unless
+        default.
+        """
         return format_object_name(self.kind, self.namespace, self.name)
 
     @property
     def as_scaled(self) -> Any:
-        """The object, with as many replicas as its autoscaler lets it have at least."""
+        """The object, with its replicas raised to the minimum of its autoscaler."""
         obj = self.template_of
         return evolve(obj, spec=evolve(obj.spec, replicas=self.replicas)) if self.scaled_by else obj
 
@@ -76,7 +78,7 @@ class Workload:
         return int(min(self.replicas, obj.spec.completions - obj.status.succeeded))
 
     def is_selected_by(self, selector: LabelSelector | None, namespace: str) -> bool:
-        """Whether its pods are selected by somebody in a namespace."""
+        """Return whether a selector in this namespace matches the workload's pods."""
         return self.namespace == namespace and matches(selector, self.labels)
 
 
@@ -126,20 +128,22 @@ def workloads(manifests: Manifests) -> tuple[Workload, ...]:
 
 
 def _at_once(spec: Any) -> int:
-    """How many pods of a Job run at once."""
+    """Return how many pods of a Job run at the same time."""
     parallelism: int = 1 if spec.parallelism is None else spec.parallelism
     return parallelism if spec.completions is None else min(parallelism, spec.completions)
 
 
 @once
 def daemons(manifests: Manifests) -> tuple[Workload, ...]:
-    """DaemonSets; ``replicas`` is 0, for it is the nodes that decide."""
+    """Return the DaemonSets. Their ``replicas`` is 0, because the nodes determine the count."""
     return tuple(each for each in all_workloads(manifests) if each.kind == "DaemonSet")
 
 
 @once
 def with_pods(manifests: Manifests) -> tuple[Workload, ...]:
-    """Both, and CronJobs and pods that nobody manages, each with one pod."""
+    """Return the workloads and DaemonSets, plus CronJobs and unmanaged Pods with one replica
+    each.
+    """
     others = [
         Workload(obj.kind, meta.namespace, meta.name, 1, meta.labels, pod.spec, None, obj)
         for obj in (*manifests.of_kind("CronJob"), *manifests.of_kind("Pod"))
@@ -150,7 +154,9 @@ def with_pods(manifests: Manifests) -> tuple[Workload, ...]:
 
 
 def pod_of(obj: Any) -> Pod | None:
-    """A pod as the object wants them, under its own name; None for one that has none."""
+    """Return a pod of the object's template with the object's name, or None if it has no
+    template.
+    """
     if isinstance(obj, Pod):
         return obj
     spec: Any = getattr(obj, "spec", None)
@@ -167,7 +173,7 @@ def pod_of(obj: Any) -> Pod | None:
 
 
 def with_pod_spec(obj: Any, spec: PodSpec) -> Any:
-    """A pod or a workload with another spec of its pods."""
+    """Return a pod or a workload with this pod spec."""
     if isinstance(obj, PodSpec):
         return spec
     name = next(each for each in ("spec", "job_template", "template") if hasattr(obj, each))
@@ -175,12 +181,12 @@ def with_pod_spec(obj: Any, spec: PodSpec) -> Any:
 
 
 _OF_JOBS = ("job-name", "batch.kubernetes.io/job-name")
-"""Labels that controllers add to those of a template."""
+"""The labels that are added to the pods of a Job."""
 
 
 @once
 def _by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload, Any]]]:
-    """Workloads with the labels of a pod of theirs: by namespace, and by that with each label."""
+    """Index (workload, labels of one of its pods) by namespace, and by namespace and label."""
     found: dict[tuple[str, ...], list[tuple[Workload, Any]]] = {}
     for each in with_pods(manifests):
         added = [dict.fromkeys(_OF_JOBS, each.name) if each.kind == "Job" else {}]
@@ -198,27 +204,29 @@ def _by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload
 
 
 def behind(manifests: Manifests, obj: Any) -> tuple[Workload, ...]:
-    """Whose pods a Service, a budget or a workload selects."""
+    """Return the workloads whose pods a Service, a PodDisruptionBudget or a workload selects."""
     selector = obj.spec.selector
     if isinstance(obj, Service):
         selector = LabelSelector(selector) if selector else None
     if selector is None:
         return ()
     index, space = _by_label(manifests), obj.metadata.namespace
-    some = min(
+    candidates = min(
         (index.get((space, *by), []) for by in ((), *selector.match_labels.items())), key=len
     )
-    return tuple({each.title: each for each, labels in some if matches(selector, labels)}.values())
+    return tuple(
+        {each.title: each for each, labels in candidates if matches(selector, labels)}.values()
+    )
 
 
 def scaler_of(manifests: Manifests, workload: Workload) -> HorizontalPodAutoscaler:
-    """The autoscaler of a workload that has one."""
+    """Return the HorizontalPodAutoscaler of a workload that has one."""
     scalers: tuple[HorizontalPodAutoscaler, ...] = manifests.of_kind("HorizontalPodAutoscaler")
     return next(s for s in scalers if key_of(s) == f"{workload.namespace}/{workload.scaled_by}")
 
 
 def with_at_most(obj: Any, replicas: int) -> Any:
-    """The object, with no more replicas than these if it has any."""
+    """Return the object with its replicas capped, if it has that field."""
     if getattr(getattr(obj, "spec", None), "replicas", 0) <= replicas:
         return obj
     return evolve(obj, spec=evolve(obj.spec, replicas=replicas))
@@ -229,7 +237,7 @@ def with_at_most(obj: Any, replicas: int) -> Any:
 
 @once
 def namespace_labels(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
-    """The labels of each namespace that is there or that something is in."""
+    """Return the labels of each namespace that is in the input or contains an object of it."""
     found = dict.fromkeys((o.metadata.namespace for o in manifests.objects), FrozenMap[str, str]())
     found["default"] = FrozenMap()
     for space in manifests.of_kind("Namespace"):
@@ -242,7 +250,9 @@ def namespace_labels(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
 
 
 def near_by_name(spec: PodSpec, spaces: dict[str, FrozenMap[str, str]]) -> PodSpec:
-    """The spec with each ``namespaceSelector`` put as the namespaces that it selects."""
+    """Return the spec with each required term's ``namespaceSelector`` replaced by namespace
+    names.
+    """
 
     def put(terms: tuple[PodAffinityTerm, ...]) -> tuple[PodAffinityTerm, ...]:
         return tuple(_term_by_name(term, spaces) for term in terms)
@@ -274,9 +284,9 @@ def _term_by_name(term: PodAffinityTerm, spaces: dict[str, FrozenMap[str, str]])
 
 
 NO_NAMESPACE = "/"
-"""Stands for a selection of no namespace, for an empty one means a pod's own."""
+"""A name that matches no namespace. An empty list would mean the pod's own namespace."""
 
 
 def about(obj: Any) -> str:
-    """What a cause says that it is about: ``Service default/web``."""
+    """Return the object's kind and key, such as ``Service default/web``."""
     return f"{obj.kind} {key_of(obj)}"

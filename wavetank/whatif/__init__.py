@@ -1,6 +1,7 @@
-"""What comes of draining, upgrading, losing, adding and removing nodes, or of scaling.
+"""``wavetank whatif``: predicts drains, upgrades, node losses, added nodes and scaling.
 
-``running.py`` runs drains in a world of the model that has taken the cluster over (``seeding.py``).
-``cluster.py`` looks ahead with the same decisions and no world: for orders, losses and sizes;
-``ahead.py`` asks feasibility whether anybody could do better.
+Three methods are used. A simulation runs drains in the model, starting from the dumped state
+(:class:`Running`, :class:`Seeding`). A faster plan uses the model's decisions without its API
+server, to choose orders and to evaluate losses and scaling (:class:`Cluster`). The feasibility
+solver decides whether any scheduler could do better.
 """

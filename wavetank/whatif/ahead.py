@@ -1,4 +1,6 @@
-"""Feasibility looks ahead: could any scheduler, in any order, do better than this one did?"""
+"""Uses the feasibility solver to decide whether any scheduler, in any order, could place the
+pods.
+"""
 
 from __future__ import annotations
 
@@ -24,11 +26,13 @@ from wavetank.whatif.inquiry import Inquiry
 from wavetank.worlds import custom_plugins
 
 SECONDS_MOST = 10.0
-"""For a look that only explains a verdict."""
+"""The time limit for a solver call that only explains a verdict."""
 
 
 def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> PlacementProblem:
-    """To place the ``loose`` pods beside the others; those that waited in ``base`` are left out."""
+    """Build the problem of placing the ``loose`` pods. Pods that are pending in ``base`` are
+    omitted.
+    """
     facts, storage, infos = base.facts, base.snapshot.storage, cluster.snapshot.nodes
     assert storage is not None
     pods = []
@@ -48,7 +52,7 @@ def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Placeme
 
 
 def _has_other_filters(cluster: Cluster) -> bool:
-    """Whether a plugin or a profile decides otherwise than feasibility where a pod may be."""
+    """Return whether a plugin or profile filters nodes differently from the solver."""
     configs = cluster.facts.config.profiles
     return any(p.filter or p.pre_enqueue for p in custom_plugins()) or any(
         each.added_affinity.required is not None
@@ -60,7 +64,11 @@ def _has_other_filters(cluster: Cluster) -> bool:
 
 
 def beyond_feasibility(cluster: Cluster) -> set[str]:
-    """The nodes with a pod whose successor needs more than a place for one like it."""
+    """Return the nodes with a pod whose replacement needs more than a place for an equal pod.
+
+    Such a replacement depends on resource claims, admission, StatefulSet order or a changed
+    template.
+    """
     facts, found = cluster.facts, set[str]()
     for info in cluster.snapshot.nodes:
         for pod in cluster.movable(info.name):
@@ -77,10 +85,12 @@ def beyond_feasibility(cluster: Cluster) -> set[str]:
 
 
 def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
-    """Remark on whether the pods that had to find a node can all have one; False if surely not."""
+    """Add a remark on whether all displaced pods can be placed. Return False if they provably
+    cannot.
+    """
     waiting = [pod for key, pod in after.pending.items() if key not in inquiry.base.pending]
     if any(pod.spec.node_name for pod in waiting) or all(map(after.held_back, waiting)):
-        return True  # it names its node, or no scheduler sees it: no question of placement
+        return True  # it sets nodeName or never reaches the scheduler: not a placement problem
     if _has_other_filters(after):
         return True
     inquiry.tell("looking for any placement")
@@ -101,9 +111,10 @@ def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
 
 
 def any_loss(inquiry: Inquiry, lose: int | str) -> tuple[str, ...] | None:
-    """So many nodes, or those with one value of a label, without which there is no placement.
+    """Return a set of nodes whose loss leaves no placement.
 
-    () if there are none, None if that is not known.
+    ``lose`` is a number of nodes, or a label whose values define the sets. Return () if there is no
+    such set, and None if that is undecided.
     """
     if _has_other_filters(inquiry.base):
         return None

@@ -1,4 +1,4 @@
-"""What ``whatif`` answers: a verdict, what stands in the way, and the steps that show it."""
+"""The result of ``whatif``: a verdict, the problems found, and the steps that lead to them."""
 
 from __future__ import annotations
 
@@ -31,9 +31,11 @@ SENTENCES = {
 
 
 class Step(NamedTuple):
-    """What happens: a ``verb`` of :data:`SENTENCES`, to a ``node`` and a ``pod`` (by key).
+    """One event of an operation.
 
-    A pod that is made in the place of another goes by that one's key. ``why``: further words.
+    - ``verb``: a key of :data:`SENTENCES`.
+    - ``node``, ``pod``: the node's name and the pod's key. A replacement keeps the original's key.
+    - ``why``: further detail for the message.
     """
 
     verb: str
@@ -47,11 +49,13 @@ class Step(NamedTuple):
 
 @frozen
 class Problem:
-    """One thing that stands in the way.
+    """One reason why an operation fails.
 
-    ``kind``: budget, unschedulable, unmanaged, unreachable, quota or admission. ``about``: the
-    object that it concerns.
-    ``title``, ``why``, ``advice``: in words. ``pods``: keys. ``schedule``: what shows it.
+    - ``kind``: budget, unschedulable, unmanaged, unreachable, quota or admission.
+    - ``about``: the object that it concerns.
+    - ``title``, ``why``, ``advice``: the parts of the message.
+    - ``pods``: the keys of the affected pods.
+    - ``schedule``: the steps that lead to it.
     """
 
     kind: str
@@ -65,7 +69,9 @@ class Problem:
 
 @frozen
 class Ran:
-    """How far a run in the model has come: small ``steps``, ``evictions``, pods ``unreplaced``."""
+    """The progress of a simulation: model ``steps``, ``evictions``, and pods still
+    ``unreplaced``.
+    """
 
     steps: int
     evictions: int
@@ -83,17 +89,22 @@ class Ran:
 
 @define
 class Answer:
-    """It is filled in as the work goes on, so that an interrupt loses nothing.
+    """The result of a question. It is filled in during the work, so an interrupt loses nothing.
 
-    ``question``, ``figures``: in words. ``problems``: none if it works. ``warnings``: what somebody
-    will not like though it works. ``schedule``: all that happened. ``waves``: the order of an
-    upgrade. ``remarks``: what feasibility says. ``run``: in the model, whose ``trace`` shows a
-    problem. ``plan``: works or fails, as looking ahead has expected of it; "" for not known.
-    ``remedies``: what was tried instead, and works. ``undecided``: why the absence
-    of problems means nothing, "" once it does. ``placement_exists``: for the pods that found no
-    node, with those that moved; None where that was not asked, or not decided.
-    ``provisional``: what is expected while there is no verdict, and on which grounds.
-    ``seconds_lacking``: by how much the timeout falls short, at the pace so far.
+    - ``question``, ``figures``: the question and the summary, as text.
+    - ``problems``: empty if the operation works.
+    - ``warnings``: side effects of an operation, even if it works.
+    - ``schedule``: every step taken.
+    - ``waves``: the order of an upgrade.
+    - ``remarks``: further notes, such as the feasibility solver's result.
+    - ``remedies``: alternatives that were tried and work.
+    - ``placement_exists``: whether the pending and moved pods can all be placed; None if not
+      checked or undecided.
+    - ``run``, ``trace``: the simulation's progress, and a trace that reproduces a problem.
+    - ``plan``: the plan's prediction, ``works`` or ``fails``; "" if unknown.
+    - ``provisional``: the expected verdict and its basis, while there is no verdict.
+    - ``seconds_lacking``: how much longer the timeout would have to be, at the present rate.
+    - ``undecided``: why the absence of problems is inconclusive; "" once it is conclusive.
     """
 
     question: str
@@ -114,12 +125,12 @@ class Answer:
 
     @property
     def verdict(self) -> str:
-        """works, fails or undecided."""
+        """``works``, ``fails`` or ``undecided``."""
         return "fails" if self.problems else "undecided" if self.undecided else "works"
 
 
 def some(names: Iterable[str], most: int = 4) -> str:
-    """``a, b, c, d and 7 more``; each once."""
-    every = list(dict.fromkeys(names))
-    more = f" and {len(every) - most:,} more" if len(every) > most else ""
-    return ", ".join(every[:most]) + more
+    """Join distinct names, as in ``a, b, c, d and 7 more``."""
+    distinct = list(dict.fromkeys(names))
+    more = f" and {len(distinct) - most:,} more" if len(distinct) > most else ""
+    return ", ".join(distinct[:most]) + more

@@ -1,8 +1,8 @@
-"""A cluster to look ahead in: pods are evicted, made anew, scheduled and get ready at once.
+"""The planning cluster, in which pods are evicted, replaced, scheduled and ready instantly.
 
-Rules of this file: every decision is the model's: where a pod goes and who is preempted, what a
-budget allows, what the Eviction API answers. Left out is the way of each write through etcd and
-the informers, which is why it takes clusters of any size. A copy costs nothing for each pod.
+Every decision is the model's: admission, scheduling, preemption, disruption budgets and the
+Eviction API. Writes do not pass through etcd and informers, so it scales to clusters of any size.
+The cost of a fork does not grow with the number of pods.
 """
 
 from __future__ import annotations
@@ -42,14 +42,18 @@ from wavetank.model.scheduler.snapshot import (
 from wavetank.model.scheduler.tally import Nodes, changed
 from wavetank.whatif.answer import Step
 
-RUNS, FAILS, WAITS = PodStatus("Running", (Condition(READY),)), PodStatus("Running"), PodStatus()
+RUNS, UNREADY_STATUS, PENDING_STATUS = (
+    PodStatus("Running", (Condition(READY),)),
+    PodStatus("Running"),
+    PodStatus(),
+)
 
 SAMPLE = 12
-"""Nodes that fit among which the best is taken, where the real scheduler takes a sample too."""
+"""The number of feasible nodes that are scored, in clusters where kube-scheduler samples too."""
 
 
 def _size(pod: Pod) -> tuple[int, ...]:
-    """How hard it is to place: it is particular about nodes, wants devices, cpu, memory."""
+    """Rank how hard a pod is to place: by node constraints, number of resources, CPU and memory."""
     spec, wanted = pod.spec, pod_requests(pod)
     is_particular = bool(spec.node_selector or spec.affinity or any(claims_of(pod)))
     return is_particular, len(wanted), wanted.get("cpu", 0), wanted.get("memory", 0)
@@ -60,17 +64,22 @@ ORDERS: Mapping[str, Callable[[Pod], Any]] = {
     "the least demanding first": _size,
     "by name": key_of,
 }
-"""How pods of one priority may come to the scheduler."""
+"""The orders in which pods of equal priority may reach the scheduler, by description."""
 
 
 class Cluster:
-    """``snapshot``: what runs where. ``pending``: pods without a node, by key. ``steps``: so far.
+    """The state of a plan. Pods are identified by key.
 
-    ``healthy``: ready pods by budget; ``ready``: by owner. ``refused``: pods that a drain cannot
-    evict. ``outages``: owners that were without a ready pod. ``replaced``: keys of pending pods
-    that stand for one that ran. ``only``: the pods that anything happens to, None for all.
-    ``rejected``: by key, why admission rejects a replacement regardless of quotas.
-    ``quota_change``: the change of quota usage so far. A replacement is charged when it is bound.
+    - ``snapshot``: the nodes and their pods.
+    - ``pending``: the pods without a node.
+    - ``steps``: the events so far.
+    - ``healthy``, ``ready``: the number of ready pods by budget, and by owner.
+    - ``refused``: the pods that a drain has not been able to evict.
+    - ``outages``: the owners that have been without a ready pod.
+    - ``replaced``: the pending pods that replace a running one.
+    - ``rejected``: why admission rejects a replacement, regardless of quotas.
+    - ``quota_change``: the change of quota usage so far. A replacement is charged when it is bound.
+    - ``only``: the pods that events apply to, or None for all.
     """
 
     def __init__(self, facts: Facts, snapshot: Snapshot) -> None:
@@ -94,7 +103,7 @@ class Cluster:
                 self._count(pod, 1)
 
     def fork(self) -> Self:
-        """The same cluster, to try something in; nothing has happened in it yet."""
+        """Return an independent copy with an empty history."""
         other = copy(self)
         for name in ("pending", "healthy", "ready", "replaced", "fresh", "_failed_on"):
             setattr(other, name, getattr(self, name).copy())
@@ -103,52 +112,52 @@ class Cluster:
         return other
 
     def plan(self) -> Cluster:
-        """The cluster as it is now, for looking ahead in copies of it."""
+        """Return the present state as a planning cluster, to be forked."""
         return self
 
     def do(self, step: Step) -> None:
-        """A user does this to a node."""
+        """Record a user's operation on a node."""
         self.steps.append(step)
 
     def evict(self) -> None:
-        """All evictions are asked for at once, and again when the replacements have got ready."""
+        """Request all outstanding evictions, and retry them once replacements are ready."""
         while self.refused:
             before = len(self.refused), len(self.steps)
             for key, pod in list(self.refused.items()):
                 info = self.node(pod.spec.node_name)
-                if id(pod) not in map(id, info.pods):  # it was preempted meanwhile
+                if id(pod) not in map(id, info.pods):  # preempted since the drain began
                     del self.refused[key]
                 elif self.may_evict(pod) and not is_silent(info.node):
                     del self.refused[key]
                     self.take_away(pod, "evict", anew=self.is_managed(pod))
-            self.settle()  # a cordon alone can let a pod in, whose spread honours taints
+            self.settle()  # a cordon alone can unblock a pod whose spread honours taints
             if (len(self.refused), len(self.steps)) == before:
                 return
 
     def node(self, name: str) -> NodeInfo:
-        """The node of this name, which is there."""
+        """Return the node of this name, which must exist."""
         info = self.snapshot.named(name)
         assert info is not None, name
         return info
 
     def set_node(self, node: Node) -> None:
-        """A node has changed, and keeps its pods."""
+        """Update a Node object, keeping its pods."""
         was = self.node(node.metadata.name)
         self.snapshot = with_node(
             self.snapshot, NodeInfo(node, was.pods, was.requested, was.counted)
         )
 
     def movable(self, name: str) -> list[Pod]:
-        """The pods that have to leave when the node does."""
+        """Return the pods that must move when the node is drained or lost."""
         keyed = ((key_of(pod), pod) for pod in self.node(name).pods)
         return [pod for key, pod in keyed if not self.facts.stays(key) and self.plays(key)]
 
     def plays(self, key: str) -> bool:
-        """Whether something may happen to the pod."""
+        """Return whether events apply to the pod."""
         return self.only is None or key in self.only
 
     def budget(self, key: str) -> PodDisruptionBudget:
-        """The budget as the disruption controller counts it now."""
+        """Return the budget with the status that the disruption controller would compute now."""
         budget, healthy = self.facts.budgets[key], self.healthy[key]
         needs = budget.status
         allowed = disruptions_allowed(needs.expected_pods, healthy, needs.desired_healthy)
@@ -156,7 +165,7 @@ class Cluster:
         return evolve(budget, status=status)
 
     def may_evict(self, pod: Pod) -> bool:
-        """Whether the Eviction API lets the pod go now."""
+        """Return whether the Eviction API would evict the pod now."""
         guards = self.facts.guards.get(key_of(pod), ())
         if not guards or can_ignore_budgets(pod):
             return True
@@ -165,7 +174,7 @@ class Cluster:
         return len(guards) == 1 and (is_free or disruption_refused(budget) is None)
 
     def take_away(self, pod: Pod, verb: str, why: str = "", *, anew: bool = True) -> None:
-        """The pod is gone from its node; ``anew``: one like it is made, and waits for a node."""
+        """Remove the pod from its node. With ``anew``, add a pending replacement."""
         key, node = key_of(pod), pod.spec.node_name
         self.snapshot = with_node(self.snapshot, without_pod(self.node(node), pod))
         self._count(pod, -1)
@@ -177,7 +186,7 @@ class Cluster:
             self.steps.append(Step(verb, node, key, why))
         if anew and key in self.facts.owners:
             spec, rejection = review_successor(self.facts, pod)
-            self.pending[key] = Pod(pod.metadata, spec, WAITS)
+            self.pending[key] = Pod(pod.metadata, spec, PENDING_STATUS)
             if rejection:
                 self.rejected[key] = rejection
             self.replaced.add(key)
@@ -195,7 +204,7 @@ class Cluster:
                 self.outages.append(owner)
 
     def settle(self) -> None:
-        """Schedule pending pods until none more finds a node; first those that waited before."""
+        """Schedule pending pods until no more fit. Pods that were already pending go first."""
         size, owners = ORDERS[self.order], self.facts.owners
         while self.pending:
             before, last = len(self.steps), None
@@ -216,7 +225,7 @@ class Cluster:
                 return
 
     def held_back(self, pod: Pod) -> str:
-        """Why the pod does not come to the scheduler, "" when it does."""
+        """Return why a pending pod does not reach the scheduler, or "" if it does."""
         facts = self.facts
         if is_held_back(facts.profile_of(pod), pod):
             return "it is gated"
@@ -237,7 +246,7 @@ class Cluster:
         return rejection.message
 
     def waits_for(self, pod: Pod) -> str:
-        """The key of the member of its StatefulSet that has to be ready first, "" for none."""
+        """Return the key of the StatefulSet member that must be ready before this pod, or ""."""
         facts = self.facts
         owner = facts.owners[key_of(pod)]
         workload = facts.workloads.get(owner) if owner.kind == "StatefulSet" else None
@@ -251,7 +260,7 @@ class Cluster:
         failed_on = self._failed_on.pop(key, None)
         among, enough = self._sample()
         if failed_on and all(row[0].is_local for row in prepared(profile, pod, seen)):
-            among = changed(failed_on, seen.nodes)[1]  # the others would say the same again
+            among = changed(failed_on, seen.nodes)[1]  # unchanged nodes would fail again
             seen = evolve(seen, nodes=among)
         decision = decide(pod, self.snapshot, (), profile, among=among, enough=enough)
         self._next_node += decision.looked_at
@@ -263,7 +272,11 @@ class Cluster:
         return bool(node)
 
     def _sample(self) -> tuple[Iterable[NodeInfo], int | None]:
-        """All nodes, from where the last search has ended; first some that have just come."""
+        """Return the nodes in search order, and how many feasible ones suffice (None for all).
+
+        In a large cluster some newly available nodes come first, then all nodes from where the last
+        search ended.
+        """
         nodes = self.snapshot.nodes
         if len(nodes) <= AT_LEAST:
             return nodes, None
@@ -276,25 +289,27 @@ class Cluster:
         profile = self.facts.profile_of(pod)
         if not profile.preempts or pod.spec.priority <= self.facts.least_priority:
             return ""
-        asked = Preemption(pod, seen, (), tuple(map(self.budget, self.facts.budgets)), profile)
-        found = asked.candidates() if asked.is_eligible() else ()
-        if not found:
+        preemption = Preemption(pod, seen, (), tuple(map(self.budget, self.facts.budgets)), profile)
+        candidates = preemption.candidates() if preemption.is_eligible() else ()
+        if not candidates:
             return ""
-        node = best(found)[0]
-        for victim in next(each.victims for each in found if each.node_name == node):
+        node = best(candidates)[0]
+        for victim in next(each.victims for each in candidates if each.node_name == node):
             self.take_away(victim, "preempt", key_of(pod), anew=self.is_managed(victim))
         return node
 
     def is_managed(self, pod: Pod) -> bool:
-        """Whether somebody makes the pod anew."""
+        """Return whether a controller replaces the pod."""
         owner = self.facts.owners.get(key_of(pod))
         return owner is not None and owner.kind != Pod.kind
 
     def bind(self, key: str, pod: Pod, node: str) -> None:
-        """The pending pod runs on the node."""
+        """Bind a pending pod to the node and start it."""
         info, status = self.node(node), RUNS
         if key in self.facts.unwell:
-            status = WAITS if self.facts.pods[key].status.phase == "Pending" else FAILS
+            status = (
+                PENDING_STATUS if self.facts.pods[key].status.phase == "Pending" else UNREADY_STATUS
+            )
         pod = Pod(pod.metadata, evolve(pod.spec, node_name=node), status)
         self.snapshot = with_node(self.snapshot, with_pods(info, (pod,)))
         for claim in claims_of(pod):
@@ -310,7 +325,9 @@ class Cluster:
         self.replaced.discard(key)
 
     def waiting(self, key: str) -> Step:
-        """That a pending pod stays so, and why, in the words of ``kubectl describe pod``."""
+        """Return the step that says why a pod stays pending, in the words of
+        ``kubectl describe pod``.
+        """
         pod = self.pending[key]
         profile = self.facts.profile_of(pod)
         why = self.held_back(pod) or explain(decide(pod, self.snapshot, (), profile).refusals)

@@ -1,4 +1,4 @@
-"""What if nodes are drained, removed, or all upgraded: does it end, and in which order?"""
+"""Evaluates node drains, removals and rolling upgrades, and searches for an order that works."""
 
 from __future__ import annotations
 
@@ -22,17 +22,17 @@ from wavetank.whatif.pace import Pace
 from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged
 
 STEPS_OF_A_SEARCH = 20_000
-"""Steps in all that are spent on other orders of the nodes."""
+"""The total number of steps spent on trying other node orders."""
 
 RUN_TO_ITS_END = 2_000
-"""Pods of an upgrade up to which all other waves are run before one that is expected to fail."""
+"""Up to this many pods, all other waves are simulated before one that is expected to fail."""
 
 FIRST_LOOK = 1_000
-"""Pods that are moved for a first answer about an upgrade of more than twice as many."""
+"""The number of pods moved for a provisional result, in upgrades of more than twice as many."""
 
 
 def drain(inquiry: Inquiry, names: Sequence[str], *, removes: bool = False) -> None:
-    """Drain these nodes, all out of service at the end; ``removes``: and delete them."""
+    """Drain these nodes, which all stay cordoned. With ``removes``, also delete them."""
     base, answer, do = inquiry.base, inquiry.answer, events.remove if removes else events.drain
     event = partial(do, names)
     after = inquiry.run(event, inquiry.play(event))
@@ -47,7 +47,7 @@ def drain(inquiry: Inquiry, names: Sequence[str], *, removes: bool = False) -> N
 
 
 def _otherwise(inquiry: Inquiry, names: Sequence[str], after: Cluster, *, removes: bool) -> None:
-    """Look for an order of the nodes or of the pods in which each pod finds a node."""
+    """Search for an order of nodes or of evictions in which every pod is scheduled."""
     base, answer, do = inquiry.base, inquiry.answer, events.remove if removes else events.drain
     is_possible = look_ahead(inquiry, after)
     for order in _other_orders(names, len(after.steps)) if is_possible else ():
@@ -75,7 +75,7 @@ def _otherwise(inquiry: Inquiry, names: Sequence[str], after: Cluster, *, remove
 
 
 def _other_orders(names: Sequence[str], steps: int) -> Iterable[Sequence[str]]:
-    """All of them where the steps suffice, else some that are drawn, the same each time."""
+    """Return all permutations if the step limit allows, else a sample with a fixed seed."""
     most, draw = STEPS_OF_A_SEARCH // max(steps, 10 * len(names)), Random(0)
     if len(names) < 10 and factorial(len(names)) <= most:
         return list(permutations(names))[::-1]
@@ -90,9 +90,14 @@ def _figures(steps: Sequence[Step], after: Cluster) -> str:
 
 @define
 class _Upgrade:
-    """How far it has come: the ``cluster`` after its ``waves``, with their ``steps`` and
-    ``outages``. ``blocked``: waves that do not go well from there; ``put_off``: ever did not.
-    ``stop``: the cluster after the first that is blocked."""
+    """The progress of an upgrade.
+
+    - ``cluster``: the state after the completed ``waves``.
+    - ``steps``, ``outages``: those of the completed waves.
+    - ``blocked``: the waves that fail from this state.
+    - ``put_off``: the nodes of every wave that has failed at some point.
+    - ``stop``: the state after the first blocked wave.
+    """
 
     cluster: Cluster
     waves: list[list[str]] = field(factory=list)
@@ -113,7 +118,7 @@ def _in_waves(
     surge: int,
     tell: Callable[[_Upgrade], None] = lambda so_far: None,
 ) -> _Upgrade:
-    """Wave after wave; one that does not go well is taken back, and tried again after the rest."""
+    """Apply the waves in order. A wave that fails is undone and retried after the others."""
     so_far, done = _Upgrade(base, blocked=list(waves)), -1
     while so_far.blocked and len(so_far.waves) > done:
         queue, done, so_far.blocked = so_far.blocked, len(so_far.waves), []
@@ -133,7 +138,7 @@ def _in_waves(
 
 
 def _tried(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> _Upgrade:
-    """Planned, and run if the plan gets through."""
+    """Plan an upgrade, and simulate it if the plan succeeds."""
     plan = _in_waves(inquiry.base, _cut(names, size), surge)
     return (
         plan
@@ -147,7 +152,7 @@ def _pods_on(cluster: Cluster, names: Iterable[str]) -> int:
 
 
 def _telling(inquiry: Inquiry, names: Sequence[str], how: str) -> Callable[[_Upgrade], None]:
-    """What keeps the answer up to date between waves. That raises ``TooSlow``."""
+    """Return a callback that updates the result between waves. It may raise ``TooSlow``."""
     base, answer, pace = inquiry.base, inquiry.answer, Pace(inquiry.left)
     work, why = {name: 1 + len(base.node(name).pods) for name in names}, ""
 
@@ -168,8 +173,11 @@ def _telling(inquiry: Inquiry, names: Sequence[str], how: str) -> Callable[[_Upg
 
 
 def _first_look(inquiry: Inquiry, waves: Sequence[list[str]], surge: int) -> None:
-    """Plan some waves, each as if it were the first: those with pods of the smallest workloads, of
-    which other waves tell nothing, and the fullest in turns."""
+    """Plan a sample of waves, each from the initial state, for a provisional result.
+
+    The sample alternates between the fullest waves and those with pods of the smallest workloads,
+    about which other waves reveal nothing.
+    """
     base, facts = inquiry.base, inquiry.base.facts
 
     def rarity(wave: list[str]) -> float:
@@ -190,7 +198,9 @@ def _first_look(inquiry: Inquiry, waves: Sequence[list[str]], surge: int) -> Non
 
 
 def _planned(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> tuple[_Upgrade, int]:
-    """By name, or in the first other order that gets through; and how many were tried."""
+    """Plan in name order, or in the first other order that succeeds. Also return the orders
+    tried.
+    """
     base, orders = inquiry.base, 0
     first = _in_waves(base, _cut(names, size), surge, _telling(inquiry, names, "planned"))
     for order in _other_orders(names, 6 * len(base.facts.pods)) if first.blocked else ():
@@ -201,7 +211,7 @@ def _planned(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> t
 
 
 def _run(inquiry: Inquiry, names: Sequence[str], waves: list[list[str]], surge: int) -> _Upgrade:
-    """These waves in the model; a few other orders too, where the plan got through and they not."""
+    """Simulate these waves. If they fail although the plan succeeded, try a few other orders."""
     answer, start = inquiry.answer, inquiry.running()
     first = _in_waves(start, waves, surge, _telling(inquiry, names, "run"))
     if first.blocked and answer.plan == "works":
@@ -218,7 +228,7 @@ def _come(so_far: _Upgrade, names: Sequence[str]) -> str:
 
 
 def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> None:
-    """Drain these nodes, ``size`` at once, of which ``surge`` have a new node beforehand."""
+    """Drain these nodes ``size`` at a time. ``surge`` nodes of each wave get a new node first."""
     base, answer = inquiry.base, inquiry.answer
     if cordoned := [name for name in names if base.node(name).node.spec.unschedulable]:
         base.facts.assume("a node that is cordoned takes pods again once upgraded", *cordoned)
@@ -263,7 +273,9 @@ def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> No
 
 
 def _fails_at_once(inquiry: Inquiry, plan: _Upgrade, surge: int) -> bool:
-    """Tell a wave that the plan gets through at no time, if the run fails in it as the first."""
+    """Simulate first a wave that the plan never completes. Report it and return True if it
+    fails.
+    """
     if not plan.blocked:
         return False
     base, answer, event = inquiry.base, inquiry.answer, _narrowed(inquiry.base, plan, surge)
@@ -283,7 +295,7 @@ def _fails_at_once(inquiry: Inquiry, plan: _Upgrade, surge: int) -> bool:
 
 
 def _narrowed(base: Cluster, plan: _Upgrade, surge: int) -> Event:
-    """The first wave that is blocked; one node of it, where that comes to the same problem."""
+    """Return the first blocked wave, or one node of it if that alone has the same problem."""
     assert plan.stop is not None
     wave, problem = plan.blocked[0], next(problems(base, plan.stop))
     name = base.facts.pods[problem.pods[0]].spec.node_name
@@ -296,7 +308,7 @@ def _narrowed(base: Cluster, plan: _Upgrade, surge: int) -> Event:
 
 
 def _stopped(inquiry: Inquiry, found: _Upgrade, wave: Sequence[str], surge: int) -> Cluster:
-    """Tell why the wave does not go well: as the first one, if it goes no better then."""
+    """Report why the wave fails, as the first wave if it has the same problems then."""
     event, base = partial(events.wave, wave, surge), inquiry.base
     late, early = played(found.cluster, event), played(inquiry.running(), event)
     if {p.about for p in problems(base, early)} >= {p.about for p in problems(found.cluster, late)}:
@@ -308,7 +320,7 @@ def _stopped(inquiry: Inquiry, found: _Upgrade, wave: Sequence[str], surge: int)
 
 
 def _is_refused(inquiry: Inquiry, names: Sequence[str]) -> bool:
-    """Tell pods without a controller at once, where the run would be long in coming to them."""
+    """Report pods without a controller up front, if a simulation would be slow to reach them."""
     base, answer = inquiry.base, inquiry.answer
     if not inquiry.force and _pods_on(base, names) > LONG:
         keyed = ((name, key_of(pod)) for name in names for pod in base.movable(name))
@@ -321,9 +333,9 @@ def _is_refused(inquiry: Inquiry, names: Sequence[str]) -> bool:
 
 
 def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:
-    """Tell the pods that cannot be evicted even now, under budgets that wait for nobody.
+    """Report the pods that cannot be evicted now, under budgets that no pod's recovery will relax.
 
-    The first few are run.
+    Only the first few cases are simulated. Return whether there are any.
     """
     base, guards = inquiry.base, inquiry.base.facts.guards
     down = (p for i in base.snapshot.nodes for p in i.pods if not p.status.ready)
@@ -333,10 +345,12 @@ def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:
     held: dict[tuple[str, ...], list[str]] = {}
     for name in names:
         for pod in base.movable(name):
-            its = guards.get(key_of(pod), ())
-            is_final = len(its) > 1 or (its and its[0] in closed and its[0] not in waiting)
+            budgets = guards.get(key_of(pod), ())
+            is_final = len(budgets) > 1 or (
+                budgets and budgets[0] in closed and budgets[0] not in waiting
+            )
             if is_final and not base.may_evict(pod):
-                held.setdefault(its, []).append(name)
+                held.setdefault(budgets, []).append(name)
     for name in dict.fromkeys(nodes[0] for nodes in held.values()):
         event = partial(events.wave, [name], surge)
         after = played(base if len(inquiry.answer.problems) >= 3 else inquiry.running(), event)

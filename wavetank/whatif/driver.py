@@ -1,7 +1,7 @@
-"""A fair schedule for a large world: only those work who have been told of a change.
+"""A fair, event-driven schedule for a large cluster: only notified components take steps.
 
-Rules of this file: the world moves by the small steps of its layer alone, so that what was done
-replays. Nothing lags: every write reaches its watchers before the next is made.
+The state changes only through the model's own actions, so a run can be replayed. There is no lag:
+every write reaches its watchers before the next write.
 """
 
 from __future__ import annotations
@@ -27,41 +27,43 @@ from wavetank.model.world import Action, Observation
 from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 KEPT = 3_000
-"""Steps up to which a run keeps them, for a trace."""
+"""The number of steps up to which a run keeps its actions for a trace."""
 
 FOLLOW = ServerReceives(SERVER)
 
 
 class Driver:
-    """``plane``: the world now, after ``count`` steps. ``see``: is told all that is observed.
+    """Steps a simulation.
 
-    ``actions``: the steps while they are few, and ``config``: from which they replay.
+    - ``plane``, ``count``: the present state, and the number of steps taken.
+    - ``see``: the callback that receives every observation.
+    - ``actions``, ``config``: the first steps, and the configuration from which they replay.
     """
 
     def __init__(self, config: KubeConfig, see: Callable[[Observation], None]) -> None:
         self.layer, self.see = layer_named(OPERATIONS_WORLD), see
         self.config = evolve(config, wishes=KEPT)
-        # Only who draws actions needs a bound on wishes, and the names of all pods that ever were.
+        # Only random drivers need the limit on user operations and the names of all past pods.
         self.plane: ControlPlane = evolve(self.layer.start(self.config), wishes=10**9, pods=())
         self.actions: list[Action] = []
         self.count = 0
 
     def fork(self, see: Callable[[Observation], None]) -> Driver:
-        """One that goes on from here by itself."""
+        """Return a driver that continues independently from this state."""
         other = copy(self)
         other.actions, other.see = list(self.actions), see
-        other.plane = evolve(self.plane, pods=())  # each new pod would search them
+        other.plane = evolve(self.plane, pods=())  # else every new pod would search this list
         return other
 
     def take(self, action: Action) -> None:
-        """One step, and the way of what it has written. Raises ``NotEnabled``."""
+        """Take one step and deliver its writes to all watchers. Raises ``NotEnabled``."""
         for seen in self._step(action):
             if isinstance(seen, ApiEvent):
                 self._deliver(seen.obj)
             self.see(seen)
 
     def try_step(self, action: Action) -> bool:
-        """Take the step if it is possible; say whether it was."""
+        """Take the step if it is enabled, and return whether it was."""
         if is_possible := self.layer.why_not(self.plane, action) is None:
             self.take(action)
         return is_possible
@@ -81,35 +83,39 @@ class Driver:
                     self._step(Receive(f"{name}/{stream}"))
 
     def queue(self, name: ProcessName) -> tuple[Hashable, ...]:
-        """That of a process; empty where this world has none such."""
+        """Return a process's work queue, or () if the process does not exist."""
         process = self.plane.processes.get(name)
         return () if process is None else process.queue
 
     def work(self, name: ProcessName, keys: Iterable[Hashable] | None = None) -> None:
-        """The process works on these keys of its queue, None for all, each once and to its end."""
+        """Reconcile these keys of the process's queue (None for all), each once and to
+        completion.
+        """
         for key in self.queue(name) if keys is None else keys:
             self.take(Reconcile(name, str(key)))
             self.send(name)
 
     def send(self, name: ProcessName) -> None:
-        """All that the process asks for is answered."""
+        """Serve all outstanding requests of the process."""
         while self.plane.processes[name].running:
             self.take(Send(name))
 
     def add(self, node: Node) -> None:
-        """A machine is switched on, and registers."""
+        """Start a machine and register its node."""
         self._offer("spare_nodes", node)
         self.take(AddNode(node.metadata.name))
         self.work(kubelet_of(node.metadata.name), [HEARTBEAT])
 
     def apply(self, obj: Any) -> None:
-        """A user creates the object."""
+        """Create the object as a user."""
         self._offer("edits", obj)
         self.try_step(Apply(f"{obj.kind} {key_of(obj)}"))
         self.send(KUBECTL)
 
     def _offer(self, field: str, obj: Any) -> None:
-        """What users bring is part of the configuration: of a trace's, from the start."""
+        """Add an object that a user will create to the configuration, including that of the
+        trace.
+        """
         self.plane = evolve(self.plane, config=evolve(self.config, **{field: (obj,)}))
         if self.count <= KEPT:
             self.config = evolve(self.config, **{field: (*getattr(self.config, field), obj)})

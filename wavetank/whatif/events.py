@@ -1,8 +1,8 @@
-"""What is done to nodes: they are drained, upgraded, removed, lost, and added.
+"""Node operations: drain, upgrade, remove, lose and add.
 
-Models ``kubectl drain --ignore-daemonsets`` and the surge upgrades of managed node pools. Rules of
-this file: an event goes on until nothing moves any more. An eviction that is refused then is
-refused for ever, since nothing is left that could change its budget.
+Models ``kubectl drain --ignore-daemonsets`` and the surge upgrades of managed node pools. An
+operation continues until no pod moves. An eviction that is still rejected then is rejected forever,
+since nothing remains that could change its budget.
 """
 
 from __future__ import annotations
@@ -34,29 +34,31 @@ PASSING = (
     "aws-node-termination-handler/",
     "cloud.google.com/impending-node-termination",
 )
-"""How the keys of taints begin that tell of one machine's state, and not of its pool."""
+"""Key prefixes of taints that describe one machine's state, and not its node pool."""
 
 
 def cordon(cluster: Cluster, name: str, *, is_on: bool = True) -> None:
-    """The node takes no more pods, or does again; with the taint that goes with it."""
+    """Cordon or uncordon the node, including the corresponding taint."""
     node = cluster.node(name).node
     cluster.set_node(with_cordon_taint(evolve(node, spec=evolve(node.spec, unschedulable=is_on))))
     cluster.do(Step("cordon" if is_on else "uncordon", name))
 
 
 def _begin(cluster: Cluster, name: str) -> None:
-    """The pods are listed once: one that tolerates the cordon and comes back is left alone."""
+    """Start a drain. Pods are listed once, so one that tolerates the cordon and returns is
+    ignored.
+    """
     cluster.do(Step("drain", name))
     cluster.refused.update({key_of(pod): pod for pod in cluster.movable(name)})
 
 
 def stuck(cluster: Cluster) -> set[str]:
-    """The nodes whose drain does not end."""
+    """Return the nodes whose drain has not completed."""
     return {pod.spec.node_name for pod in cluster.refused.values()}
 
 
 def drain(names: Sequence[str], cluster: Cluster) -> None:
-    """All are cordoned, then emptied one after the other."""
+    """Cordon all the nodes, then drain them one at a time."""
     for name in names:
         cordon(cluster, name)
     for name in names:
@@ -65,7 +67,7 @@ def drain(names: Sequence[str], cluster: Cluster) -> None:
 
 
 def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: Cluster) -> None:
-    """A drain by hand: each of these pods is evicted when the one before has been replaced."""
+    """Cordon the nodes and evict these pods one at a time, each after the last is replaced."""
     for name in names:
         cordon(cluster, name)
     pods = {key_of(pod): pod for name in names for pod in cluster.movable(name)}
@@ -75,14 +77,16 @@ def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: Cluster) -
 
 
 def remove(names: Sequence[str], cluster: Cluster) -> None:
-    """They are drained, and deleted when they are empty."""
+    """Drain the nodes, and delete each once it is empty."""
     drain(names, cluster)
     _finish(cluster, names, names)
 
 
 def wave(names: Sequence[str], surge: int, cluster: Cluster) -> None:
-    """They are drained at once. The first ``surge`` get a replacement before, and are removed; the
-    others come back. None waits for another."""
+    """Drain the nodes concurrently and independently.
+
+    The first ``surge`` nodes get a new node beforehand and are deleted. The others are uncordoned.
+    """
     add(names[:surge], cluster)
     for name in names:
         cordon(cluster, name)
@@ -108,7 +112,7 @@ def _finish(cluster: Cluster, names: Sequence[str], removed: Sequence[str]) -> N
 
 
 def lose(names: Sequence[str], cluster: Cluster) -> None:
-    """They are gone with their pods; no budget is asked."""
+    """Delete the nodes with their pods, ignoring disruption budgets."""
     cluster.steps += [Step("lose", name) for name in names]
     for name in names:
         _delete(cluster, name)
@@ -116,7 +120,9 @@ def lose(names: Sequence[str], cluster: Cluster) -> None:
 
 
 def black_out(names: Sequence[str], cluster: Cluster) -> None:
-    """The same, but their Node objects stay, tainted: to spread constraints they still count."""
+    """Lose the nodes but keep their Node objects, tainted, so that spread constraints count
+    them.
+    """
     for name in names:
         node = evolve(
             cluster.node(name).node, spec=NodeSpec(taints=(UNREACHABLE,)), status=NodeStatus()
@@ -137,18 +143,22 @@ def _delete(cluster: Cluster, name: str) -> None:
 
 
 def _waiting_for(cluster: Cluster, name: str) -> list[Pod]:
-    """The daemons for which the node has no room; on a new one they come first."""
+    """Return the DaemonSet pods that do not fit on the node. On a new node they are placed
+    first.
+    """
     return [
         cluster.pending[k] for k in cluster.facts.unserved.get(name, ()) if k in cluster.pending
     ]
 
 
 def new_node(like: Node, name: str) -> Node:
-    """One more of the node's pool and zone, without what its condition has brought on it."""
-    was = (like.metadata.name, like.metadata.labels.get(HOSTNAME))
-    host = name[-63:].lstrip("-.")  # no label is longer
+    """Return a new node of the same pool and zone, without transient taints and conditions."""
+    old_names = (like.metadata.name, like.metadata.labels.get(HOSTNAME))
+    host = name[-63:].lstrip("-.")  # the maximum length of a label value
     labels = {
-        key: host if value in was and key.endswith(("hostname", "node", "nodename")) else value
+        key: host
+        if value in old_names and key.endswith(("hostname", "node", "nodename"))
+        else value
         for key, value in like.metadata.labels.items()
     }
     taints = tuple(t for t in like.spec.taints if not t.key.startswith(PASSING))
@@ -160,13 +170,13 @@ def new_node(like: Node, name: str) -> Node:
 
 
 def add(likes: Sequence[str], cluster: Cluster) -> None:
-    """For each of these nodes one like it joins, with the same daemons and attach limits."""
+    """Add a copy of each of these nodes, with the same DaemonSet pods and volume attach limits."""
     for like in likes:
         names = (f"{like}-new" + (f"-{number}" if number > 1 else "") for number in count(1))
         name = next(each for each in names if cluster.snapshot.named(each) is None)
         model, storage = cluster.node(like), cluster.snapshot.storage
-        there = (*model.pods, *_waiting_for(cluster, like))
-        copied = [pod for pod in there if cluster.facts.stays(key_of(pod))]
+        candidates = (*model.pods, *_waiting_for(cluster, like))
+        copied = [pod for pod in candidates if cluster.facts.stays(key_of(pod))]
         daemons = [
             evolve(
                 pod,

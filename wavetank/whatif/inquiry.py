@@ -1,4 +1,4 @@
-"""One question in the making: an event is played, judged, and cut down to what shows a problem."""
+"""Evaluation of one question: applies an operation, finds its problems and shrinks their steps."""
 
 from __future__ import annotations
 
@@ -21,19 +21,19 @@ from wavetank.whatif.running import Running
 Event: TypeAlias = Callable[[Cluster], None]
 
 AGAIN_MOST = 3_000
-"""Steps of an event up to which it is played again: in other orders, with more nodes."""
+"""The number of steps up to which an operation is retried in other orders and with more nodes."""
 
 LONG = 300
-"""Pods to move from which a run takes seconds."""
+"""The number of moved pods from which a simulation takes seconds."""
 
-SHORTENED, PODS_LEFT_OUT = 10, 60
-"""Problems whose schedule is shortened; pods up to which each is left out on trial."""
+SHORTENED, MAX_PODS_TO_SHRINK = 10, 60
+"""How many problems are shrunk, and up to how many pods each pod is tried for removal."""
 
 
 def played(
     base: Cluster, event: Event, order: str = "", only: Collection[str] | None = None
 ) -> Cluster:
-    """A copy of the cluster after the event."""
+    """Return a fork of the cluster after the operation."""
     cluster = base.fork()
     cluster.order, cluster.only = order or base.order, only
     event(cluster)
@@ -42,11 +42,16 @@ def played(
 
 @define
 class Inquiry:
-    """``base``: the cluster at rest. ``answer``: so far. ``force``: as of ``kubectl drain``.
+    """The evaluation of one question.
 
-    ``left()``: seconds that remain. ``tell(words)``: where the work stands.
-    ``runs``: whether drains run in the model; else they are planned. ``records``: with a trace.
-    ``announce(words)``: a provisional answer, where the verdict is long in coming.
+    - ``base``: the converged cluster before the operation.
+    - ``answer``: the result so far.
+    - ``force``: as in ``kubectl drain --force``.
+    - ``left()``: returns the seconds remaining.
+    - ``tell(words)``: reports progress.
+    - ``runs``: whether drains are simulated in the model, and not only planned.
+    - ``records``: whether a failure gets a trace.
+    - ``announce(words)``: reports a provisional result when the verdict will take long.
     """
 
     base: Cluster
@@ -60,14 +65,16 @@ class Inquiry:
     _running: Running | None = field(default=None, init=False)
 
     def running(self) -> Cluster:
-        """The cluster at rest in the model's world. Raises ``CannotRun``."""
+        """Return the initial simulated cluster, or ``base`` if only planning. Raises
+        ``CannotRun``.
+        """
         if self.runs and self._running is None:
             self.tell("taking the cluster over")
             self._running = Running(self.base, self._has_come)
         return self._running or self.base
 
     def _has_come(self, cluster: Running) -> None:
-        """Until there is a verdict, the answer says how far the run is."""
+        """Record the simulation's progress in the result, until there is a verdict."""
         answer = self.answer
         if answer.verdict == "undecided":
             answer.run = Ran(cluster.driver.count, cluster.evictions, len(cluster.replaced))
@@ -75,7 +82,9 @@ class Inquiry:
                 self.tell(": ".join(filter(None, (answer.figures, str(answer.run)))))
 
     def run(self, event: Event, planned: Cluster) -> Cluster:
-        """The cluster after the event has run in the model, its pods in the ``planned`` order."""
+        """Simulate the operation, with pods in the ``planned`` order, and return the resulting
+        cluster.
+        """
         if not self.runs:
             return planned
         self.answer.plan = "works" if goes_well(self.base, planned) else "fails"
@@ -84,7 +93,7 @@ class Inquiry:
         return played(self.running(), event, planned.order)
 
     def expect(self, grounds: str, after: Cluster) -> None:
-        """Give a provisional answer: the first problem of this cluster, if it has one."""
+        """Announce a provisional result: the cluster's first problem, if it has one."""
         found = next(problems(self.base, after), None)
         if found is None and not self.force:
             found = next(unmanaged(self.base.facts, after.steps), None)
@@ -93,14 +102,14 @@ class Inquiry:
         self.announce(self.answer.provisional)
 
     def works(self, event: Event) -> bool:
-        """Whether the event goes well as it is planned, and then in a run too."""
+        """Return whether the operation succeeds both as planned and when simulated."""
         base = self.base
         return goes_well(base, played(base, event)) and (
             not self.runs or goes_well(base, played(self.running(), event))
         )
 
     def has_run(self, after: Cluster) -> None:
-        """The verdict is that of the run which has led here."""
+        """Record the simulation that gave the verdict, and warn if the plan disagrees."""
         answer = self.answer
         if isinstance(after, Running):
             answer.run = Ran(after.driver.count, after.evictions, len(after.replaced))
@@ -110,13 +119,15 @@ class Inquiry:
                 )
 
     def record(self, after: Cluster) -> None:
-        """Give the answer the trace of a run that has not gone well."""
+        """Add the trace of a failed simulation to the result."""
         if self.records and isinstance(after, Running) and not goes_well(self.base, after):
             self.tell("making the trace")
             record(self.base, after, self.answer)
 
     def play(self, event: Event, when: str = "", first: Cluster | None = None) -> Cluster:
-        """The cluster after the event, at its best; a warning where the order of pods matters."""
+        """Plan the operation in each pod order and return the best outcome. Warn if the order
+        matters.
+        """
         runs = [first or played(self.base, event)]
         if len(runs[0].steps) <= AGAIN_MOST:
             runs += [played(self.base, event, order) for order in list(ORDERS)[1:]]
@@ -130,7 +141,7 @@ class Inquiry:
         return (good or runs)[0]
 
     def judge(self, before: Cluster, after: Cluster, event: Event, lead: str = "") -> None:
-        """Add what is wrong after the event. ``lead``: what has happened before it, in words."""
+        """Add the problems that the operation caused. ``lead`` describes what preceded it."""
         found = self.answer.problems
         known, first = {each.about for each in found}, len(found)
         found.extend(each for each in problems(before, after) if each.about not in known)
@@ -139,7 +150,7 @@ class Inquiry:
             found[at] = evolve(found[at], schedule=(Step("before", why=lead),) * bool(lead) + steps)
 
     def conclude(self, steps: Sequence[Step], outages: Iterable[Owner]) -> None:
-        """It was played to its end, by these steps."""
+        """Complete the result of an operation that ended after these steps."""
         answer, facts = self.answer, self.base.facts
         answer.schedule = list(steps)
         answer.warnings += warnings(facts, steps, outages)
@@ -154,7 +165,7 @@ class Inquiry:
         answer.undecided = unknown and f"not looked at: the resourceClaims of {unknown}"
 
     def with_more_nodes(self, after: Cluster, event: Event, likes: Sequence[str]) -> None:
-        """Find out with how many more nodes, like these in turn, the event goes well."""
+        """Find how many more nodes, copied from ``likes`` in turn, make the operation succeed."""
         waiting = sum(map(len, stranded(self.base, after).values()))
         if not waiting or not likes or len(after.steps) > AGAIN_MOST:
             return
@@ -172,7 +183,7 @@ class Inquiry:
 
 
 def fewest(works: Callable[[int], bool], most: int) -> int | None:
-    """The number from 1 to ``most`` that works while the one before does not; None for none."""
+    """Return a number up to ``most`` that works while its predecessor does not, or None."""
     low, high = 0, 1
     while not works(high):
         if high >= most:
@@ -185,7 +196,9 @@ def fewest(works: Callable[[int], bool], most: int) -> int | None:
 
 
 def _shortest(before: Cluster, after: Cluster, event: Event, problem: Problem) -> tuple[Step, ...]:
-    """The event again, without the pods that it does not take to come to the same problem."""
+    """Return the operation's steps without the pods that are not needed to reproduce the
+    problem.
+    """
     shown = [after, problem]
 
     def shows(keys: Collection[str]) -> bool:
@@ -202,9 +215,9 @@ def _shortest(before: Cluster, after: Cluster, event: Event, problem: Problem) -
             (*(each.pod for each in after.steps if each.pod), *after.refused, *problem.pods)
         )
     )
-    kin = [key for key in keys if owners.get(key) == owners[problem.pods[0]]]
-    keys = next((fewer for fewer in ([problem.pods[0]], kin) if shows(fewer)), keys)
-    for key in reversed(keys) if 1 < len(keys) <= PODS_LEFT_OUT else ():
+    siblings = [key for key in keys if owners.get(key) == owners[problem.pods[0]]]
+    keys = next((fewer for fewer in ([problem.pods[0]], siblings) if shows(fewer)), keys)
+    for key in reversed(keys) if 1 < len(keys) <= MAX_PODS_TO_SHRINK else ():
         fewer = [each for each in keys if each != key]
         keys = fewer if shows(fewer) else keys
     cluster, ending = shown

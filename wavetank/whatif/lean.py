@@ -1,7 +1,7 @@
-"""A pod's spec with only what places it, so that any API server takes it and any kubelet runs it.
+"""Reduces a pod spec to what affects scheduling, so that the model accepts and runs any pod.
 
-Rules of this file: it requests in all what it did. Gone are probes, hooks, environment, and volumes
-that are no disks: what they need is in no dump.
+Total requests are preserved. Probes, hooks, environment variables and volumes other than disks are
+dropped, because a dump lacks what they depend on.
 """
 
 from __future__ import annotations
@@ -30,8 +30,11 @@ SOURCES = frozenset({"persistentVolumeClaim", *(each[0] for each in (*DISKS, *MI
 
 
 def lean(pod: Pod, scheduler: str) -> PodSpec:
-    """Without a node, for this scheduler. Where init containers, sidecars, overhead or the pod
-    as a whole add something, the first container has the requests and limits of all."""
+    """Return the minimal spec, unbound and assigned to this scheduler.
+
+    If init containers, sidecars, overhead or pod-level resources add to the totals, the first
+    container gets the total requests and limits.
+    """
     spec = pod.spec
     ports = tuple(
         ContainerPort(
@@ -66,7 +69,7 @@ def lean(pod: Pod, scheduler: str) -> PodSpec:
 
 
 def with_all_resources(lean_spec: PodSpec, spec: PodSpec) -> PodSpec:
-    """Return a lean spec with the original's init containers, and the resources of each container.
+    """Return a minimal spec with the original's init containers and per-container resources.
 
     LimitRanges and quotas check each container, so merged totals would get a different verdict.
     """
@@ -90,12 +93,12 @@ def with_all_resources(lean_spec: PodSpec, spec: PodSpec) -> PodSpec:
 
 
 def _with_totals(containers: tuple[Container, ...], spec: PodSpec) -> tuple[Container, ...]:
-    """The others say 0, for a quota wants each to say something."""
+    """Give the first container the totals. The others state 0, since quotas require a value."""
     requests = {**dict.fromkeys(limits_of(spec), 0), **requests_of(spec)}
     limits = {name: max(most, requests[name]) for name, most in limits_of(spec).items()}
-    every = _resources(requests, limits)
-    none = _resources(dict.fromkeys(requests, 0), dict.fromkeys(limits, 0))
-    return tuple(evolve(c, resources=none if at else every) for at, c in enumerate(containers))
+    totals = _resources(requests, limits)
+    zeros = _resources(dict.fromkeys(requests, 0), dict.fromkeys(limits, 0))
+    return tuple(evolve(c, resources=zeros if at else totals) for at, c in enumerate(containers))
 
 
 def _resources(requests: Mapping[str, int], limits: Mapping[str, int]) -> ResourceRequirements:
@@ -104,7 +107,7 @@ def _resources(requests: Mapping[str, int], limits: Mapping[str, int]) -> Resour
 
 
 def pinned(spec: PodSpec, node: str) -> PodSpec:
-    """The scheduler may put it on this node only; "" changes nothing."""
+    """Restrict the spec to this node by node affinity. An empty name changes nothing."""
     if not node:
         return spec
     here = (Requirement("metadata.name", "In", (node,)),)

@@ -1,7 +1,7 @@
-"""From manifests or a dump to the cluster at rest.
+"""Builds the converged cluster that ``whatif`` starts from, out of manifests or a dump.
 
-Rules of this file: pods stay where they are; what workloads lack is made and scheduled. What the
-input leaves open is either refused or noted as an assumption.
+Existing pods stay on their nodes. The pods that workloads lack are created and scheduled. Anything
+that the input leaves open is either an error or a recorded assumption.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from wavetank.model.scheduler.queue import profiles
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.support.errors import BadInput
-from wavetank.whatif.cluster import FAILS, RUNS, SAMPLE, WAITS, Cluster
+from wavetank.whatif.cluster import PENDING_STATUS, RUNS, SAMPLE, UNREADY_STATUS, Cluster
 from wavetank.worlds import custom_plugins
 
 WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
@@ -47,7 +47,9 @@ NOT_READY = Taint("node.kubernetes.io/not-ready")
 
 
 def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Cluster:
-    """The cluster before anything is done to it. Raises ``BadInput`` for nodes of unknown size."""
+    """Return the cluster before any operation. Raises ``BadInput`` if no node states its
+    capacity.
+    """
     manifests, hooks = without_idle_hooks(manifests)
     objects: dict[str, list[Any]] = defaultdict(list)
     for obj in manifests.objects:
@@ -110,12 +112,12 @@ def _nodes(manifests: Manifests, facts: Facts) -> dict[str, Node]:
         facts.assume(nodes_remark(given))
     found = {}
     for node in given:
-        meta, spec, room = node.metadata, node.spec, node.status.allocatable
-        if not room.keys() - {"pods"}:
+        meta, spec, allocatable = node.metadata, node.spec, node.status.allocatable
+        if not allocatable.keys() - {"pods"}:
             facts.assume("a node that tells no status.allocatable has no room", meta.name)
-        elif "pods" not in room:
+        elif "pods" not in allocatable:
             facts.assume(f"a node that tells no number of pods takes {PODS}", meta.name)
-            room = room.set("pods", PODS)
+            allocatable = allocatable.set("pods", PODS)
         if HOSTNAME not in meta.labels:
             facts.assume(f"a node without the label {HOSTNAME} has its name there", meta.name)
             meta = evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name))
@@ -123,7 +125,7 @@ def _nodes(manifests: Manifests, facts: Facts) -> dict[str, Node]:
             facts.assume("a node that is not ready stays so", meta.name)
             if all((t.key, t.effect) != (NOT_READY.key, NOT_READY.effect) for t in spec.taints):
                 spec = evolve(spec, taints=(*spec.taints, NOT_READY))
-        found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=room))
+        found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=allocatable))
     if not any(node.status.allocatable for node in given):
         raise BadInput(
             f"Node {given[0].metadata.name}: status.allocatable is missing, as of all nodes; "
@@ -133,8 +135,8 @@ def _nodes(manifests: Manifests, facts: Facts) -> dict[str, Node]:
 
 
 def _is_down(node: Node) -> bool:
-    told = condition(node.status.conditions, READY)
-    return told is not None and told.status != "True"
+    ready = condition(node.status.conditions, READY)
+    return ready is not None and ready.status != "True"
 
 
 def _take_in_pods(facts: Facts, nodes: Mapping[str, Node]) -> None:
@@ -167,8 +169,8 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
     key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
     if is_deleting(pod) and node in nodes and is_silent(nodes[node]):
         facts.assume("a pod that is terminating on a silent node stays as long as the Node", key)
-        pod = Pod(evolve(pod.metadata, deletion_timestamp=None), pod.spec, FAILS)
-        if owner.kind not in (*STAY, "StatefulSet"):  # its successor has not waited for it
+        pod = Pod(evolve(pod.metadata, deletion_timestamp=None), pod.spec, UNREADY_STATUS)
+        if owner.kind not in (*STAY, "StatefulSet"):  # its replacement did not wait for it
             facts.written_off.add(key)
             meta = ObjectMeta(pod.metadata.name, pod.metadata.namespace)
             pod, owner = evolve(pod, metadata=meta), _named(pod)
@@ -177,14 +179,14 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
         if pod.metadata.finalizers and owner.kind != "Job":
             facts.assume("somebody removes the finalizers, for which a drain waits, of", key)
         if owner.kind != "StatefulSet" or owner in facts.workloads:
-            return  # its successor is there, or is made from the template
+            return  # its replacement exists, or is created from the template
         meta = evolve(pod.metadata, deletion_timestamp=None)
-        pod = Pod(meta, evolve(pod.spec, node_name=""), WAITS)
+        pod = Pod(meta, evolve(pod.spec, node_name=""), PENDING_STATUS)
     elif node and node not in nodes:
         facts.assume("a pod on a node that is not there is gone, and its owner makes it anew", key)
         if owner.kind in (*STAY, Pod.kind):
             return
-        pod = Pod(pod.metadata, evolve(pod.spec, node_name=""), WAITS)
+        pod = Pod(pod.metadata, evolve(pod.spec, node_name=""), PENDING_STATUS)
     elif node and not status.ready and not _is_down(nodes[node]):
         if status.conditions or not all(each.ready for each in status.container_statuses):
             facts.assume(STAYS_UNREADY, key)
@@ -196,11 +198,13 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
 
 
 def _owner_of(facts: Facts, pod: Pod) -> Owner:
-    """Of a ReplicaSet its Deployment; for an orphan, whoever would take it in."""
-    meta, said = pod.metadata, controller_of(pod)
+    """Return the pod's top-level owner. An orphan belongs to the workload that would adopt it."""
+    meta, reference = pod.metadata, controller_of(pod)
     if MIRROR in meta.annotations:
         return Owner(Node.kind, meta.namespace, pod.spec.node_name)
-    owner = _named(pod) if said is None else Owner(said.kind, meta.namespace, said.name)
+    owner = (
+        _named(pod) if reference is None else Owner(reference.kind, meta.namespace, reference.name)
+    )
     if owner.kind == "ReplicaSet" and owner in facts.workloads:
         above = controller_of(facts.workloads[owner])
         return owner if above is None else Owner(above.kind, meta.namespace, above.name)
@@ -211,9 +215,9 @@ def _owner_of(facts: Facts, pod: Pod) -> Owner:
         likely = Owner("Deployment", meta.namespace, owner.name.rpartition("-")[0])
         if likely in facts.workloads:
             return likely
-    if owner in facts.members:  # nobody has taken in the first of its pods
+    if owner in facts.members:  # no workload adopted this owner's first pod
         return owner
-    if owner.kind == "ReplicaSet" or (said is None and not meta.uid):
+    if owner.kind == "ReplicaSet" or (reference is None and not meta.uid):
         for other, obj in facts.workloads.items():
             if other.namespace == meta.namespace and matches(obj.spec.selector, meta.labels):
                 facts.assume(
@@ -247,13 +251,17 @@ def _missing(
 
 
 def _selectors(facts: Facts) -> dict[tuple[str, str, str], LabelSelector | None]:
-    """For spreading by default: where a pod's ReplicaSet is not known, its labels stand for it."""
+    """Return selectors for default topology spreading, from pod labels if a ReplicaSet is
+    unknown.
+    """
     found: dict[tuple[str, str, str], LabelSelector | None] = {}
     for owner, keys in facts.members.items():
         pod = facts.pods[keys[-1]]
-        said = controller_of(pod)
-        if said is not None and said.kind in ("ReplicaSet", "Deployment"):
-            found[said.kind, owner.namespace, said.name] = LabelSelector(pod.metadata.labels)
+        reference = controller_of(pod)
+        if reference is not None and reference.kind in ("ReplicaSet", "Deployment"):
+            found[reference.kind, owner.namespace, reference.name] = LabelSelector(
+                pod.metadata.labels
+            )
     return found
 
 
@@ -292,11 +300,11 @@ def _note_the_rest(cluster: Cluster) -> None:
         facts.assume("pods that fit nowhere as it is go on waiting for room", *cluster.pending)
     if not facts.budgets:
         facts.assume("there is no PodDisruptionBudget, for the input has none")
-    for told in facts.objects["PodDisruptionBudget"]:
-        allowed = cluster.budget(key_of(told)).status.disruptions_allowed
-        if told.status.observed_generation and told.status.disruptions_allowed != allowed:
+    for budget in facts.objects["PodDisruptionBudget"]:
+        allowed = cluster.budget(key_of(budget)).status.disruptions_allowed
+        if budget.status.observed_generation and budget.status.disruptions_allowed != allowed:
             facts.assume(
-                "a budget allows what its pods say, not what its status does", key_of(told)
+                "a budget allows what its pods say, not what its status does", key_of(budget)
             )
     if len(cluster.snapshot.nodes) > AT_LEAST:
         facts.assume(f"in looking ahead, the scheduler takes the best of {SAMPLE} nodes that fit")

@@ -1,4 +1,4 @@
-"""What if nodes are lost: these, any so many, or any one zone."""
+"""Evaluates the loss of named nodes, of any K nodes, or of any one zone."""
 
 from __future__ import annotations
 
@@ -20,22 +20,25 @@ from wavetank.whatif.inquiry import Inquiry, played
 from wavetank.whatif.problems import goes_well, stranded
 
 MOVES_MOST = 10_000
-"""Pods that move in all cases together, up to which each case is played without asking further."""
+"""Up to this many pod moves over all cases, every case is planned without the solver."""
 
 FULLEST = 20
-"""Cases that are played before feasibility is asked about all of them."""
+"""The number of cases that are planned before the solver is asked about all of them."""
 
 Case = tuple[str, Sequence[str]]
-"""What is lost, in words and by the names of the nodes."""
+"""A loss: its description and the names of its nodes."""
 
 
 def lose_these(inquiry: Inquiry, names: Sequence[str]) -> None:
-    """Lose these nodes at once."""
+    """Evaluate the simultaneous loss of these nodes."""
     _each(inquiry, [(some(names), names)], 1)
 
 
 def lose_any(inquiry: Inquiry, number: int) -> None:
-    """Lose any so many nodes, the fullest first. Raises ``BadInput`` for more than there are."""
+    """Evaluate every loss of ``number`` nodes, the fullest first.
+
+    Raises ``BadInput`` if the cluster has fewer nodes.
+    """
     nodes = sorted(inquiry.base.snapshot.nodes, key=lambda info: -info.requested.get("cpu", 0))
     unsure = beyond_feasibility(inquiry.base)
     nodes.sort(key=lambda info: info.name not in unsure)
@@ -58,9 +61,10 @@ def lose_any(inquiry: Inquiry, number: int) -> None:
 
 
 def lose_a_domain(inquiry: Inquiry, label: str) -> None:
-    """Lose all nodes with one value of a label; ``zone`` and ``region`` stand for theirs.
+    """Evaluate the loss of each set of nodes that share a value of the label.
 
-    Raises ``BadInput`` when no node has it.
+    ``zone`` and ``region`` stand for the topology labels. Raises ``BadInput`` if no node has the
+    label.
     """
     keys = dict(zip(("zone", "region"), TOPOLOGY, strict=True)).get(label, (label,))
     domains: dict[str, list[str]] = defaultdict(list)
@@ -81,32 +85,36 @@ def lose_a_domain(inquiry: Inquiry, label: str) -> None:
     _each(inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains))
 
 
-def _each(inquiry: Inquiry, cases: Iterable[Case], every: int) -> None:
-    """Play one loss after the other, until one does not go well."""
+def _each(inquiry: Inquiry, cases: Iterable[Case], total: int) -> None:
+    """Plan the losses one at a time, stopping at the first that fails."""
     base, answer = inquiry.base, inquiry.answer
     steps: dict[tuple[str, str], Step] = {}
     outages: dict[Owner, None] = {}
     skewed: list[Owner] = []
-    for number, (words, names) in enumerate(cases, 1):
+    for number, (description, names) in enumerate(cases, 1):
         event = partial(events.lose, names)
         after = played(base, event)
         if not goes_well(base, after) or (number <= FULLEST and not answer.warnings):
-            after = inquiry.play(event, f" without {words}", after)
+            after = inquiry.play(event, f" without {description}", after)
         if not goes_well(base, after):
-            answer.figures = f"without {words}, {format_count(len(after.pending), 'pod')} pending"
+            answer.figures = (
+                f"without {description}, {format_count(len(after.pending), 'pod')} pending"
+            )
             inquiry.judge(base, after, event)
             inquiry.conclude(after.steps, after.outages)
             look_ahead(inquiry, after)
             others = [info.name for info in after.snapshot.nodes if not info.node.spec.taints]
-            inquiry.with_more_nodes(after, event, names if words == some(names) else others)
-            if every > 1:
-                answer.remedies = [f"{each}, for the loss of {words}" for each in answer.remedies]
+            inquiry.with_more_nodes(after, event, names if description == some(names) else others)
+            if total > 1:
+                answer.remedies = [
+                    f"{each}, for the loss of {description}" for each in answer.remedies
+                ]
             return
         if number <= FULLEST:
             skewed += _while_the_nodes_stay(base, after, names)
         steps.update({(each.verb, each.pod or each.node): each for each in after.steps})
         outages.update(dict.fromkeys(after.outages))
-        of = f"{every:,}" if every < 10**12 else "very many"
+        of = f"{total:,}" if total < 10**12 else "very many"
         answer.figures = f"{number:,} of {of} cases played"
         inquiry.tell(answer.figures)
     del answer.warnings[3:]
@@ -116,12 +124,12 @@ def _each(inquiry: Inquiry, cases: Iterable[Case], every: int) -> None:
             f"(nodeTaintsPolicy Honor does not): {some(map(str, skewed))}"
         )
     inquiry.conclude(list(steps.values()), outages)
-    if every > 1:
+    if total > 1:
         answer.schedule = []
 
 
 def _while_the_nodes_stay(base: Cluster, after: Cluster, names: Sequence[str]) -> list[Owner]:
-    """Who lacks pods for as long as nobody deletes the Node objects."""
+    """Return the owners whose pods stay pending until the lost Node objects are deleted."""
     moved = {each.pod for each in after.steps if each.verb == "move"}
     spread = {key for key in moved if base.facts.pods[key].spec.topology_spread_constraints}
     event = partial(events.black_out, names)

@@ -1,32 +1,34 @@
-"""Whether long work will end in time, so that nobody waits for the timeout to learn that not."""
+"""Estimates whether long work will finish in time, so that it can stop before the timeout."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
 MEASURED = 10.0
-"""Seconds of work after which its pace is believed."""
+"""The seconds of work after which the measured rate is trusted."""
 
 MARGIN = 1.25
-"""By how much it may be off."""
+"""The factor by which the estimate may be off."""
 
 
 class TooSlow(Exception):
-    """The time that is left does not suffice."""
+    """The remaining time is not enough."""
 
 
 class Pace:
-    """Of work that begins now. ``left()``: the seconds that remain."""
+    """An estimate for work that starts now. ``left()`` returns the seconds remaining."""
 
     def __init__(self, left: Callable[[], float]) -> None:
         self._left, self._had = left, left()
 
     def lacks(self, done: float) -> float:
-        """Seconds more than are left with which it will end, when this share above 0 is done."""
+        """Return the extra seconds that the work needs, given that the fraction ``done`` (> 0) is
+        complete.
+        """
         return MARGIN * (self._had - self._left()) / done - self._had
 
     def check(self, done: float) -> None:
-        """Raises :class:`TooSlow` where the rest takes clearly longer than there is."""
+        """Raise :class:`TooSlow` if the rest will clearly take longer than the time remaining."""
         taken = self._had - self._left()
         if taken < MEASURED:
             return

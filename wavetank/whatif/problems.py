@@ -1,4 +1,4 @@
-"""What is wrong with a cluster after an event, in words, and what somebody should know besides."""
+"""Describes the problems and side effects that an operation leaves in a cluster."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ ADVICE = (
     ("orderedready", "mend that pod first, or podManagementPolicy Parallel"),
     ("", "add a node that fits, or relax what keeps it off the others"),
 )
-"""By the first of these words that the scheduler's sentence has."""
+"""The advice for a pending pod, by the first of these phrases that its reason contains."""
 
 
 def stranded(before: Cluster, after: Cluster) -> dict[Owner, list[str]]:
-    """The pods that have come to wait for a node, by owner, beyond as many as waited before.
+    """Return the newly pending pods by owner, beyond the number that were pending before.
 
-    No member of a StatefulSet makes up for another.
+    StatefulSet members are not interchangeable, so one that starts does not offset another.
     """
     owners = after.facts.owners
     found: dict[Owner, list[str]] = defaultdict(list)
@@ -66,14 +66,14 @@ def stranded(before: Cluster, after: Cluster) -> dict[Owner, list[str]]:
 
 
 def goes_well(before: Cluster, after: Cluster) -> bool:
-    """Whether every drain has ended, and every pod has found a node."""
+    """Return whether every drain has completed and every displaced pod has a node."""
     return not after.refused and not stranded(before, after)
 
 
 def problems(before: Cluster, after: Cluster) -> Iterator[Problem]:
-    """One for each budget that holds a drain up, one for each workload that lacks pods.
+    """Yield a problem for each budget that blocks a drain and each workload that lacks pods.
 
-    Their schedules are only how it ends.
+    Their schedules contain only the final steps.
     """
     held: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for key, pod in after.refused.items():
@@ -82,12 +82,12 @@ def problems(before: Cluster, after: Cluster) -> Iterator[Problem]:
     for budgets, keys in held.items():
         yield _held(after, budgets, keys)
     waiting = stranded(before, after).values()
-    told = (k for keys in waiting for k in keys if after.facts.guards.get(k, ("",)) not in held)
-    yield from unschedulable(after, told)
+    reported = (k for keys in waiting for k in keys if after.facts.guards.get(k, ("",)) not in held)
+    yield from unschedulable(after, reported)
 
 
 def unschedulable(cluster: Cluster, pending: Iterable[str]) -> Iterator[Problem]:
-    """One for the pods of each owner; those of nobody by what they ask for."""
+    """Yield a problem for each owner's pending pods. Unmanaged pods are grouped by their needs."""
     groups: dict[Any, list[str]] = defaultdict(list)
     for key in pending:
         pod = cluster.pending[key]
@@ -96,10 +96,10 @@ def unschedulable(cluster: Cluster, pending: Iterable[str]) -> Iterator[Problem]
     for keys in groups.values():
         owner, last = cluster.facts.owners[keys[0]], cluster.waiting(keys[0])
         wanted = pod_requests(cluster.pending[keys[0]]).discard("pods")
-        asks = ", ".join(f"{name} {format_amount(name, n)}" for name, n in wanted.items())
-        whose = "like" if owner.kind == Pod.kind else "of"
-        title = f"no node for {format_count(len(keys), 'pod')} {whose} {owner}"
-        why = f"each requests {asks or 'nothing'}"
+        requested = ", ".join(f"{name} {format_amount(name, n)}" for name, n in wanted.items())
+        relation = "like" if owner.kind == Pod.kind else "of"
+        title = f"no node for {format_count(len(keys), 'pod')} {relation} {owner}"
+        why = f"each requests {requested or 'nothing'}"
         yield Problem("unschedulable", str(owner), title, why, _advice(last), tuple(keys), (last,))
 
 
@@ -142,24 +142,24 @@ def _held(cluster: Cluster, budgets: Sequence[str], keys: Sequence[str]) -> Prob
     about = f"PodDisruptionBudget {' and '.join(budgets)}"
     ending: list[Step] = []
     if len(budgets) > 1:
-        said = "500, the pod has more than one PodDisruptionBudget"
+        response = "500, the pod has more than one PodDisruptionBudget"
         why = "the Eviction API refuses a pod that several budgets select, whatever they allow"
         advice = "let one budget select each pod"
     else:
         status, guards = cluster.budget(budgets[0]).status, cluster.facts.guards
-        said = f"429, the budget needs {status.desired_healthy} healthy"
-        said += f" and has {status.current_healthy}"
+        response = f"429, the budget needs {status.desired_healthy} healthy"
+        response += f" and has {status.current_healthy}"
         pending = [key for key in cluster.pending if budgets[0] in guards.get(key, ())]
         ending = [cluster.waiting(key) for key in pending[:1]]
         why, advice = _for_ever(cluster, budgets[0], keys[0], ending)
-    ending.append(Step("refuse", nodes[0], keys[0], said))
+    ending.append(Step("refuse", nodes[0], keys[0], response))
     how_long = "until its Job ends" if cluster.facts.owners[keys[0]].kind == "Job" else "for ever"
     title = f"the drain of {some(nodes)} is blocked {how_long} by {about}"
     return Problem("budget", about, title, why, advice, tuple(keys), tuple(ending))
 
 
 def _for_ever(cluster: Cluster, name: str, key: str, waiting: Sequence[Step]) -> tuple[str, str]:
-    """Why the budget will never allow more, and what would help."""
+    """Return why the budget will never allow another disruption, and advice."""
     facts, budget = cluster.facts, cluster.budget(name)
     spec, status = budget.spec, budget.status
     rule = describe_limit(budget)
@@ -189,7 +189,7 @@ def _for_ever(cluster: Cluster, name: str, key: str, waiting: Sequence[Step]) ->
 
 
 def unmanaged(facts: Facts, steps: Iterable[Step]) -> Iterator[Problem]:
-    """That ``kubectl drain`` stops at pods which nobody would make anew."""
+    """Yield a problem if ``kubectl drain`` would refuse to evict pods without a controller."""
     bare = [s for s in steps if s.verb == "evict" and facts.owners[s.pod].kind == Pod.kind]
     if bare:
         yield Problem(
@@ -203,7 +203,7 @@ def unmanaged(facts: Facts, steps: Iterable[Step]) -> Iterator[Problem]:
 
 
 def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> Iterator[str]:
-    """What it costs, even if it works."""
+    """Yield the side effects of an operation, which apply even if it works."""
     verbs = ("evict", "vanish", "preempt")
     gone = {s.pod: s for s in steps if s.verb in verbs and s.pod in facts.owners}
     evicted = [(key, facts.pods[key]) for key, each in gone.items() if each.verb == "evict"]
@@ -246,7 +246,7 @@ def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> I
 
 
 def _failed_jobs(facts: Facts, gone: Iterable[str]) -> Iterator[str]:
-    """Those that have no retry left, and no policy that may overlook a disruption."""
+    """Yield the disrupted Jobs with no retry left and no pod failure policy to ignore it."""
     for owner in dict.fromkeys(facts.owners[key] for key in gone):
         job = facts.workloads.get(owner) if owner.kind == "Job" else None
         if job and not job.spec.pod_failure_policy and job.status.failed >= job.spec.backoff_limit:
@@ -254,7 +254,7 @@ def _failed_jobs(facts: Facts, gone: Iterable[str]) -> Iterator[str]:
 
 
 def _shared_claims(facts: Facts, steps: Iterable[Step]) -> Iterator[str]:
-    """No scheduler asks about this."""
+    """Yield the moved ReadWriteOnce claims that several pods use. The scheduler ignores this."""
     placed = (facts.pods[each.pod] for each in steps if each.verb in ("move", "bind"))
     if moved := {key for pod in placed for key in claims_of(pod)}:
         users = Counter(key for pod in facts.pods.values() for key in set(claims_of(pod)) & moved)

@@ -1,4 +1,4 @@
-"""From the words of a command line to the question that they ask of a cluster."""
+"""Parses the arguments of ``whatif`` and resolves them against a cluster."""
 
 from __future__ import annotations
 
@@ -28,7 +28,9 @@ NODES_MOST = 5_000
 
 @frozen
 class Question:
-    """A ``verb`` with its ``words``, and the options of the same names; "" where not given."""
+    """A ``verb``, its arguments (``words``) and the command's options, which are "" if not
+    given.
+    """
 
     verb: str
     words: tuple[str, ...] = ()
@@ -55,7 +57,7 @@ GOES_WITH = {
 
 
 def check(question: Question) -> None:
-    """Raises ``BadInput`` for what is wrong whatever the cluster is."""
+    """Raise ``BadInput`` for a question that is invalid for any cluster."""
     verb = question.verb
     if verb not in VERBS:
         raise BadInput(
@@ -71,7 +73,10 @@ def check(question: Question) -> None:
 
 
 def work_of(question: Question, cluster: Cluster) -> Callable[[Inquiry], None]:
-    """What answers it. Raises ``BadInput`` for what the cluster does not have."""
+    """Return the function that evaluates the question.
+
+    Raises ``BadInput`` for a node or workload that the cluster lacks.
+    """
     verb, words = question.verb, question.words
     if verb == "scale":
         return partial(sizes.scale, wanted=_scales(question, cluster))
@@ -122,15 +127,19 @@ def _share(option: str, text: str, nodes: int) -> int:
 
 
 def _nodes(cluster: Cluster, words: Sequence[str], selector: str) -> list[str]:
-    """Those that are named, also by patterns, in that order; of them those with the labels."""
-    every = [info.name for info in cluster.snapshot.nodes]
-    names = [] if words or not selector else every
-    for word in (each.removeprefix("node/") for said in words for each in said.split(",")):
-        found = [word] if word in every else [name for name in every if fnmatchcase(name, word)]
+    """Return the nodes that match the names or patterns, in that order, and also the label
+    selector.
+    """
+    all_names = [info.name for info in cluster.snapshot.nodes]
+    names = [] if words or not selector else all_names
+    for word in (each.removeprefix("node/") for argument in words for each in argument.split(",")):
+        found = (
+            [word] if word in all_names else [name for name in all_names if fnmatchcase(name, word)]
+        )
         if not found:
             raise BadInput(
-                f"no node {truncate_name(word)!r}{did_you_mean(word, every)}; "
-                f"there are: {some(every)}"
+                f"no node {truncate_name(word)!r}{did_you_mean(word, all_names)}; "
+                f"there are: {some(all_names)}"
             )
         names += found
     if selector:
@@ -145,18 +154,20 @@ def _nodes(cluster: Cluster, words: Sequence[str], selector: str) -> list[str]:
 
 
 def _scales(question: Question, cluster: Cluster) -> dict[Owner, int]:
-    """``web=10``, ``deployment/web 10``, ``shop/web --replicas 10``."""
+    """Parse ``web=10``, ``deployment/web 10`` or ``shop/web --replicas 10`` into replicas by
+    owner.
+    """
     facts, wanted = cluster.facts, {}
     known = [
         o for o in {**facts.replicas, **facts.members} if o.kind not in (*WITHOUT_SCALE, "Pod")
     ]
     for word in re.sub(r" (-?[0-9]+)(?= |$)", r"=\1", " ".join(question.words)).split():
-        said, _, replicas = word.partition("=")
+        target, _, replicas = word.partition("=")
         if not (replicas or question.replicas):
             raise BadInput(
-                f"scale {truncate_name(word)}: to how many? expected {truncate_name(said)}=10"
+                f"scale {truncate_name(word)}: to how many? expected {truncate_name(target)}=10"
             )
-        *before, name = said.split("/")
+        *before, name = target.split("/")
         parts = {SHORT.get(each, each).lower().removesuffix(".apps") for each in before}
         found = [
             each
@@ -168,6 +179,6 @@ def _scales(question: Question, cluster: Cluster) -> dict[Owner, int]:
         if len(found) != 1:
             names = some(f"{o.kind.lower()}/{o.namespace}/{o.name}" for o in found or known)
             how = "several workloads" if found else "no workload"
-            raise BadInput(f"scale: {how} {truncate_name(said)!r}; there are: {names or 'none'}")
-        wanted[found[0]] = _number(f"scale {said} to", replicas or question.replicas, PODS_MOST)
+            raise BadInput(f"scale: {how} {truncate_name(target)!r}; there are: {names or 'none'}")
+        wanted[found[0]] = _number(f"scale {target} to", replicas or question.replicas, PODS_MOST)
     return wanted

@@ -1,7 +1,7 @@
-"""The trace of a run that does not end well, for ``wavetank replay`` and ``wavetank show``.
+"""Records a failed simulation as a trace for ``wavetank replay`` and ``wavetank show``.
 
-Rules of this file: a trace holds its whole world. So a large cluster is cut down to the workloads
-of one problem, and run again; that counts only if it comes to the same problem.
+A trace contains its whole initial state. A large cluster is therefore reduced to the workloads of
+one problem and simulated again. The trace is kept only if the same problem occurs.
 """
 
 from __future__ import annotations
@@ -26,17 +26,21 @@ from wavetank.whatif.driver import KEPT
 from wavetank.whatif.problems import problems
 from wavetank.whatif.running import Running
 
-WHOLE, MOST = 100, 1_000
-"""Nodes and pods up to which a trace has all; and of which it has no more."""
+WHOLE, MAX_TRACE_OBJECTS = 100, 1_000
+"""The nodes and pods up to which a trace has the whole cluster, and the most that any trace has."""
 
 
 def record(base: Cluster, after: Running, answer: Answer) -> None:
-    """Give the answer a trace: the steps once more, then fair rounds under an invariant."""
+    """Add a trace to the result: the same steps, then fair rounds until an invariant is
+    violated.
+    """
     if _size(base) > WHOLE or after.driver.count > KEPT or _lacks_pods(base, after):
         problem = answer.problems[0]
         base = _excerpt(base, problem)
-        if _size(base) > MOST:
-            answer.remarks.append(f"no trace: it would take over {MOST:,} nodes and pods")
+        if _size(base) > MAX_TRACE_OBJECTS:
+            answer.remarks.append(
+                f"no trace: it would take over {MAX_TRACE_OBJECTS:,} nodes and pods"
+            )
             return
         after = Running(base, lambda cluster: None)
         events.drain([each.node for each in problem.schedule if each.verb == "cordon"], after)
@@ -57,7 +61,7 @@ def record(base: Cluster, after: Running, answer: Answer) -> None:
         return
     short.follow(each for each in after.driver.actions if isinstance(each, Cordon | Drain))
     if [e.evidence for e in short.settle()] == [e.evidence for e in run.findings]:
-        run = short  # the fair rounds do the rest
+        run = short  # the user operations alone reproduce it
     answer.trace = build_trace(run, None, "whatif", None)
 
 
@@ -66,14 +70,15 @@ def _size(cluster: Cluster) -> int:
 
 
 def _lacks_pods(base: Cluster, after: Cluster) -> bool:
-    """Whether the invariant would be broken without any drain."""
+    """Return whether the invariant would be violated even without a drain."""
     return not after.refused and bool(base.pending or base.facts.unwell)
 
 
 def _excerpt(base: Cluster, problem: Problem) -> Cluster:
-    """With the pods of the owners in its schedule, and of their budgets; the others only take room.
+    """Keep only the pods of the problem's owners and of their budgets.
 
-    Where no pod looks for a node, with their nodes only.
+    Other pods are subtracted from their nodes' capacity. If no pod needs scheduling, unrelated
+    nodes are dropped too.
     """
     facts, storage = base.facts, base.snapshot.storage
     assert storage is not None
@@ -111,11 +116,13 @@ def _excerpt(base: Cluster, problem: Problem) -> Cluster:
 
 
 def _with_only(info: NodeInfo, keys: set[str]) -> NodeInfo:
-    """As much of it is free as was."""
-    own, status = only_with(info, (p for p in info.pods if key_of(p) in keys)), info.node.status
-    room = {
-        name: max(0, has - info.requested.get(name, 0)) + own.requested.get(name, 0)
+    """Keep only these pods on the node, and reduce its capacity so that as much is free as
+    before.
+    """
+    reduced, status = only_with(info, (p for p in info.pods if key_of(p) in keys)), info.node.status
+    allocatable = {
+        name: max(0, has - info.requested.get(name, 0)) + reduced.requested.get(name, 0)
         for name, has in status.allocatable.items()
     }
-    status = evolve(status, allocatable=FrozenMap(room), images=())
-    return evolve(own, node=evolve(info.node, status=status))
+    status = evolve(status, allocatable=FrozenMap(allocatable), images=())
+    return evolve(reduced, node=evolve(info.node, status=status))

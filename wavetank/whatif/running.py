@@ -1,8 +1,8 @@
-"""A cluster that runs in the model: kubectl, API server, controllers, scheduler and kubelets.
+"""A cluster simulated in the model: kubectl, API server, controllers, scheduler and kubelets.
 
-Rules of this file: what is done to nodes becomes a user's action; who is evicted, made anew,
-preempted and bound is only written down, as the API tells it. The run chooses nothing but whose
-turn it is, and that a pod which was not ready has a successor which is not.
+Node operations become user actions. Evictions, replacements, preemptions and bindings are only
+recorded from API events. This module decides just two things: which component runs next, and that
+the replacement of an unready pod is unready too.
 """
 
 from __future__ import annotations
@@ -43,18 +43,21 @@ from wavetank.whatif.seeding import Seeding, daemon_set
 WISHES = {"cordon": Cordon, "drain": Drain, "uncordon": Uncordon, "remove": RemoveNode}
 
 WAITED = (10, 310, 310)
-"""Seconds without a change of any pod after which nothing more will come: kubectl has tried again,
-the scheduler has flushed its queue, and the longest back-off of a Job is over."""
+"""The waits, in seconds without any pod change, after which the state is final.
+
+By then kubectl has retried, the scheduler has flushed its queue, and a Job's longest back-off has
+expired.
+"""
 
 
 class CannotRun(Exception):
-    """The model refuses what the input has; the message says what."""
+    """The model rejects something in the input. The message says what."""
 
 
 class Running(Cluster):
-    """The cluster ``base`` in a world, which ``driver`` moves.
+    """The cluster ``base`` as a state of the model, stepped by ``driver``.
 
-    ``tell(cluster)``: is called whenever it has come further. Whatever moves it raises
+    ``tell(cluster)`` is called on every eviction and binding. Any method that takes steps may raise
     :class:`CannotRun`.
     """
 
@@ -63,11 +66,11 @@ class Running(Cluster):
         self.tell, self._seeding = tell, Seeding(base)
         self.driver = Driver(self._seeding.config(), self._see)
         self.evictions = self._changes = 0
-        self._stands_for = FrozenMap[str, str]()  # by the key of a new pod, that of the first
-        self._vacant = FrozenMap[str, tuple[str, ...]]()  # by workload, whom it has to replace
-        self._forbidden = FrozenMap[str, str]()  # by workload, why it may not
-        self._touched: dict[tuple[str, str], None] = {}  # (node, pod) for kubelets to look at
-        self._unfit: tuple[Hashable, set[Hashable]] = None, set()  # since when, and which shapes
+        self._stands_for = FrozenMap[str, str]()  # replacement's key to the original's
+        self._vacant = FrozenMap[str, tuple[str, ...]]()  # by workload, the pods to replace
+        self._forbidden = FrozenMap[str, str]()  # by workload, why creation is rejected
+        self._touched: dict[tuple[str, str], None] = {}  # (node, pod) for kubelets to sync
+        self._unfit: tuple[Hashable, set[Hashable]] = None, set()  # revision, unschedulable shapes
         self._preemptor = ""
         self._round()
 
@@ -90,7 +93,7 @@ class Running(Cluster):
             return
         driver.try_step(WISHES[step.verb](step.node))
         driver.work(CORDON_TAINT.name)
-        if step.verb == "remove":  # as the collector of pods would, after a minute
+        if step.verb == "remove":  # as the pod garbage collector would after a minute
             pods = driver.plane.informers[Pod.kind][KUBECTL].objects
             unserved = (k for k in self.facts.unserved.get(step.node, ()) if k in self.pending)
             for key in (*pods.nodes.get(step.node, ()), *unserved):
@@ -115,7 +118,7 @@ class Running(Cluster):
         self.settle()
 
     def settle(self) -> None:
-        """Everybody works until no pod changes any more, however long is waited."""
+        """Run all components until no pod changes, even after waiting for retries and back-offs."""
         driver, waits = self.driver, list(WAITED)
         while True:
             revision, changes = driver.plane.store.revision, self._changes
@@ -145,15 +148,15 @@ class Running(Cluster):
         driver.work(DISRUPTION.name)
 
     def _missed(self, workload: str) -> Sequence[Pod]:
-        """The next pod that it has to replace, if any."""
+        """Return the next pod that the workload has to replace, if any."""
         return [self.pending[key] for key in self._vacant.get(workload, ())[:1]]
 
     def _place(self, workload: str) -> Any:
-        """Workloads make their pods in the order that was planned."""
+        """Return the sort key that makes workloads create their pods in the planned order."""
         return [ORDERS[self.order](pod) for pod in self._missed(workload)], workload
 
     def _scheduler(self) -> None:
-        """By priority. Where one has just fitted nowhere, its equals stay in the queue."""
+        """Schedule by priority. Skip pods equal to one that has just been found unschedulable."""
         driver, name = self.driver, SCHEDULER.name
         now = driver.plane.store.revision
         if self._unfit[0] != now:
@@ -172,7 +175,7 @@ class Running(Cluster):
         return 0 if pod is None else -pod.spec.priority
 
     def _kubelets(self) -> None:
-        """Containers start and stop at once."""
+        """Sync the changed pods. Containers start and stop instantly."""
         driver = self.driver
         while self._touched:
             touched, self._touched = self._touched, {}

@@ -1,9 +1,9 @@
-"""From a cluster to the world that takes it over: every node, pod, budget, quota and claim.
+"""Builds the model's initial state from a cluster: every node, pod, budget, quota and claim.
 
-Rules of this file: a dump has pods, and seldom the templates that they came from with all that
-admission added. So the pods of one owner that are alike get a ReplicaSet, or a Job, with them as
-its template; a Deployment above tells budgets the owner's scale. A StatefulSet that is in the
-input, and whose members are alike, is itself. Daemons and static pods only take their room.
+A dump has pods, but rarely their templates with everything that admission added. So each set of
+equal pods of one owner gets a ReplicaSet or Job with that pod as its template. A Deployment above
+it gives budgets the owner's scale. A StatefulSet of the input whose members are equal stays a
+StatefulSet. DaemonSet pods and static pods only occupy capacity.
 """
 
 from __future__ import annotations
@@ -48,12 +48,12 @@ from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.machines.machine import Machine
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.sorts import Uid
-from wavetank.whatif.cluster import FAILS, RUNS, WAITS, Cluster
+from wavetank.whatif.cluster import PENDING_STATUS, RUNS, UNREADY_STATUS, Cluster
 from wavetank.whatif.lean import lean, pinned, with_all_resources
 from wavetank.worlds import custom_plugins
 
 GROUP = "wavetank.example/workload"
-"""The label by which a workload selects its pods, and no others."""
+"""The label by which a generated workload selects exactly its own pods."""
 
 UNWELL = "never-ready:1"
 PROBE = Probe(rest=freeze({"tcpSocket": {"port": 8080}}))
@@ -65,7 +65,7 @@ NEEDED_FOR = {Job.kind: JOB, StatefulSet.kind: STATEFUL_SET, "ResourceQuota": RE
 
 
 class Seeding:
-    """Makes the objects of the world for the cluster ``base``; pods keep their names."""
+    """Builds the initial objects for the cluster ``base``. Pods keep their names."""
 
     def __init__(self, base: Cluster) -> None:
         self.base, self.facts = base, base.facts
@@ -79,8 +79,8 @@ class Seeding:
     def _find_rejecting_namespaces(self) -> set[str]:
         """Return the namespaces in which admission rejects a replacement, regardless of quotas.
 
-        Only these get their LimitRanges in the run. Elsewhere the templates already carry the
-        defaults, and can stay lean.
+        Only these get their LimitRanges in the simulation. Elsewhere the templates already carry
+        the defaults, and can stay minimal.
         """
         facts, found = self.facts, set()
         for owner, keys in facts.members.items():
@@ -94,7 +94,7 @@ class Seeding:
         return found
 
     def config(self) -> KubeConfig:
-        """Of the ``operations`` world."""
+        """Return the configuration for the ``operations`` model."""
         base, facts, storage = self.base, self.facts, self.base.snapshot.storage
         assert storage is not None
         pods = {
@@ -138,7 +138,9 @@ class Seeding:
         return evolve(obj, metadata=meta)
 
     def _storage(self) -> Iterator[Any]:
-        """A bound claim whose volume is not known gets one that can be anywhere."""
+        """Yield claims, volumes and classes. A bound claim with an unknown volume gets an
+        unrestricted one.
+        """
         storage = self.base.snapshot.storage
         assert storage is not None
         volumes = dict(storage.volumes)
@@ -155,19 +157,23 @@ class Seeding:
         yield from map(self._stored, (*volumes.values(), *storage.classes))
 
     def _scales(self) -> dict[Owner, int | None]:
-        """None for an owner without one. Of one that is not in the input only budgets may tell."""
+        """Return each owner's scale, or None if it has none.
+
+        For an owner that is not in the input, only a budget's status can reveal more replicas than
+        it has pods.
+        """
         facts = self.facts
         scales = {o: facts.replicas.get(o, len(keys)) for o, keys in facts.members.items()}
         guarded: dict[str, dict[Owner, None]] = defaultdict(dict)
         for owner, keys in facts.members.items():
             for budget in facts.guards.get(keys[0], ()) if owner.kind != Pod.kind else ():
                 guarded[budget][owner] = None
-        for told in facts.objects["PodDisruptionBudget"]:
-            owners = guarded[key_of(told)]
+        for given in facts.objects["PodDisruptionBudget"]:
+            owners = guarded[key_of(given)]
             unknown = next((each for each in owners if each not in facts.replicas), None)
-            is_scale = told.status.expected_pods and not isinstance(told.spec.min_available, int)
+            is_scale = given.status.expected_pods and not isinstance(given.spec.min_available, int)
             if unknown and is_scale:
-                scales[unknown] += told.status.expected_pods - sum(scales[o] for o in owners)
+                scales[unknown] += given.status.expected_pods - sum(scales[o] for o in owners)
         return {**scales, **dict.fromkeys(facts.uncountable.values())}
 
     def _of_owner(self, owner: Owner, pods: dict[str, Pod], scale: int | None) -> Iterator[Any]:
@@ -182,7 +188,7 @@ class Seeding:
             yield from members
             return
         above: tuple[OwnerReference, ...] = ()
-        is_job = owner.kind == Job.kind or scale is None  # it replaces pods, and has no scale
+        is_job = owner.kind == Job.kind or scale is None  # a Job replaces pods and has no scale
         if groups and not is_job and (len(groups) > 1 or scale != len(pods)):
             wanted = DeploymentSpec(scale or 0, own, next(iter(groups)))
             deployment = Deployment(self._meta(self._name(owner), owner.namespace), wanted)
@@ -199,11 +205,11 @@ class Seeding:
                 yield from self._pods(alike, spec, template.labels, (owner_of(workload),))
 
     def _name(self, owner: Owner) -> str:
-        """After which new pods are named otherwise than any that is there."""
+        """Return a workload name whose generated pod names cannot collide with existing ones."""
         return f"{owner.name[:40].rstrip('.')}-w{next(self._numbers)}"
 
     def _alike(self, pods: dict[str, Pod]) -> list[list[Pod]]:
-        """Those that share all their parts, as a large dump is read."""
+        """Group the pods that share all their parts, as the reader of large dumps makes them do."""
         found: dict[Hashable, list[Pod]] = defaultdict(list)
         for key, pod in pods.items():
             s, labels = pod.spec, pod.metadata.labels
@@ -215,15 +221,20 @@ class Seeding:
         return list(found.values())
 
     def spec_of(self, pod: Pod) -> PodSpec:
-        """Lean; where there are quotas, admission asks for a class that has its priority."""
+        """Return the pod's minimal spec. If admission is active, name a class with the pod's
+        priority.
+        """
         spec = lean(pod, self.facts.profile_of(pod).config.scheduler_name)
         if not self._governed:
             return spec
         policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
-        said, rest = spec.rest.get("priorityClassName", ""), Rest({"preemptionPolicy": policy})
-        if not (said or spec.priority or policy == "Never"):
+        class_name, rest = (
+            spec.rest.get("priorityClassName", ""),
+            Rest({"preemptionPolicy": policy}),
+        )
+        if not (class_name or spec.priority or policy == "Never"):
             return spec
-        for name in filter(None, (said, f"{policy.lower()}{spec.priority}")):
+        for name in filter(None, (class_name, f"{policy.lower()}{spec.priority}")):
             if name not in self._classes:
                 self._classes[name] = PriorityClass(self._meta(name, ""), spec.priority, rest=rest)
             if (self._classes[name].value, self._classes[name].rest) == (spec.priority, rest):
@@ -231,7 +242,7 @@ class Seeding:
         return evolve(spec, rest=spec.rest.set("priorityClassName", name))
 
     def _template(self, pod: Pod, own: LabelSelector, *, is_well: bool = False) -> PodTemplate:
-        """Of its successor."""
+        """Return the template of the pod's replacement."""
         meta, wanted = pod.metadata, successor(self.facts, pod, is_made=False)
         spec = self.spec_of(Pod(meta, wanted))
         if self._needs_all_resources(Pod(meta, wanted)):
@@ -244,7 +255,7 @@ class Seeding:
         return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=notes), spec)
 
     def _needs_all_resources(self, pod: Pod) -> bool:
-        """Return whether admission could treat the pod's lean spec differently from its own."""
+        """Return whether admission could treat the pod's minimal spec differently from its own."""
         spec, quotas = pod.spec, self.facts.creator.quotas
         if not (spec.init_containers or spec.overhead or spec.resources):
             return False
@@ -268,15 +279,21 @@ class Seeding:
         owners: tuple[OwnerReference, ...],
     ) -> Iterator[Pod]:
         pending, first = self.base.pending, Pod(ObjectMeta(uid=Uid("uid-0")), spec, RUNS)
-        spec = as_stored(first).spec  # else the defaults of an update would be a change of it
+        spec = as_stored(first).spec  # else defaulting on update would change the spec
         runs = reported_status(first, sandbox_of(Machine(Node(ObjectMeta())), first, 0))
         for pod in alike:
             was, node, status = pod.metadata, pod.spec.node_name, pod.status
             meta = self._meta(was.name, was.namespace, labels=labels, owner_references=owners)
             if pending and key_of(pod) in pending:
-                yield Pod(meta, pinned(spec, node), WAITS)
+                yield Pod(meta, pinned(spec, node), PENDING_STATUS)
             else:
-                status = runs if status.ready else WAITS if status.phase == "Pending" else FAILS
+                status = (
+                    runs
+                    if status.ready
+                    else PENDING_STATUS
+                    if status.phase == "Pending"
+                    else UNREADY_STATUS
+                )
                 yield Pod(meta, evolve(spec, node_name=node), status)
 
     def _unmanaged(self, owner: Owner, pods: dict[str, Pod]) -> Iterator[Pod]:
@@ -285,40 +302,47 @@ class Seeding:
             yield from self._pods(alike, self.spec_of(alike[0]), alike[0].metadata.labels, owners)
 
     def _stateful(self, owner: Owner, pods: dict[str, Pod], own: LabelSelector) -> list[Any]:
-        """The StatefulSet and its pods; nothing where one template cannot make them all."""
+        """Return the StatefulSet, its revision and its pods, or [] if no single template fits all
+        pods.
+        """
         given = self.facts.workloads.get(owner) if owner.kind == StatefulSet.kind else None
         if given is None:
             return []
-        was, templates = given.spec, set()
-        ordinals = range(was.start, was.start + was.replicas)
+        given_spec, templates = given.spec, set()
+        ordinals = range(given_spec.start, given_spec.start + given_spec.replicas)
         if pods.keys() != {f"{owner.namespace}/{owner.name}-{each}" for each in ordinals}:
             return []
         for pod in pods.values():
             if not has_its_volumes(given, pod, ordinal_of(pod)):
                 return []
-            its = self._template(pod, own, is_well=True)
-            labels = its.labels.discard(POD_NAME).discard(POD_INDEX).discard(HASH)
-            volumes = volumes_for(given, 0, its.spec.rest)[len(was.volume_claim_templates) :]
+            member_template = self._template(pod, own, is_well=True)
+            labels = member_template.labels.discard(POD_NAME).discard(POD_INDEX).discard(HASH)
+            volumes = volumes_for(given, 0, member_template.spec.rest)[
+                len(given_spec.volume_claim_templates) :
+            ]
             rest = (
-                its.spec.rest.set("volumes", volumes)
+                member_template.spec.rest.set("volumes", volumes)
                 if volumes
-                else its.spec.rest.discard("volumes")
+                else member_template.spec.rest.discard("volumes")
             )
             templates.add(
-                PodTemplate(evolve(its.metadata, labels=labels), evolve(its.spec, rest=rest))
+                PodTemplate(
+                    evolve(member_template.metadata, labels=labels),
+                    evolve(member_template.spec, rest=rest),
+                )
             )
         if len(templates) != 1:
             return []
         (template,) = templates
-        if not self.facts.unwell.isdisjoint(pods):  # the run tells who answers it
+        if not self.facts.unwell.isdisjoint(pods):  # the simulation decides which pods pass it
             template = evolve(template, spec=_with_first(template.spec, readiness_probe=PROBE))
         spec = StatefulSetSpec(
-            was.replicas,
+            given_spec.replicas,
             own,
             template,
-            pod_management_policy=was.pod_management_policy,
-            volume_claim_templates=was.volume_claim_templates,
-            ordinals=was.ordinals,
+            pod_management_policy=given_spec.pod_management_policy,
+            volume_claim_templates=given_spec.volume_claim_templates,
+            ordinals=given_spec.ordinals,
         )
         workload = as_stored(StatefulSet(self._meta(owner.name, owner.namespace), spec))
         revision = self._revision(workload, next(iter(pods.values())))
@@ -331,16 +355,16 @@ class Seeding:
         return found
 
     def _revision(self, workload: StatefulSet, pod: Pod) -> Any:
-        """The only one, named as the pod says: rules and budgets may select by that label."""
-        made = new_revision(workload, patch_of(workload.spec.template), 1, 0)
-        was, said = made.metadata, pod.metadata.labels.get(HASH, "")
-        name = said if said.startswith(workload.metadata.name) else was.name
+        """Return the only revision, named as in the pod's label, which selectors may depend on."""
+        revision = new_revision(workload, patch_of(workload.spec.template), 1, 0)
+        was, label = revision.metadata, pod.metadata.labels.get(HASH, "")
+        name = label if label.startswith(workload.metadata.name) else was.name
         more = {"labels": was.labels, "owner_references": was.owner_references}
-        return evolve(made, metadata=self._meta(name, was.namespace, **more))
+        return evolve(revision, metadata=self._meta(name, was.namespace, **more))
 
 
 def daemon_set(name: str) -> OwnerReference:
-    """The owner of a pod that belongs to its node, by which a drain leaves it alone."""
+    """Return a DaemonSet owner reference, which makes a drain skip the pod."""
     return OwnerReference("DaemonSet", name, Uid(f"of-{name}"), api_version="apps/v1")
 
 
@@ -350,6 +374,6 @@ def _with_first(spec: PodSpec, **changes: Any) -> PodSpec:
 
 
 def _at_work(template: PodTemplate) -> PodTemplate:
-    """For a Job that does not come to its end meanwhile."""
+    """Return the template for a Job whose pods do not finish during the simulation."""
     meta = evolve(template.metadata, annotations=template.annotations.set(EXIT_CODES, HANGS))
     return PodTemplate(meta, evolve(template.spec, restart_policy="Never"))

@@ -1,4 +1,4 @@
-"""What if workloads are scaled, or nodes are added."""
+"""Evaluates scaling workloads and adding nodes."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from wavetank.whatif.problems import rejected_pods, unschedulable
 
 
 def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
-    """Give each of these workloads so many replicas."""
+    """Scale each of these workloads to its number of replicas."""
     base, answer, facts = inquiry.base, inquiry.answer, inquiry.base.facts
     new: list[Pod] = []
     surplus: list[Pod] = []
@@ -41,7 +41,7 @@ def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
     # The event releases the quota of each running pod that it deletes.
     facts.creator.quotas.charge(pod for pod in surplus if pod.spec.node_name)
     base.snapshot = with_claims_of(base.snapshot, (*new, *retried), facts)
-    # Those of its pods that wait already are missing too.
+    # A scaled workload's pods that are already pending count as missing too.
     waiting = [base.pending.pop(key) for key in list(base.pending) if facts.owners[key] in wanted]
     going = set(map(key_of, surplus))
     new = [pod for pod in (*waiting, *new) if key_of(pod) not in going]
@@ -81,18 +81,18 @@ def _first_to_go(cluster: Cluster, owner: Owner) -> list[Pod]:
     pods = [pod for pod in every if cluster.facts.owners[key_of(pod)] == owner]
     if owner.kind == "StatefulSet":
         return sorted(pods, key=ordinal_of, reverse=True)
-    # A dump does not say when it was made: not before the latest time in it.
+    # A dump has no timestamp of its own, so use the latest time in it.
     times = (max(pod.metadata.creation_timestamp, pod.status.ready_since or 0) for pod in pods)
     return ranked(pods, pods, max(times, default=0))
 
 
 def _what_follows(cluster: Cluster, owner: Owner, replicas: int) -> list[str]:
-    """What autoscalers and budgets make of that number."""
+    """Warn if an autoscaler would undo this replica count, or a budget would then block drains."""
     facts, found = cluster.facts, []
     for scaler in facts.objects["HorizontalPodAutoscaler"]:
         spec, target = scaler.spec, scaler.spec.scale_target_ref
-        is_its = Owner(target.kind, scaler.metadata.namespace, target.name) == owner
-        if is_its and replicas and not spec.min_replicas <= replicas <= spec.max_replicas:
+        is_target = Owner(target.kind, scaler.metadata.namespace, target.name) == owner
+        if is_target and replicas and not spec.min_replicas <= replicas <= spec.max_replicas:
             bounds = f"{spec.min_replicas} to {spec.max_replicas}"
             found.append(f"HorizontalPodAutoscaler {key_of(scaler)} takes it back to {bounds}")
     keys = [key for key in facts.members.get(owner, ()) if key in facts.guards]
@@ -107,7 +107,7 @@ def _what_follows(cluster: Cluster, owner: Owner, replicas: int) -> list[str]:
 
 
 def _like_for(cluster: Cluster, pods: Sequence[Pod]) -> str:
-    """The largest node of which a new one would take one of these pods; else the largest."""
+    """Return the largest node whose empty copy fits one of these pods, or else the largest node."""
     nodes = sorted(cluster.snapshot.nodes, key=lambda i: -i.node.status.allocatable.get("cpu", 0))
     for pod in {cluster.facts.owners[key_of(each)]: each for each in pods[:20]}.values():
         for info in nodes:
@@ -119,7 +119,10 @@ def _like_for(cluster: Cluster, pods: Sequence[Pod]) -> str:
 
 
 def add(inquiry: Inquiry, number: int | None, like: str = "") -> None:
-    """Add so many nodes, None: as few as give each pending pod a node. ``like``: "" to choose."""
+    """Add ``number`` nodes, or for None as few as schedule the most pending pods.
+
+    ``like`` is the node to copy, or "" to choose one.
+    """
     base, answer = inquiry.base, inquiry.answer
     like = like or _like_for(base, list(base.pending.values()))
 
@@ -127,7 +130,9 @@ def add(inquiry: Inquiry, number: int | None, like: str = "") -> None:
         return played(base, partial(events.add, [like] * nodes))
 
     def needed() -> tuple[int, int]:
-        """(nodes beyond which more do not help, pods that stay pending then)"""
+        """Return the number of nodes beyond which more do not help, and the pods still pending
+        then.
+        """
         most = len(base.pending)
         left = len(with_more(most).pending)
         enough = fewest(lambda n: len(with_more(n).pending) <= left, most) if left < most else 0

@@ -1,1 +1,3 @@
-"""From manifests or the dump of a cluster to the questions of feasibility, and what they assume."""
+"""The questions of ``wavetank feasible``, with their assumptions and a cross-check of the
+result.
+"""

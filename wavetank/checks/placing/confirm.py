@@ -1,7 +1,7 @@
-"""A second opinion on a placement: the filters of the model's scheduler, one pod at a time.
+"""Cross-checks a placement with the filters of the model's scheduler, one pod at a time.
 
-Rules of this file: the invariants' checker may not ask the scheduler, so that is done here. Claims
-are left to the checker, since many of them are yet to be made.
+The placement checker in ``invariants/`` may not call the scheduler, so that is done here. Claims
+are left to that checker, since many do not exist yet.
 """
 
 from __future__ import annotations
@@ -22,9 +22,10 @@ from wavetank.model.scheduler.snapshot import only_with, take_snapshot, with_nod
 
 
 def confirm(problem: PlacementProblem, steps: Sequence[PlacementStep], left: TimeLeft) -> int:
-    """How many of the steps the scheduler's filters have taken before the time was up.
+    """Return how many steps the scheduler's filters accepted before the deadline.
 
-    Raises ``AssertionError`` for one that they refuse: then one of the two has a bug.
+    Raises ``AssertionError`` if they reject one, which means that the solver or the scheduler has a
+    bug.
     """
     numbers = count()
     groups: dict[str, PodGroup] = {}
@@ -56,6 +57,6 @@ def confirm(problem: PlacementProblem, steps: Sequence[PlacementStep], left: Tim
 
 
 def _as_assumed(node: Node) -> Node:
-    """With what every real node says of itself."""
+    """Return the node with the allocatable resources that the solver assumes for it."""
     has = FrozenMap({"pods": DEFAULT_MAX_PODS, **(node.status.allocatable or node.status.capacity)})
     return evolve(node, status=evolve(node.status, allocatable=has))

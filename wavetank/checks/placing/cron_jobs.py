@@ -1,6 +1,6 @@
-"""CronJobs: is there room if each that is idle now starts a Job, all of them at once?
+"""Adds the next Job of every idle CronJob to a placement problem, all at once.
 
-Rules of this file: they may never come at once, so a lack of room for them refutes nothing.
+The Jobs may never coincide, so a lack of capacity for them does not prove infeasibility.
 """
 
 from __future__ import annotations
@@ -18,7 +18,9 @@ from wavetank.model.api.meta import ObjectMeta
 
 
 def with_next_jobs(wanted: Wanted) -> Wanted:
-    """Their pods wait too; ``wanted`` itself where none is idle."""
+    """Return the demand with those Jobs' pods pending, or ``wanted`` itself if no CronJob is
+    idle.
+    """
     jobs = tuple(
         Job(ObjectMeta(each.metadata.name, each.metadata.namespace), each.spec.job_template.spec)
         for each in wanted.manifests.of_kind(CronJob.kind)

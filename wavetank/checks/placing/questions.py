@@ -1,4 +1,4 @@
-"""Is there a placement: as it is, with preemption, after losses, while it changes."""
+"""Feasibility questions: placement now, with preemption, after a loss, or during a change."""
 
 from __future__ import annotations
 
@@ -43,11 +43,16 @@ ALL = "all"
 
 @frozen
 class Question:
-    """One of these at most, or ``lose`` with ``preempt``; none asks about all that waits.
+    """A feasibility question. The default asks whether all pending pods can be placed.
 
-    ``lose``: a number of nodes, ``zone``, or a label of nodes; ``not_ready``: lost nodes stay as
-    objects. ``drain``: names of nodes. ``rollout``: ``all``, or workloads as ``name``,
-    ``namespace/name`` or ``kind/name``. ``preempt``: pods may push out those of lower priority.
+    Set at most one of ``lose``, ``drain``, ``rollout`` and ``preempt``, or ``lose`` with
+    ``preempt``.
+
+    - ``lose``: a number of nodes, ``zone``, or a node label.
+    - ``not_ready``: the Node objects of lost nodes remain.
+    - ``drain``: node names.
+    - ``rollout``: ``all``, or workloads as ``name``, ``namespace/name`` or ``kind/name``.
+    - ``preempt``: pods may preempt those of lower priority.
     """
 
     lose: int | str | None = None
@@ -58,19 +63,21 @@ class Question:
 
     @property
     def takes_time(self) -> bool:
-        """Whether it is about an operation, and not about this moment."""
+        """Whether the question is about an operation, and not about the present state."""
         return bool(self.lose or self.drain or self.rollout)
 
     def problem(self, wanted: Wanted) -> PlacementProblem:
-        """From which it starts."""
+        """Return the placement problem that the question starts from."""
         return without_terminating_pods(wanted.problem) if self.takes_time else wanted.problem
 
     def lost(self, wanted: Wanted) -> int | str:
-        """The number of nodes, or the label. Raises ``BadInput`` where there are none such."""
+        """Return the number of nodes to lose, or the label. Raises ``BadInput`` if no nodes
+        match.
+        """
         if isinstance(self.lose, int):
             if not 0 < self.lose <= len(wanted.nodes):
-                there = format_count(len(wanted.nodes), "node")
-                raise BadInput(f"--lose {self.lose}: expected from 1 up to the {there} there are")
+                total = format_count(len(wanted.nodes), "node")
+                raise BadInput(f"--lose {self.lose}: expected from 1 up to the {total} there are")
             return self.lose
         older = "failure-domain.beta.kubernetes.io/zone"
         keys = (ZONE_LABEL, older, "zone") if self.lose == "zone" else (self.lose or "",)
@@ -162,7 +169,7 @@ def _with_reasons(found: ScenarioResult, reasons: Sequence[str]) -> ScenarioResu
 
 
 def rolled_out(wanted: Wanted, names: Sequence[str]) -> list[Workload]:
-    """The workloads of these names. Raises ``BadInput``."""
+    """Return the workloads with these names. Raises ``BadInput`` for an unknown name."""
     known: dict[str, list[Workload]] = {}
     for each in (*wanted.workloads, *wanted.daemons):
         if each.kind in REVISIONS:

@@ -1,7 +1,7 @@
-"""What an answer takes for granted, and what it has not looked at: a line for each, once.
+"""Lists the assumptions behind a feasibility result, and the rules that were not evaluated.
 
-Rules of this file: an assumption leaves the verdict as it is. What was not looked at makes
-*undecided* of *feasible*.
+An assumption does not change the verdict. A rule that was not evaluated turns *feasible* into
+*undecided*.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def _displaced(wanted: Wanted, question: Question) -> list[PodGroup]:
 
 
 def _placed(wanted: Wanted, question: Question) -> Iterator[PodGroup]:
-    """All pods that the question is about."""
+    """Yield all pod groups that the question has to place."""
     yield from wanted.problem.groups
     yield from dict.fromkeys(step.group for step in wanted.daemon_steps)
     yield from _displaced(wanted, question)
@@ -54,7 +54,9 @@ def _placed(wanted: Wanted, question: Question) -> Iterator[PodGroup]:
 
 
 def not_looked_at(wanted: Wanted, question: Question) -> tuple[str, ...]:
-    """What a real scheduler asks of these pods and nobody here does."""
+    """Return a line for each rule that applies to these pods in a real cluster and is not
+    evaluated.
+    """
     about: dict[str, list[str]] = defaultdict(list)
     skipped = {kind.partition(".")[0] for kind in wanted.manifests.skipped}
     for group in _placed(wanted, question):
@@ -98,7 +100,7 @@ def _changed(wanted: Wanted, question: Question) -> Iterator[str]:
 def _resized(
     wanted: Wanted, question: Question
 ) -> Iterator[tuple[str, Mapping[str, int], Mapping[str, int]]]:
-    """Yield (title, old requests, new requests) for displaced pods that admission treats anew."""
+    """Yield (title, old requests, new requests) for displaced pods that admission would change."""
     seen = set()
     for pod in wanted.replaced_differently(None if question.lose else question.drain):
         workload = wanted.workload_of(pod)
@@ -125,8 +127,10 @@ def has_smaller_replacements(wanted: Wanted, question: Question) -> bool:
 
 
 def bound_elsewhere(wanted: Wanted, question: Question) -> set[str]:
-    """Workloads whose template asks for other nodes than their pods that leave: where those have
-    no place, their successors may."""
+    """Return the workloads whose template selects other nodes than their displaced pods do.
+
+    Their replacements may fit even where the present pods do not.
+    """
     found = set()
     for pod in _leaving(wanted, question):
         workload = wanted.workload_of(pod)
@@ -144,7 +148,7 @@ def _is_bound(wanted: Wanted, key: str) -> bool:
 
 
 def assumptions(wanted: Wanted, question: Question) -> tuple[str, ...]:
-    """What the manifests leave open, and how it was taken."""
+    """Return a line for each assumption made where the manifests are incomplete."""
     about: dict[str, list[str]] = defaultdict(list)
     for what, name in chain(
         _of_nodes(wanted, question),
