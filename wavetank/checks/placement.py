@@ -114,15 +114,14 @@ def decide(wanted: Wanted, question: Question, left: TimeLeft) -> Placement:
     outcome, confirmed = ask(wanted, question, left), 0
     if isinstance(outcome.answer, Infeasible):
         reasons = " ".join(outcome.answer.reasons)
+        is_rejected = wanted.rejected or outcome.answer.by == "admission"
         if moved := sorted(each for each in bound_elsewhere(wanted, question) if each in reasons):
             why = (
                 f"the pods of {format_names(moved)} have no place as they are; "
                 "see whatif for new ones"
             )
             outcome = evolve(outcome, answer=Undecided(why))
-        elif not (wanted.rejected or outcome.answer.by == "admission") and has_smaller_replacements(
-            wanted, question
-        ):
+        elif not is_rejected and has_smaller_replacements(wanted, question):
             why = "the pods have no place as they are; a LimitRange makes new ones smaller (whatif)"
             outcome = evolve(outcome, answer=Undecided(why))
     if isinstance(outcome.answer, Feasible) and busy is not wanted:
