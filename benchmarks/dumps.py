@@ -20,7 +20,7 @@ from typing import Any
 
 import yaml
 
-from wavetank.checks.placement import decide, read_wanted
+from wavetank.checks.placement import decide_placement, read_demand
 from wavetank.checks.placing.questions import Question
 from wavetank.invariants.feasibility import ZONE_LABEL, deadline
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
@@ -125,7 +125,7 @@ def main(nodes: str = "5000", form: str = "json", keep: str = "") -> None:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(keep or f"{folder}/cluster.{form}")
         size, began = path.write_text(dump(int(nodes), form)), process_time()
-        wanted = read_wanted([str(path)])
+        wanted = read_demand([str(path)])
     print(f"{len(wanted.pods):,} pods, {size / 1e6:.0f} MB: read in {process_time() - began:.1f} s")
     gc.freeze()
     gc.enable()
@@ -138,7 +138,7 @@ def main(nodes: str = "5000", form: str = "json", keep: str = "") -> None:
         Question(rollout=("all",)),
     ):
         began = process_time()
-        found = decide(wanted, question, deadline.start_deadline(20))
+        found = decide_placement(wanted, question, deadline.start_deadline(20))
         summary = f"{found.verdict} {found.outcome.when}, {found.outcome.cases:,} cases"
         print(f"{summary}: {process_time() - began:.1f} s", flush=True)
 

@@ -16,7 +16,7 @@ from time import process_time
 from tests.whatif.dumps import apart, ask, budget, disks, drawn, node, pods, spread, stateful
 from wavetank.cli import GC_THRESHOLD
 from wavetank.manifests.dump import read_dump
-from wavetank.whatif.load import cluster_of
+from wavetank.whatif.load import load_cluster
 
 WORKLOADS = 300
 
@@ -49,7 +49,7 @@ def time(nodes: int, *questions: str) -> None:
         path = Path(folder, "dump.json")
         path.write_text(dump(nodes))
         began = process_time()
-        base = cluster_of(read_dump([str(path)]))
+        base = load_cluster(read_dump([str(path)]))
     print(f"{process_time() - began:6.1f} s  reading {len(base.facts.pods):,} pods", flush=True)
     for words in questions or ("drain n1", "lose 1", "lose zone", "upgrade"):
         began = process_time()

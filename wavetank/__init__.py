@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from wavetank.model.worlds.network import NetworkConfig as NetworkConfig
     from wavetank.model.machines.behaviour import Behaviour as Behaviour
     from wavetank.variants.restrictions import Restrictions as Restrictions
-    from wavetank.inventory.configuration import world_of as world_of
+    from wavetank.inventory.configuration import load_manifest_world as load_manifest_world
 
     # Kubernetes objects
     from wavetank.model.api.pod import Pod as Pod

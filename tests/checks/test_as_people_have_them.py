@@ -4,13 +4,13 @@ import pytest
 
 from tests.checks.pairs import SERVICE, budget, doing, job, nodes, shop
 from tests.checks.test_shown import LIMIT, small
-from wavetank.checks.checks import static_causes
-from wavetank.checks.days import ordinary_days
-from wavetank.checks.outcomes import joined
-from wavetank.checks.suspicions import suspicions
-from wavetank.checks.trials import trials
+from wavetank.checks.isolated_trials import plan_trials
+from wavetank.checks.misconfigurations import suspect_misconfigurations
+from wavetank.checks.operation_findings import merge_findings
+from wavetank.checks.routine_operations import simulate_operations
+from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
-from wavetank.inventory.configuration import config_of
+from wavetank.inventory.configuration import build_kube_config
 from wavetank.inventory.installation import as_installed
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.evolve import evolve
@@ -23,14 +23,14 @@ def read(text: str):
 
 
 def put_up(text: str):
-    return KUBE.start(evolve(config_of(read(text))[0], warm_up=3))
+    return KUBE.start(evolve(build_kube_config(read(text))[0], warm_up=3))
 
 
 def day(text: str) -> list[str]:
     manifests = read(text)
-    config, _ = config_of(manifests)
-    days = ordinary_days(config, None, lambda progress: None, trials(manifests, config))
-    return [f"{each.name}: {'; '.join(each.story)}" for each in joined((), days.outcomes)]
+    config, _ = build_kube_config(manifests)
+    days = simulate_operations(config, None, lambda progress: None, plan_trials(manifests, config))
+    return [f"{each.name}: {'; '.join(each.story)}" for each in merge_findings((), days.outcomes)]
 
 
 def test_a_job_of_a_dump_runs_under_its_new_uid() -> None:
@@ -85,7 +85,7 @@ def test_a_node_port_is_for_one_service() -> None:
 
 def test_a_behaviour_that_there_is_not_is_bad_input() -> None:
     with pytest.raises(BadInput, match=r"line 2.*'opens': expected one of opens_after"):
-        list(suspicions(read(doing("opens=3"))))
+        list(suspect_misconfigurations(read(doing("opens=3"))))
 
 
 def test_who_is_refused_is_told_in_the_words_of_the_api_server() -> None:
@@ -105,7 +105,10 @@ def test_pods_that_fail_have_their_nodes() -> None:
 
 def weights(text: str) -> dict[str, str]:
     manifests = read(text)
-    return {c.name: c.weight.value for c in static_causes(manifests, config_of(manifests)[0])}
+    return {
+        c.name: c.weight.value
+        for c in run_static_checks(manifests, build_kube_config(manifests)[0])
+    }
 
 
 @pytest.mark.parametrize(

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.checks.causes import Weight
-from wavetank.checks.checks import judged, static_causes
-from wavetank.checks.days import Days, ordinary_days
-from wavetank.checks.outcomes import joined
-from wavetank.checks.plans import Kind
-from wavetank.inventory.configuration import config_of
+from wavetank.checks.findings import Severity
+from wavetank.checks.operation_findings import merge_findings
+from wavetank.checks.operations import OperationKind
+from wavetank.checks.routine_operations import OperationsResult, simulate_operations
+from wavetank.checks.runner import adjust_for_generated_nodes, run_static_checks
+from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
 from wavetank.traces.replay import replay
 
@@ -82,11 +82,11 @@ spec: {selector: {matchLabels: {app: shop}}, minAvailable: %d}
 NODES = "".join(NODE % (n, n) for n in (1, 2))
 
 
-def day_of(tmp_path: Path, text: str) -> Days:
+def day_of(tmp_path: Path, text: str) -> OperationsResult:
     path = tmp_path / "shop.yaml"
     path.write_text(text)
-    config, _ = config_of(read_manifests([str(path)]))
-    return ordinary_days(config, None, lambda progress: None)
+    config, _ = build_kube_config(read_manifests([str(path)]))
+    return simulate_operations(config, None, lambda progress: None)
 
 
 @pytest.mark.parametrize(
@@ -123,8 +123,8 @@ def test_an_outcome_is_shown_by_a_run_that_can_be_replayed(tmp_path, text, outco
 def test_what_was_found_by_looking_keeps_its_words_and_gets_its_run(tmp_path) -> None:
     day = day_of(tmp_path, NODES + SHOP % (2, 0, "100m") + BUDGET % 2)
     manifests = read_manifests([str(tmp_path / "shop.yaml")])
-    config, _ = config_of(manifests)
-    (cause,) = joined(tuple(static_causes(manifests, config)), day.outcomes)
+    config, _ = build_kube_config(manifests)
+    (cause,) = merge_findings(tuple(run_static_checks(manifests, config)), day.outcomes)
     assert "minAvailable 2" in cause.story[0]
     assert cause.shown is not None
     assert list(cause.happened)[:2] == ["a user drains node w1", "node w1 takes no more pods"]
@@ -133,10 +133,10 @@ def test_what_was_found_by_looking_keeps_its_words_and_gets_its_run(tmp_path) ->
 def test_what_only_a_run_shows_is_told_with_what_somebody_asked_for(tmp_path) -> None:
     """Two pods of 3 CPUs on two nodes of 4: while one node is drained its pod has no place."""
     day = day_of(tmp_path, NODES + SHOP % (2, 1, "3"))
-    (cause,) = joined((), day.outcomes)
+    (cause,) = merge_findings((), day.outcomes)
     assert cause.name == "a drain leaves pods without a place"
     assert cause.story[0].endswith("does not get its pods ready when a user drains node w1")
-    assert cause.weight is Weight.WARNING
+    assert cause.weight is Severity.WARNING
 
 
 RECREATE = SHOP.replace("{rollingUpdate: {maxUnavailable: %s}}", "{type: Recreate}")
@@ -160,17 +160,17 @@ ONE_A_NODE = "ports: [{containerPort: 80, hostPort: 80}], resources"
     ids=["recreate", "one-stateful-pod", "host-port"],
 )
 def test_what_is_suggested_can_be_done(tmp_path, text, names) -> None:
-    causes = list(joined((), day_of(tmp_path, NODES + text).outcomes))
+    causes = list(merge_findings((), day_of(tmp_path, NODES + text).outcomes))
     assert {cause.name for cause in causes} == set(names)
     assert all(cause.suggestion.startswith(names[cause.name]) for cause in causes)
-    assert all(cause.weight is Weight.WARNING for cause in causes)
+    assert all(cause.weight is Severity.WARNING for cause in causes)
 
 
 def test_a_budget_that_waits_for_pods_without_a_place_is_not_to_blame(tmp_path) -> None:
     """One node: whoever is evicted has nowhere to go, and the other pod is kept."""
     day = day_of(tmp_path, NODE % (1, 1) + SHOP % (2, 1, "1") + BUDGET % 1)
-    (cause,) = joined((), day.outcomes)
-    assert (cause.name, cause.weight) == ("a drain never ends", Weight.WARNING)
+    (cause,) = merge_findings((), day.outcomes)
+    assert (cause.name, cause.weight) == ("a drain never ends", Severity.WARNING)
     assert cause.story[1] == "it waits for 1 pod without a node"
 
 
@@ -190,8 +190,10 @@ def test_what_a_quota_bounds_has_to_be_said(tmp_path, more, names) -> None:
         text += quota % (more, "limits: [{type: Container, default: {cpu: 100m}}]")
     day = day_of(tmp_path, text)
     manifests = read_manifests([str(tmp_path / "shop.yaml")])
-    causes = joined(tuple(static_causes(manifests, config_of(manifests)[0])), day.outcomes)
-    assert [cause.name for cause in causes if cause.weight is Weight.WRONG] == names
+    causes = merge_findings(
+        tuple(run_static_checks(manifests, build_kube_config(manifests)[0])), day.outcomes
+    )
+    assert [cause.name for cause in causes if cause.weight is Severity.WRONG] == names
 
 
 def test_a_story_is_about_the_service_that_it_names(tmp_path) -> None:
@@ -199,7 +201,7 @@ def test_a_story_is_about_the_service_that_it_names(tmp_path) -> None:
     alone = (SHOP % (1, 0, "100m")).replace("shop", "alone")
     nodes = "".join(NODE % (number, number) for number in (1, 2, 3))
     day = day_of(tmp_path, nodes + alone + "---" + SHOP % (2, 0, "100m"))
-    told = {outcome.about for outcome in day.outcomes if outcome.plan.kind is Kind.DRAINS}
+    told = {outcome.about for outcome in day.outcomes if outcome.plan.kind is OperationKind.DRAINS}
     assert told == {"Service default/shop"}
 
 
@@ -235,4 +237,8 @@ def test_how_many_nodes_there_are_is_not_known_without_them(tmp_path) -> None:
     day = day_of(tmp_path, SHOP.replace("resources", ONE_A_NODE) % (3, 1, "100m"))
     assert "a_workload_has_its_pods" in {outcome.invariant for outcome in day.outcomes}
     manifests = read_manifests([str(tmp_path / "shop.yaml")])
-    assert not [cause for cause in judged(joined((), day.outcomes), manifests) if cause.about_nodes]
+    assert not [
+        cause
+        for cause in adjust_for_generated_nodes(merge_findings((), day.outcomes), manifests)
+        if cause.about_nodes
+    ]

@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 
 from tests.paths import ROOT, TESTS
-from wavetank.checks.causes import Weight
-from wavetank.checks.checks import check, static_causes
+from wavetank.checks.findings import Severity
 from wavetank.checks.placement import place
+from wavetank.checks.runner import check, run_static_checks
 from wavetank.cli import main
-from wavetank.inventory.configuration import config_of
+from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
 from wavetank.support.deadlines import DeadlineExceeded, deadline
 
@@ -20,9 +20,9 @@ FOUND = TESTS / "cli" / "regressions" / "manifests"
 def causes(name: str) -> dict[str, list[str]]:
     """What is said of a file without running anything: name of the cause -> its stories."""
     manifests = read_manifests([str(FOUND / f"{name}.yaml")])
-    config, _ = config_of(manifests)
+    config, _ = build_kube_config(manifests)
     found: dict[str, list[str]] = {}
-    for cause in static_causes(manifests, config):
+    for cause in run_static_checks(manifests, config):
         assert cause.suggestion
         found.setdefault(cause.name, []).append("\n".join(cause.story))
     return found
@@ -94,12 +94,12 @@ def test_services_and_budgets_may_select_pods_that_an_operator_makes(tmp_path: P
     )
     path = tmp_path / "shop.yaml"
     for text, weight in (
-        (service, Weight.WRONG),
-        ("\n---\n".join((definition, shop, service)), Weight.WARNING),
+        (service, Severity.WRONG),
+        ("\n---\n".join((definition, shop, service)), Severity.WARNING),
     ):
         path.write_text(text)
         manifests = read_manifests([str(path)])
-        (cause,) = static_causes(manifests, config_of(manifests)[0])
+        (cause,) = run_static_checks(manifests, build_kube_config(manifests)[0])
         assert (cause.name, cause.weight) == ("a service selects nobody", weight)
     budget = (
         "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: shop}, "
@@ -107,7 +107,7 @@ def test_services_and_budgets_may_select_pods_that_an_operator_makes(tmp_path: P
     )
     path.write_text("\n---\n".join((definition, shop, budget)))
     manifests = read_manifests([str(path)])
-    assert not list(static_causes(manifests, config_of(manifests)[0]))
+    assert not list(run_static_checks(manifests, build_kube_config(manifests)[0]))
 
 
 def test_a_rollout_that_needs_a_host_port_twice_never_completes() -> None:
@@ -145,7 +145,9 @@ def test_a_rollout_that_waits_for_its_own_volume_and_a_port_that_nobody_has(tmp_
     path = tmp_path / "db.yaml"
     path.write_text(CLAIM)
     manifests = read_manifests([str(path)])
-    found = {cause.name: cause for cause in static_causes(manifests, config_of(manifests)[0])}
+    found = {
+        cause.name: cause for cause in run_static_checks(manifests, build_kube_config(manifests)[0])
+    }
     assert "share the claim data" in found["a rollout waits for a volume"].story[0]
     assert "'psql'" in found["a service names a port that nobody has"].story[0]
     assert "a pod needs what is not there" not in found
@@ -222,7 +224,7 @@ def test_a_billion_replicas_are_answered_at_once_and_nothing_is_run(name: str) -
     assert "at most 3,000 are run" in checked.not_hunted
     (cause,) = checked.causes
     assert cause.name == "not everything can be placed, on the nodes that were made up"
-    assert cause.weight is Weight.UNDECIDED, "somebody may have a billion nodes"
+    assert cause.weight is Severity.UNDECIDED, "somebody may have a billion nodes"
     assert checked.is_undecided
 
 

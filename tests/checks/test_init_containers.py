@@ -1,6 +1,6 @@
 """Init containers need what they name as well."""
 
-from wavetank.checks.needs import need_causes
+from wavetank.checks.dependencies import check_dependencies
 from wavetank.manifests.read import read_manifests_text
 
 WEB = """
@@ -21,6 +21,6 @@ SETTINGS = "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\n"
 
 
 def test_a_config_map_that_only_an_init_container_names_is_missed() -> None:
-    (cause,) = need_causes(read_manifests_text([("f", WEB)]))
+    (cause,) = check_dependencies(read_manifests_text([("f", WEB)]))
     assert "ConfigMap settings" in " ".join(cause.story)
-    assert not list(need_causes(read_manifests_text([("f", WEB + SETTINGS)])))
+    assert not list(check_dependencies(read_manifests_text([("f", WEB + SETTINGS)])))

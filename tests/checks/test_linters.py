@@ -6,15 +6,21 @@ import pytest
 
 from tests.checks.pairs import PAIRS, REFUSALS, Pair
 from tests.docs.linters import PAGE, page
-from wavetank.checks.checks import static_causes
-from wavetank.checks.days import ordinary_days
-from wavetank.checks.linters import NO_HARM, NO_OUTCOME, REFUSED, SHOWN, linted_as
-from wavetank.checks.outcomes import joined
-from wavetank.checks.requests import request_causes
-from wavetank.checks.showing import shown
-from wavetank.checks.suspicions import suspicions
-from wavetank.checks.trials import trials
-from wavetank.inventory.configuration import config_of
+from wavetank.checks.isolated_trials import plan_trials
+from wavetank.checks.linters import (
+    CHECKS_BY_FINDING,
+    HARMLESS_CHECKS,
+    INVALID_MANIFEST,
+    POLICY_CHECKS,
+    linter_checks_for,
+)
+from wavetank.checks.misconfigurations import suspect_misconfigurations
+from wavetank.checks.operation_findings import merge_findings
+from wavetank.checks.reproduction import reproduce_finding
+from wavetank.checks.rollout_traffic import check_rollout_traffic
+from wavetank.checks.routine_operations import simulate_operations
+from wavetank.checks.runner import run_static_checks
+from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
 from wavetank.support.errors import BadInput
 
@@ -24,15 +30,19 @@ def told(tmp_path: Path, pair: Pair, text: str) -> set[str]:
     path = tmp_path / "shop.yaml"
     path.write_text(text)
     manifests = read_manifests([str(path)])
-    config, _ = config_of(manifests)
+    config, _ = build_kube_config(manifests)
     if pair.is_suspected:
-        return {cause.name for cause in suspicions(manifests) if shown(cause, config).shown}
+        return {
+            cause.name
+            for cause in suspect_misconfigurations(manifests)
+            if reproduce_finding(cause, config).shown
+        }
     if pair.is_asked:
-        return {cause.name for cause in request_causes(manifests, config)}
+        return {cause.name for cause in check_rollout_traffic(manifests, config)}
     if not pair.is_run:
-        return {cause.name for cause in static_causes(manifests, config)}
-    days = ordinary_days(config, None, lambda progress: None, trials(manifests, config))
-    return {cause.name for cause in joined((), days.outcomes)}
+        return {cause.name for cause in run_static_checks(manifests, config)}
+    days = simulate_operations(config, None, lambda progress: None, plan_trials(manifests, config))
+    return {cause.name for cause in merge_findings((), days.outcomes)}
 
 
 @pytest.mark.parametrize("outcome", PAIRS)
@@ -49,18 +59,18 @@ def test_what_the_api_server_refuses_is_refused(tmp_path, why) -> None:
 
 
 def test_each_outcome_of_the_table_has_a_pair() -> None:
-    assert {*SHOWN} - {*PAIRS} == {REFUSED}
+    assert {*CHECKS_BY_FINDING} - {*PAIRS} == {INVALID_MANIFEST}
 
 
 def test_each_check_stands_in_the_table_once() -> None:
-    tables = (*SHOWN.values(), NO_HARM, NO_OUTCOME)
+    tables = (*CHECKS_BY_FINDING.values(), HARMLESS_CHECKS, POLICY_CHECKS)
     names = [(tool, name) for table in tables for tool, all in table.items() for name in all]
     assert len(names) == len(set(names)) == 145
 
 
 def test_a_cause_knows_what_static_checkers_call_it() -> None:
-    assert "kube-score/deployment-replicas" in linted_as("a drain is an outage")
-    assert linted_as("containers do not run") == ()
+    assert "kube-score/deployment-replicas" in linter_checks_for("a drain is an outage")
+    assert linter_checks_for("containers do not run") == ()
 
 
 def test_the_page_is_that_of_the_table() -> None:

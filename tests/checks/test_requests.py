@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from tests.checks.pairs import SERVICE, shop
-from wavetank.checks.causes import Weight
-from wavetank.checks.requests import NAME, request_causes
-from wavetank.inventory.configuration import config_of
+from wavetank.checks.findings import Severity
+from wavetank.checks.rollout_traffic import REQUESTS_FAIL, check_rollout_traffic
+from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
 
 SERVED = """
@@ -41,8 +41,12 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(SERVED.format(name="web") + SERVED.format(name="api"))
     manifests = read_manifests([str(path)])
-    (cause,) = request_causes(manifests, config_of(manifests)[0])
-    assert (cause.name, cause.weight, cause.about) == (NAME, Weight.WARNING, "Service default/web")
+    (cause,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
+    assert (cause.name, cause.weight, cause.about) == (
+        REQUESTS_FAIL,
+        Severity.WARNING,
+        "Service default/web",
+    )
     assert cause.story[-1] == "the same of Deployment api"
     assert "preStop" in cause.suggestion
     assert cause.shown is not None
@@ -63,7 +67,7 @@ def test_what_helps_is_what_is_missing(tmp_path: Path, container, pod, suggestio
     path = tmp_path / "shop.yaml"
     path.write_text(shop(container=container, pod=pod) + SERVICE)
     manifests = read_manifests([str(path)])
-    causes = list(request_causes(manifests, config_of(manifests)[0]))
+    causes = list(check_rollout_traffic(manifests, build_kube_config(manifests)[0]))
     if suggestion is None:
         assert not causes
     else:
@@ -75,7 +79,7 @@ def test_pods_that_are_ready_before_they_listen_cost_requests(tmp_path: Path) ->
     careful = shop(container="lifecycle: {preStop: {sleep: {seconds: 5}}}")
     path.write_text(careful.replace("readinessProbe: {tcpSocket: {port: 80}}", "") + SERVICE)
     manifests = read_manifests([str(path)])
-    (cause,) = request_causes(manifests, config_of(manifests)[0])
+    (cause,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
     assert cause.suggestion.startswith("a readinessProbe")
 
 
@@ -83,4 +87,4 @@ def test_a_rollout_that_is_an_outage_anyhow_is_not_told_here(tmp_path: Path) -> 
     path = tmp_path / "shop.yaml"
     path.write_text(shop("strategy: {type: Recreate}") + SERVICE)
     manifests = read_manifests([str(path)])
-    assert not list(request_causes(manifests, config_of(manifests)[0]))
+    assert not list(check_rollout_traffic(manifests, build_kube_config(manifests)[0]))

@@ -4,23 +4,23 @@ import pytest
 
 from tests.checks.pairs import PAIRS, SERVICE, budget, doing, job, nodes, scaler, shop
 from tests.checks.test_found import CLAIM, FOUND
-from wavetank.checks.checks import static_causes
-from wavetank.checks.days import ordinary_days
-from wavetank.checks.linters import verdicts
-from wavetank.checks.outcomes import CHURN, joined
-from wavetank.checks.parts import parts
-from wavetank.checks.requests import request_causes
-from wavetank.checks.showing import shown
-from wavetank.checks.suspicions import suspicions
+from wavetank.checks.linters import linter_verdicts
+from wavetank.checks.misconfigurations import suspect_misconfigurations
+from wavetank.checks.operation_findings import CHURN, merge_findings
+from wavetank.checks.partitions import partition_cluster
+from wavetank.checks.reproduction import reproduce_finding
+from wavetank.checks.rollout_traffic import check_rollout_traffic
+from wavetank.checks.routine_operations import simulate_operations
+from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
-from wavetank.inventory.configuration import config_of
+from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.traces.replay import replay
 
 
 def read(text: str):
     manifests = read_manifests_text([("shop.yaml", text)])
-    return manifests, config_of(manifests)[0]
+    return manifests, build_kube_config(manifests)[0]
 
 
 def small(kind: str, name: str, more: str = "", version: str = "v1") -> str:
@@ -120,8 +120,8 @@ SHOWN = [
 @pytest.mark.parametrize(("name", "text", "ends"), SHOWN, ids=[each[2] for each in SHOWN])
 def test_a_finding_is_shown_by_a_run_that_can_be_replayed(name: str, text: str, ends: str) -> None:
     manifests, config = read(text or PAIRS[name].bad)
-    found = (*static_causes(manifests, config), *suspicions(manifests))
-    cause = shown(next(each for each in found if each.name.startswith(name)), config)
+    found = (*run_static_checks(manifests, config), *suspect_misconfigurations(manifests))
+    cause = reproduce_finding(next(each for each in found if each.name.startswith(name)), config)
     assert ends in "\n".join(cause.happened)
     assert replay(cause.shown).outcome == "same"
 
@@ -172,13 +172,17 @@ HARMLESS = {
 @pytest.mark.parametrize("what", HARMLESS)
 def test_what_does_no_harm_is_not_told(what: str) -> None:
     manifests, config = read(HARMLESS[what])
-    assert not list(static_causes(manifests, config))
-    assert not any(shown(each, config).shown for each in suspicions(manifests))
+    assert not list(run_static_checks(manifests, config))
+    assert not any(
+        reproduce_finding(each, config).shown for each in suspect_misconfigurations(manifests)
+    )
 
 
 def test_clients_of_a_headless_service_choose_their_pod() -> None:
     headless = SERVICE.replace("spec: {", "spec: {clusterIP: None, ")
-    assert not list(request_causes(*read(shop("minReadySeconds: 0", kind="DaemonSet") + headless)))
+    assert not list(
+        check_rollout_traffic(*read(shop("minReadySeconds: 0", kind="DaemonSet") + headless))
+    )
 
 
 def test_no_world_and_so_no_trace_has_the_values_of_secrets() -> None:
@@ -189,24 +193,26 @@ def test_no_world_and_so_no_trace_has_the_values_of_secrets() -> None:
 def test_churn_is_told_and_hides_nothing_of_the_others() -> None:
     pinned = shop("replicas: 1", "nodeName: w1", "resources: {requests: {cpu: 5}}")
     _, config = read(nodes(4, 4) + pinned.replace("shop", "big") + shop("replicas: 1") + SERVICE)
-    causes = list(joined((), ordinary_days(config, None, lambda progress: None).outcomes))
+    causes = list(
+        merge_findings((), simulate_operations(config, None, lambda progress: None).outcomes)
+    )
     assert [each.name for each in causes[:2]] == [CHURN, "a drain is an outage"]
     assert "fails (OutOfcpu) on node w1" in causes[0].story[1]
 
 
 def test_workloads_that_are_alike_are_one_part() -> None:
     usual = "".join((shop() + SERVICE).replace("shop", name) for name in "abc")
-    found = parts(*read(usual + shop("strategy: {type: Recreate}") + SERVICE))
+    found = partition_cluster(*read(usual + shop("strategy: {type: Recreate}") + SERVICE))
     assert [each.others for each in found] == [("Deployment b", "Deployment c"), ()]
     assert [obj.metadata.name for obj in found[1].config.objects] == ["shop", "shop"]
 
 
 def test_a_static_check_is_confirmed_or_harmless_only_where_all_was_run() -> None:
-    said = verdicts(static_causes(*read(shop("replicas: 1") + SERVICE)), is_whole=True)
+    said = linter_verdicts(run_static_checks(*read(shop("replicas: 1") + SERVICE)), is_whole=True)
     assert said["polaris/hpaMinAvailability"] == "no harm in what was explored"
     assert said["kube-score/deployment-replicas"] == "confirmed: a drain is an outage"
     assert said["kube-linter/dangling-service"] == "no harm in what was explored"
-    assert set(verdicts([], is_whole=False).values()) == {"not explored"}
+    assert set(linter_verdicts([], is_whole=False).values()) == {"not explored"}
 
 
 def test_gated_pods_are_let_through() -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from tests.paths import ROOT
-from wavetank.checks.linters import NO_HARM, NO_OUTCOME, SHOWN, Checks
+from wavetank.checks.linters import CHECKS_BY_FINDING, HARMLESS_CHECKS, POLICY_CHECKS, ChecksByTool
 
 PAGE = ROOT / "docs" / "linters.md"
 
@@ -35,15 +35,15 @@ These speak of permissions, isolation or order. No run shows a difference; keep 
 """  # noqa: E501
 
 
-def _names(checks: Checks, tool: str) -> str:
+def _names(checks: ChecksByTool, tool: str) -> str:
     return " ".join(f"`{name}`" for name in checks.get(tool, ()))
 
 
 def _lines() -> Iterator[str]:
     tools = "kube-linter", "kube-score", "polaris"
-    for outcome, checks in SHOWN.items():
+    for outcome, checks in CHECKS_BY_FINDING.items():
         yield f"| {' | '.join((outcome, *(_names(checks, tool) for tool in tools)))} |"
-    for head, checks in ((NO_HARM_HEAD, NO_HARM), (NO_OUTCOME_HEAD, NO_OUTCOME)):
+    for head, checks in ((NO_HARM_HEAD, HARMLESS_CHECKS), (NO_OUTCOME_HEAD, POLICY_CHECKS)):
         yield head.rstrip("\n")
         yield ""
         yield from (f"- {tool}: {_names(checks, tool)}" for tool in tools)

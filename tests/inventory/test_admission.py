@@ -5,8 +5,8 @@ import json
 import pytest
 
 from tests.whatif.dumps import ask, budget, cluster, decoded, disks, node, of, pods, stateful, thing
-from wavetank.checks.budgets import budget_causes
-from wavetank.checks.quotas import quota_causes
+from wavetank.checks.budgets import check_budgets
+from wavetank.checks.quotas import check_quotas
 from wavetank.cli import main
 from wavetank.inventory.admission import Admission
 from wavetank.manifests import Manifests
@@ -222,22 +222,22 @@ def findings(check, *items):
 
 
 def test_check_counts_default_limits_and_scopes():
-    (finding,) = findings(quota_causes, DEFAULTS, quota({"limits.cpu": "1"}), deployment(4))
+    (finding,) = findings(check_quotas, DEFAULTS, quota({"limits.cpu": "1"}), deployment(4))
     assert "allows limits.cpu 1, and Deployment web wants 2" in finding
     for scope, count in (("BestEffort", 1), ("NotBestEffort", 0)):
         scoped = quota({"pods": "1"}, scopes=[scope])
-        assert len(findings(quota_causes, scoped, deployment(2))) == count
+        assert len(findings(check_quotas, scoped, deployment(2))) == count
 
 
 def test_check_reports_a_rejected_pod_manifest():
     pod = thing("Pod", "debug", spec={"containers": [container(limits="1")]})
-    (finding,) = findings(quota_causes, MAXIMUM, pod)
+    (finding,) = findings(check_quotas, MAXIMUM, pod)
     assert "rejects Pod debug: maximum cpu usage" in finding
 
 
 def test_a_percentage_budget_blocks_drains_after_a_scale_down():
     items = [*NODES, deployment(5), budget("web", minAvailable="60%")]
-    assert not findings(budget_causes, *items)
+    assert not findings(check_budgets, *items)
     assert (
         "(minAvailable 60%) then blocks drains" in ask("scale web=2", cluster(*items)).warnings[0]
     )

@@ -8,16 +8,16 @@ from hypothesis import strategies as st
 
 from tests.inventory.generated import policies, workloads
 from tests.whatif.dumps import ask, decoded, disks, node
-from wavetank.checks.placement import decide
+from wavetank.checks.placement import decide_placement
 from wavetank.checks.placing.questions import Question
 from wavetank.invariants.feasibility.deadline import start_deadline
-from wavetank.inventory.configuration import config_of
-from wavetank.inventory.demand import Wanted
-from wavetank.inventory.workloads import about, all_workloads
+from wavetank.inventory.configuration import build_kube_config
+from wavetank.inventory.demand import PodDemand
+from wavetank.inventory.workloads import all_workloads, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.users import Apply, Drain, Scale
-from wavetank.whatif.load import cluster_of
+from wavetank.whatif.load import load_cluster
 from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 NODES = node("n1", cpu=64), node("n2", cpu=64)
@@ -29,7 +29,7 @@ class Simulation:
     """A cluster to which a user applies objects one at a time."""
 
     def __init__(self, initial, later):
-        config, _ = config_of(Manifests(initial))
+        config, _ = build_kube_config(Manifests(initial))
         self.layer = layer_named(OPERATIONS_WORLD)
         self.plane = self.layer.start(evolve(config, edits=later, wishes=100, warm_up=1))
 
@@ -60,21 +60,21 @@ def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, repl
     initial, later = decoded(*NODES, disks(), *policy), decoded(*application)
     manifests, model = Manifests((*initial, *later)), Simulation(initial, later)
     for obj in later:
-        model.do(Apply(about(obj)))
+        model.do(Apply(kind_and_key_of(obj)))
 
-    base = cluster_of(manifests)
+    base = load_cluster(manifests)
     assert Counter({owner.name: n for owner, n in base.ready.items()}) == model.pods()
-    wanted = Wanted(manifests, manifests.of_kind("Node"))
+    wanted = PodDemand(manifests, manifests.of_kind("Node"))
     lacking = {title: each.wanted - each.admitted for title, each in wanted.rejected.items()}
     for each in all_workloads(manifests):
         desired = len(NODES) if each.kind == "DaemonSet" else each.replicas
         assert desired - lacking.get(each.title, 0) == model.pods()[each.name]
-    verdict = decide(wanted, Question(), start_deadline(60)).verdict
+    verdict = decide_placement(wanted, Question(), start_deadline(60)).verdict
     assert verdict == ("infeasible" if lacking else "feasible")
 
     web = next(obj for obj in later if obj.metadata.name == "web")
     if replicas != web.spec.replicas:
-        model.do(Scale(key_of(web) if web.kind == "Deployment" else about(web), replicas))
+        model.do(Scale(key_of(web) if web.kind == "Deployment" else kind_and_key_of(web), replicas))
     answer, admitted = ask(f"scale web={replicas}", base), model.pods()["web"]
     assert answer.figures == f"{admitted} of {replicas} replicas ready"
     assert answer.verdict == ("works" if admitted == replicas else "fails")
@@ -89,20 +89,20 @@ def test_replacements_are_admitted_as_in_the_model(policy, application):
     rules = decoded(*(each for each in policy if each not in classes))
     model = Simulation(initial, (*later, *rules))
     for obj in later:
-        model.do(Apply(about(obj)))
+        model.do(Apply(kind_and_key_of(obj)))
     kinds = (*SCALABLE, "ReplicaSet", "Pod", "PersistentVolumeClaim")
     live = (obj for kind in kinds for obj in model.plane.objects(kind))
     dump, before = Manifests((*initial, *rules, *live)), model.pods()
     for obj in rules:
-        model.do(Apply(about(obj)))
+        model.do(Apply(kind_and_key_of(obj)))
     model.do(Drain("n1"))
     expected = "works" if model.pods() == before else "fails"
 
-    answer = ask("drain n1", cluster_of(dump))
+    answer = ask("drain n1", load_cluster(dump))
     assert (answer.plan, answer.verdict) == (expected, expected)
-    assert ask("lose n1", cluster_of(dump)).verdict == expected
-    placement = decide(
-        Wanted(dump, dump.of_kind("Node")), Question(drain=("n1",)), start_deadline(60)
+    assert ask("lose n1", load_cluster(dump)).verdict == expected
+    placement = decide_placement(
+        PodDemand(dump, dump.of_kind("Node")), Question(drain=("n1",)), start_deadline(60)
     )
     assert placement.verdict in (
         ("feasible", "undecided") if expected == "works" else ("infeasible",)

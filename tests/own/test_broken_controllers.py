@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.paths import ROOT
-from wavetank.checks import days
+from wavetank.checks import routine_operations
 from wavetank.hunts import hunt
 from wavetank.model import program
 from wavetank.runs.step_failures import hang_watchdog
@@ -46,7 +46,7 @@ def test_it_is_told_once_and_check_ends(
     said: str,
 ) -> None:
     monkeypatch.setattr(program, "ASKS_MOST", 500)
-    for module in (days, hunt, replay):
+    for module in (routine_operations, hunt, replay):
         monkeypatch.setattr(module, "hang_watchdog", lambda _=0: hang_watchdog(0.5))
     (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
     done = wavetank("check", PORT, "--with", "mine.py", "--budget", "60")

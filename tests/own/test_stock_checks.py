@@ -12,7 +12,7 @@ import pytest
 from tests.apart import apart
 from tests.paths import ROOT
 from wavetank import own  # noqa: F401
-from wavetank.checks import checks  # noqa: F401
+from wavetank.checks import runner  # noqa: F401
 from wavetank.extensions import invariants_for, load_extensions
 from wavetank.hunts.request import HuntRequest
 from wavetank.hunts.single_faults import generate_single_fault_runs

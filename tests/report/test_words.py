@@ -8,7 +8,7 @@ import pytest
 
 from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
-from wavetank.inventory.configuration import config_of
+from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.servers import ServerReceives
@@ -67,7 +67,7 @@ def test_the_page_of_full_shows_no_python_either(of_full: Trace) -> None:
 
 
 def test_a_trace_from_manifests_has_its_configuration_in_words() -> None:
-    config, _ = config_of(read_manifests([str(ROOT / "examples" / "port")]))
+    config, _ = build_kube_config(read_manifests([str(ROOT / "examples" / "port")]))
     trace = everyday("kube", config, *["catch_up"] * 4)
     said = dict(describe_config(trace.config))
     assert said["nodes"].startswith("Node aurora (cpu 2, memory 4Gi")

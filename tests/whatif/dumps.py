@@ -7,11 +7,11 @@ from typing import Any
 
 from wavetank.manifests import Manifests
 from wavetank.model.api.objects import as_stored, decode_object
-from wavetank.whatif.answer import Answer
-from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.inquiry import Inquiry
-from wavetank.whatif.load import cluster_of
-from wavetank.whatif.questions import Question, work_of
+from wavetank.whatif.evaluation import Evaluation
+from wavetank.whatif.load import load_cluster
+from wavetank.whatif.planner import PlannedCluster
+from wavetank.whatif.questions import WhatIfQuestion, resolve_question
+from wavetank.whatif.result import WhatIfResult
 
 HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 
@@ -96,16 +96,18 @@ def decoded(*items: Any) -> tuple[Any, ...]:
     return tuple(as_stored(decode_object(each)) for each in items)
 
 
-def cluster(*items: Any) -> Cluster:
-    return cluster_of(Manifests(decoded(*items)))
+def cluster(*items: Any) -> PlannedCluster:
+    return load_cluster(Manifests(decoded(*items)))
 
 
 def ask(
-    words: str, base: Cluster, force: bool = False, runs: bool = True, **options: str
-) -> Answer:
+    words: str, base: PlannedCluster, force: bool = False, runs: bool = True, **options: str
+) -> WhatIfResult:
     verb, *rest = words.split()
-    answer = Answer(words)
-    work_of(Question(verb, tuple(rest), **options), base)(Inquiry(base, answer, force, runs=runs))
+    answer = WhatIfResult(words)
+    resolve_question(WhatIfQuestion(verb, tuple(rest), **options), base)(
+        Evaluation(base, answer, force, runs=runs)
+    )
     return answer
 
 
@@ -133,7 +135,7 @@ def stateful(app: str, on: str, cpu: float = 1, **more: Any) -> list[Any]:
     return [thing("StatefulSet", app, "apps", spec=spec | more), *members, *claims]
 
 
-def drawn(seed: int) -> Cluster:
+def drawn(seed: int) -> PlannedCluster:
     """A small cluster with some of everything that a drain can meet."""
     draw = Random(seed)
     names = [f"n{n}" for n in range(draw.randint(2, 5))]

@@ -9,7 +9,7 @@ import pytest
 from tests.whatif.dumps import ask, cluster, node, pods
 from tests.whatif.test_whatif import ONE_MAY_GO, TWO, whatif
 from wavetank.cli.terminal import logged_status
-from wavetank.whatif.pace import Pace, TooSlow
+from wavetank.whatif.time_estimate import TimeEstimate, TooSlow
 
 WEB = pods("web", "n1 n2 n2")
 
@@ -17,7 +17,7 @@ WEB = pods("web", "n1 n2 n2")
 @pytest.fixture(autouse=True)
 def all_is_large(monkeypatch: Any) -> None:
     monkeypatch.setattr("wavetank.whatif.drains.LONG", 0)
-    monkeypatch.setattr("wavetank.whatif.drains.FIRST_LOOK", 1)
+    monkeypatch.setattr("wavetank.whatif.drains.PREVIEW_PODS", 1)
 
 
 def test_provisional_answers_come_before_the_verdict(tmp_path: Path, capsys: Any) -> None:
@@ -43,7 +43,7 @@ def test_a_bare_pod_is_told_without_a_run() -> None:
 
 def test_work_that_cannot_end_in_time_is_given_up() -> None:
     left = 600
-    pace = Pace(lambda: left)
+    pace = TimeEstimate(lambda: left)
     left = 599
     pace.check(0.0001)  # too early to tell
     left = 580
@@ -59,11 +59,11 @@ def test_an_early_end_keeps_the_provisional_answer(
 ) -> None:
     checks = count()
 
-    def check(pace: Pace, done: float) -> None:
+    def check(pace: TimeEstimate, done: float) -> None:
         if next(checks):  # the first is the plan's
             raise end
 
-    monkeypatch.setattr(Pace, "check", check)
+    monkeypatch.setattr(TimeEstimate, "check", check)
     assert whatif(tmp_path, "upgrade", *TWO, *WEB) == code
     said = capsys.readouterr().out
     assert "through all waves, it works" in said and "1 of 2 nodes in 1 wave run" in said
@@ -77,7 +77,7 @@ def test_a_log_has_progress_too(capsys: Any) -> None:
 
 
 def test_of_a_blocked_wave_only_the_node_at_fault_is_run(monkeypatch: Any) -> None:
-    monkeypatch.setattr("wavetank.whatif.drains.RUN_TO_ITS_END", 0)
+    monkeypatch.setattr("wavetank.whatif.drains.MAX_PODS_FOR_FULL_RUN", 0)
     items = [node("n3", 10), *pods("log", "n2 n2"), *pods("web", "n3 n3", 5), ONE_MAY_GO]
     answer = ask("upgrade n2 n3", cluster(*TWO, *items), wave="2")
     assert answer.verdict == "fails" and str(answer.run).startswith("1 eviction in")

@@ -172,8 +172,8 @@ def test_a_remedy_says_for_which_loss_it_was_played(says: Says) -> None:
 
 @pytest.fixture
 def as_if_large(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("wavetank.whatif.losses.MOVES_MOST", 0)
-    monkeypatch.setattr("wavetank.whatif.losses.FULLEST", 1)
+    monkeypatch.setattr("wavetank.whatif.losses.MAX_MOVES_WITHOUT_SOLVER", 0)
+    monkeypatch.setattr("wavetank.whatif.losses.CASES_BEFORE_SOLVER", 1)
 
 
 @pytest.mark.parametrize("lose", ["1", "kubernetes.io/hostname"])

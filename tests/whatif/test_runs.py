@@ -26,9 +26,9 @@ from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.support.deadlines import DeadlineExceeded
-from wavetank.whatif.answer import Answer
-from wavetank.whatif.drains import upgrade
-from wavetank.whatif.inquiry import Inquiry
+from wavetank.whatif.drains import evaluate_upgrade
+from wavetank.whatif.evaluation import Evaluation
+from wavetank.whatif.result import WhatIfResult
 
 
 def nothing(*given: Any, **more: Any) -> Any:
@@ -74,7 +74,7 @@ def test_untouched_nodes_and_pods_cost_no_step() -> None:
 
 
 def test_a_run_that_is_ended_says_how_far_it_is() -> None:
-    answer = Answer("upgrade")
+    answer = WhatIfResult("upgrade")
 
     def left() -> float:
         if answer.waves:
@@ -82,7 +82,9 @@ def test_a_run_that_is_ended_says_how_far_it_is() -> None:
         return 1
 
     with pytest.raises(DeadlineExceeded):
-        upgrade(Inquiry(cluster(*TWO, *pods("web", "n1")), answer, left=left), ["n1", "n2"], 1, 0)
+        evaluate_upgrade(
+            Evaluation(cluster(*TWO, *pods("web", "n1")), answer, left=left), ["n1", "n2"], 1, 0
+        )
     assert (answer.verdict, answer.plan, answer.waves) == ("undecided", "works", [["n1"]])
     assert str(answer.run).startswith("1 eviction in")
 
@@ -102,8 +104,8 @@ def test_a_trace_has_claims_unready_pods_and_new_nodes(tmp_path: Path, capsys: A
 def test_a_large_upgrade_fails_early_with_a_small_trace(
     tmp_path: Path, capsys: Any, monkeypatch: Any
 ) -> None:
-    monkeypatch.setattr("wavetank.whatif.recording.WHOLE", 0)
-    monkeypatch.setattr("wavetank.whatif.drains.RUN_TO_ITS_END", 0)
+    monkeypatch.setattr("wavetank.whatif.recording.MAX_FULL_TRACE_OBJECTS", 0)
+    monkeypatch.setattr("wavetank.whatif.drains.MAX_PODS_FOR_FULL_RUN", 0)
     items = [*pods("ballast", "n1", 3, "DaemonSet"), *pods("web", "n2 n2", 2), ONE_MAY_GO]
     assert whatif(tmp_path, "upgrade --json", *TWO, *items) == 1
     said = json.loads(capsys.readouterr().out)

@@ -156,8 +156,8 @@ def test_new_nodes_have_their_daemons() -> None:
 
 
 def test_feasibility_finds_the_loss_that_is_not_among_the_fullest(monkeypatch: Any) -> None:
-    monkeypatch.setattr(losses, "MOVES_MOST", 0)
-    monkeypatch.setattr(losses, "FULLEST", 1)
+    monkeypatch.setattr(losses, "MAX_MOVES_WITHOUT_SOLVER", 0)
+    monkeypatch.setattr(losses, "CASES_BEFORE_SOLVER", 1)
     web = pods("web", "n1 n2", cpu=2)
     assert "a placement exists" in ask("lose 1", cluster(*ZONES, *web)).remarks[0]
     assert "without n3" in ask("lose 1", cluster(*ZONES, *web, *with_disk("db", "n3", "c"))).figures

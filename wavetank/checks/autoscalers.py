@@ -8,12 +8,17 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import more_load_brings_more_pods
 from wavetank.inventory.admission import Admission
-from wavetank.inventory.workloads import Workload, about, with_at_most, workloads
+from wavetank.inventory.workloads import (
+    Workload,
+    kind_and_key_of,
+    with_replicas_at_most,
+    workloads_of,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import ObjectMeta
@@ -24,9 +29,9 @@ from wavetank.model.frozen_map import FrozenMap
 TWO_SCALERS = "two autoscalers have one target"
 
 
-def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the reasons why autoscalers cannot scale."""
-    scaled = {(each.namespace, each.scaled_by): each for each in workloads(manifests)}
+    scaled = {(each.namespace, each.scaled_by): each for each in workloads_of(manifests)}
     admission = Admission(manifests)
     firsts: dict[tuple[str, ...], HorizontalPodAutoscaler] = {}
     for scaler in manifests.of_kind("HorizontalPodAutoscaler"):
@@ -34,12 +39,12 @@ def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
         first = firsts.setdefault((meta.namespace, to.kind, to.name), scaler)
         target = scaled.get((meta.namespace, meta.name))
         if target is not None and first is not scaler:
-            yield _two(first, scaler, target)
+            yield _report_shared_target(first, scaler, target)
         if target is not None:
             admitted = admission.review(Pod(ObjectMeta(namespace=meta.namespace), target.spec))
-            yield from _unmeasured(scaler, evolve(target, spec=admitted.spec))
+            yield from _check_metrics(scaler, evolve(target, spec=admitted.spec))
         if spec.min_replicas == spec.max_replicas:
-            yield Cause(
+            yield ManifestFinding(
                 "an autoscaler never scales",
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
@@ -47,27 +52,29 @@ def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
                     "minReplicas and for maxReplicas: whatever the load, nothing changes",
                 ),
                 "raise maxReplicas",
-                Weight.WARNING,
-                about=about(scaler),
-                experiment=None if target is None else _under_load(scaler, target),
+                Severity.WARNING,
+                about=kind_and_key_of(scaler),
+                experiment=None if target is None else _load_experiment(scaler, target),
             )
 
 
-def _two(first: HorizontalPodAutoscaler, other: HorizontalPodAutoscaler, target: Workload) -> Cause:
-    alone = _under_load(other, target)
-    return Cause(
+def _report_shared_target(
+    first: HorizontalPodAutoscaler, other: HorizontalPodAutoscaler, target: Workload
+) -> ManifestFinding:
+    alone = _load_experiment(other, target)
+    return ManifestFinding(
         TWO_SCALERS,
         (
             f"{target.title} is scaled by {first.metadata.name} and by {other.metadata.name}: "
             "neither goes by its metrics then, and each insists on its own bounds",
         ),
         "one HorizontalPodAutoscaler with all the metrics",
-        about=about(other),
+        about=kind_and_key_of(other),
         experiment=evolve(alone, objects=(*alone.objects, first)),
     )
 
 
-def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[Cause]:
+def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[ManifestFinding]:
     """Check each metric. Utilization can be computed only if every container has a request."""
     for metric in scaler.spec.metrics:
         source = metric.get("resource") or metric.get("containerResource") or {}
@@ -81,12 +88,15 @@ def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[C
             each for each in (*target.spec.containers, *sidecars) if only in (None, each.name)
         ]
         if not measured:
-            yield Cause(
+            yield ManifestFinding(
                 "an autoscaler cannot measure",
-                (f"{about(scaler)} measures container {only}, and {target.title} has no such",),
+                (
+                    f"{kind_and_key_of(scaler)} measures container {only}, "
+                    f"and {target.title} has no such",
+                ),
                 f"name one of its containers: {target.spec.containers[0].name}, say",
-                about=about(target.template_of),
-                experiment=_under_load(scaler, target, resource),
+                about=kind_and_key_of(target.template_of),
+                experiment=_load_experiment(scaler, target, resource),
             )
         pod_resources = target.spec.resources
         if (
@@ -100,7 +110,7 @@ def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[C
         ]
         if resource and "averageUtilization" in wanted and without_request:
             meta = scaler.metadata
-            yield Cause(
+            yield ManifestFinding(
                 "an autoscaler cannot measure",
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
@@ -109,14 +119,16 @@ def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[C
                     f"{target.title} requests none: it never scales",
                 ),
                 f"let every container request {resource}",
-                about=about(target.template_of),
+                about=kind_and_key_of(target.template_of),
                 blames=(f"requests.{resource}",),
-                experiment=_under_load(scaler, target, resource),
+                experiment=_load_experiment(scaler, target, resource),
             )
 
 
-def _under_load(scaler: HorizontalPodAutoscaler, target: Workload, of: str = "cpu") -> Experiment:
+def _load_experiment(
+    scaler: HorizontalPodAutoscaler, target: Workload, of: str = "cpu"
+) -> Experiment:
     """Return an experiment in which the minimum replicas get far more load than they can handle."""
-    obj = with_at_most(target.as_scaled, scaler.spec.min_replicas)
+    obj = with_replicas_at_most(target.as_scaled, scaler.spec.min_replicas)
     busy = evolve(obj, metadata=evolve(obj.metadata, annotations=FrozenMap({f"{LOAD}{of}": "1T"})))
     return Experiment(more_load_brings_more_pods, (busy, scaler), whole=True)

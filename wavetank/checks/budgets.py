@@ -7,10 +7,10 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.experiment import Experiment, drain
-from wavetank.checks.outcomes import COUNTS_NOBODY
-from wavetank.checks.references import has_labels, nearest_to
+from wavetank.checks.experiment import Experiment, drain_first_node
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.operation_findings import BUDGET_WITHOUT_SCALE
+from wavetank.checks.references import describe_labels, find_closest_workload
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     a_budget_guards_somebody,
@@ -18,52 +18,66 @@ from wavetank.invariants.operations.object_intent import (
 )
 from wavetank.invariants.operations.rollouts_and_drains import a_drain_ends
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.budgets import WITHOUT_SCALE, Owned, blocks_drains, describe_limit, needs
-from wavetank.inventory.workloads import Workload, about, behind, scaler_of, workloads
+from wavetank.inventory.budgets import (
+    KINDS_WITHOUT_SCALE,
+    OwnedPods,
+    blocks_drains,
+    compute_budget_status,
+    describe_limit,
+)
+from wavetank.inventory.workloads import (
+    Workload,
+    kind_and_key_of,
+    scaler_of,
+    selected_workloads,
+    workloads_of,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import matches
 
 
-def budget_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield each problem of the budgets once."""
     guards: dict[str, list[Any]] = {}
     for budget in manifests.of_kind("PodDisruptionBudget"):
-        guarded = behind(manifests, budget)
+        guarded = selected_workloads(manifests, budget)
         for workload in guarded:
             guards.setdefault(workload.title, []).append(budget)
         if not guarded:
-            yield from _guards_nobody(manifests, budget)
+            yield from _check_empty_selection(manifests, budget)
         elif all(each.kind != "DaemonSet" for each in guarded):  # a drain skips DaemonSet pods
-            yield from _blocks(
-                budget, [_fewest(manifests, w) for w in guarded if w.kind != "CronJob"]
+            yield from _check_allowed_disruptions(
+                budget, [_at_min_replicas(manifests, w) for w in guarded if w.kind != "CronJob"]
             )
-    for workload in workloads(manifests):
+    for workload in workloads_of(manifests):
         if len(guards.get(workload.title, ())) > 1:
-            yield _two_budgets(workload, guards[workload.title])
+            yield _report_overlap(workload, guards[workload.title])
 
 
-def _fewest(manifests: Manifests, workload: Workload) -> Workload:
+def _at_min_replicas(manifests: Manifests, workload: Workload) -> Workload:
     """Return the workload as its autoscaler scales it under low load."""
     if not workload.scaled_by or not workload.replicas:
         return workload
     return evolve(workload, replicas=scaler_of(manifests, workload).spec.min_replicas)
 
 
-def _two_budgets(workload: Workload, budgets: Sequence[Any]) -> Cause:
+def _report_overlap(workload: Workload, budgets: Sequence[Any]) -> ManifestFinding:
     names = " and ".join(budget.metadata.name for budget in budgets)
-    return Cause(
+    return ManifestFinding(
         "two budgets select one pod",
         (
             f"the pods of {workload.title} are selected by {names}: every "
             "eviction is refused with an error, so no drain of their nodes ever ends",
         ),
         "let one PodDisruptionBudget select each pod",
-        about=about(workload.template_of),
-        experiment=Experiment(a_drain_ends, (workload.as_scaled, *budgets), (drain,), whole=True),
+        about=kind_and_key_of(workload.template_of),
+        experiment=Experiment(
+            a_drain_ends, (workload.as_scaled, *budgets), (drain_first_node,), whole=True
+        ),
     )
 
 
-def _guards_nobody(manifests: Manifests, budget: Any) -> Iterator[Cause]:
+def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[ManifestFinding]:
     """Report a budget that selects no pod, unless an unknown kind may create pods for it."""
     meta, selector = budget.metadata, budget.spec.selector
     if manifests.may_make_more_pods or any(
@@ -71,42 +85,46 @@ def _guards_nobody(manifests: Manifests, budget: Any) -> Iterator[Cause]:
         for pod in manifests.of_kind("Pod")
     ):
         return
-    near = nearest_to(manifests, budget, selector.match_labels if selector else {})
-    yield Cause(
+    near = find_closest_workload(manifests, budget, selector.match_labels if selector else {})
+    yield ManifestFinding(
         "a budget guards nobody",
         (
             f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} "
             "selects no pod of these "
             "manifests: it protects nothing",
-            *map(has_labels, near),
+            *map(describe_labels, near),
         ),
         "let its selector match the labels of the pod template",
-        about=about(budget),
+        about=kind_and_key_of(budget),
         experiment=Experiment(
             a_budget_guards_somebody, (budget, *(each.template_of for each in near))
         ),
     )
 
 
-def _owned(guarded: Sequence[Workload]) -> list[Owned]:
-    return [Owned(each.kind, each.replicas, each.replicas) for each in guarded]
+def _as_owned_pods(guarded: Sequence[Workload]) -> list[OwnedPods]:
+    return [OwnedPods(each.kind, each.replicas, each.replicas) for each in guarded]
 
 
-def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
+def _check_allowed_disruptions(
+    budget: Any, guarded: Sequence[Workload]
+) -> Iterator[ManifestFinding]:
     """Report a budget that allows no disruption with all pods healthy, or lets all be evicted."""
-    if needs(budget, _owned(guarded)) is None:  # a Job has no scale, but its pods come to an end
+    if (
+        compute_budget_status(budget, _as_owned_pods(guarded)) is None
+    ):  # a Job has no scale, but its pods come to an end
         guarded = [each for each in guarded if each.kind != "Job"] or guarded
-    expected, owned = sum(each.replicas for each in guarded), _owned(guarded)
-    status = needs(budget, owned)
+    expected, owned = sum(each.replicas for each in guarded), _as_owned_pods(guarded)
+    status = compute_budget_status(budget, owned)
     least, limit = budget.spec.min_available, describe_limit(budget)
     desired = status.desired_healthy if status is not None and status.expected_pods else None
     if expected > 1 and desired == 0:
-        yield Cause(
+        yield ManifestFinding(
             "a budget guards nothing",
-            (f"{about(budget)} ({limit}) lets all {expected:,} pods be evicted at once",),
+            (f"{kind_and_key_of(budget)} ({limit}) lets all {expected:,} pods be evicted at once",),
             "maxUnavailable 1",
-            Weight.WARNING,
-            about=about(budget),
+            Severity.WARNING,
+            about=kind_and_key_of(budget),
             experiment=Experiment(a_budget_keeps_a_pod, (*(w.as_scaled for w in guarded), budget)),
         )
     if expected == 0 or not blocks_drains(budget, owned):
@@ -120,9 +138,9 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
     where = "its node" if expected == 1 else "any node with one of them"
     more = f", or more than {format_count(least, 'replica')}" if isinstance(least, int) else ""
     suggestion = f"allow one disruption: maxUnavailable 1{more}"
-    if any(each.kind in (*WITHOUT_SCALE, "Pod") for each in guarded) and desired is None:
-        suggestion = COUNTS_NOBODY.suggestion
-    yield Cause(
+    if any(each.kind in (*KINDS_WITHOUT_SCALE, "Pod") for each in guarded) and desired is None:
+        suggestion = BUDGET_WITHOUT_SCALE.suggestion
+    yield ManifestFinding(
         "a budget blocks every drain",
         (
             f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} "
@@ -135,9 +153,12 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
             ),
         ),
         suggestion,
-        about=about(budget),
+        about=kind_and_key_of(budget),
         blames=(limit.split()[0], *("minReplicas" for each in guarded if each.scaled_by and least)),
         experiment=Experiment(
-            a_drain_ends, (*(each.as_scaled for each in guarded), budget), (drain,), whole=True
+            a_drain_ends,
+            (*(each.as_scaled for each in guarded), budget),
+            (drain_first_node,),
+            whole=True,
         ),
     )

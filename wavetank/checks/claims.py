@@ -4,15 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.experiment import Experiment, doing, rollout_of
+from wavetank.checks.experiment import Experiment, fixed_actions, rollout_action
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, affinity_of
 from wavetank.invariants.operations.object_intent import (
     a_claim_gets_a_volume,
     what_is_asked_for_runs,
 )
-from wavetank.inventory.placeholders import ANY_CLASS
-from wavetank.inventory.workloads import Workload, about, with_at_most, workloads
+from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
+from wavetank.inventory.workloads import (
+    Workload,
+    kind_and_key_of,
+    with_replicas_at_most,
+    workloads_of,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.claims import class_name
 from wavetank.model.api.meta import ObjectMeta, key_of
@@ -27,26 +32,26 @@ from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.world import Action
 
 NO_VOLUME = "a claim never gets a volume"
-A_CLASS_OR_A_VOLUME = "name a StorageClass that makes volumes, or add a PersistentVolume that fits"
+ADD_CLASS_OR_VOLUME = "name a StorageClass that makes volumes, or add a PersistentVolume that fits"
 SHARED_VOLUME = "pods share a volume of one node"
 
-ON_ONE_NODE = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
+SINGLE_NODE_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 """The access modes that tie all pods of a claim to one node."""
 
-NOBODY = "kubernetes.io/no-provisioner"
+NO_PROVISIONER = "kubernetes.io/no-provisioner"
 """The provisioner of StorageClasses whose volumes are created manually."""
 
 
-def claim_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for claims that never bind, and for pods that wait for a shared volume."""
     for claim in manifests.of_kind("PersistentVolumeClaim"):
         why = _why_unbound(manifests, claim)
         if why:
-            yield Cause(
+            yield ManifestFinding(
                 NO_VOLUME,
-                (f"{about(claim)}: {why}; pods that use it do not start",),
-                A_CLASS_OR_A_VOLUME,
-                about=about(claim),
+                (f"{kind_and_key_of(claim)}: {why}; pods that use it do not start",),
+                ADD_CLASS_OR_VOLUME,
+                about=kind_and_key_of(claim),
                 experiment=Experiment(
                     a_claim_gets_a_volume,
                     (
@@ -56,7 +61,7 @@ def claim_causes(manifests: Manifests) -> Iterator[Cause]:
                     ),
                 ),
             )
-    yield from _rollouts(manifests)
+    yield from _check_shared_claims(manifests)
 
 
 def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
@@ -66,7 +71,7 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
         return ""
     classes = {each.metadata.name: each for each in manifests.of_kind("StorageClass")}
     of_class = classes.get(wanted)
-    if wanted and of_class is not None and of_class.provisioner != NOBODY:
+    if wanted and of_class is not None and of_class.provisioner != NO_PROVISIONER:
         return ""
     volumes = [each for each in manifests.of_kind("PersistentVolume") if class_name(each) == wanted]
     is_whole_cluster = classes and manifests.of_kind("Node")
@@ -83,15 +88,15 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     return ""
 
 
-def _rollouts(manifests: Manifests) -> Iterator[Cause]:
+def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report Deployments in which a new pod waits for a volume that another pod holds."""
     single = {
         (claim.metadata.namespace, claim.metadata.name): claim
         for claim in manifests.of_kind("PersistentVolumeClaim")
-        if (modes := claim.spec.rest.get("accessModes")) and set(modes) <= ON_ONE_NODE
+        if (modes := claim.spec.rest.get("accessModes")) and set(modes) <= SINGLE_NODE_MODES
     }
-    for workload in workloads(manifests):
-        names = [name for name in _claims(workload) if (workload.namespace, name) in single]
+    for workload in workloads_of(manifests):
+        names = [name for name in _claim_names(workload) if (workload.namespace, name) in single]
         if workload.kind != "Deployment" or not names or not workload.replicas:
             continue
         claims = [single[workload.namespace, each] for each in names]
@@ -99,13 +104,13 @@ def _rollouts(manifests: Manifests) -> Iterator[Cause]:
         if spec.node_name or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
             continue  # its pods share a node
         if workload.replicas > 1:
-            yield _shared(workload, claims)
+            yield _report_shared_claim(workload, claims)
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
         steps = Strategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
         if steps.max_unavailable == 0:
-            yield Cause(
+            yield ManifestFinding(
                 "a rollout waits for a volume",
                 (
                     f"the pods of {workload.title} share the claim {names[0]}, which one node at a "
@@ -114,27 +119,31 @@ def _rollouts(manifests: Manifests) -> Iterator[Cause]:
                     "does not let it go before the new one is ready",
                 ),
                 "strategy Recreate, or a StatefulSet with a claim for each pod",
-                Weight.WARNING,
-                about=about(workload.template_of),
-                experiment=_next_pod(workload, claims, rollout_of(workload.template_of)),
+                Severity.WARNING,
+                about=kind_and_key_of(workload.template_of),
+                experiment=_second_pod_experiment(
+                    workload, claims, rollout_action(workload.template_of)
+                ),
             )
 
 
-def _shared(workload: Workload, claims: Sequence[PersistentVolumeClaim]) -> Cause:
-    return Cause(
+def _report_shared_claim(
+    workload: Workload, claims: Sequence[PersistentVolumeClaim]
+) -> ManifestFinding:
+    return ManifestFinding(
         SHARED_VOLUME,
         (
             f"the {workload.replicas:,} pods of {workload.title} share the claim "
             f"{claims[0].metadata.name}: those on another node than the first never start",
         ),
         "ReadWriteMany, or a StatefulSet with a claim for each pod",
-        Weight.WARNING,
-        about=about(workload.template_of),
-        experiment=_next_pod(workload, claims, Scale(key_of(workload.template_of), 2)),
+        Severity.WARNING,
+        about=kind_and_key_of(workload.template_of),
+        experiment=_second_pod_experiment(workload, claims, Scale(key_of(workload.template_of), 2)),
     )
 
 
-def _next_pod(
+def _second_pod_experiment(
     workload: Workload, claims: Sequence[PersistentVolumeClaim], action: Action
 ) -> Experiment:
     """Return an experiment in which one pod has the volumes and the next goes to another node."""
@@ -146,17 +155,21 @@ def _next_pod(
         PersistentVolumeClaim(
             ObjectMeta(each.metadata.name, each.metadata.namespace),
             PersistentVolumeClaimSpec(
-                each.spec.resources, ANY_CLASS.metadata.name, each.spec.rest.discard("volumeName")
+                each.spec.resources,
+                DEFAULT_STORAGE_CLASS.metadata.name,
+                each.spec.rest.discard("volumeName"),
             ),
         )
         for each in claims
     ]
-    owner = with_at_most(workload.template_of, 1)
-    steps = (elsewhere, doing(action))
-    return Experiment(what_is_asked_for_runs, (ANY_CLASS, *fresh, owner), steps, "not attached")
+    owner = with_replicas_at_most(workload.template_of, 1)
+    steps = (elsewhere, fixed_actions(action))
+    return Experiment(
+        what_is_asked_for_runs, (DEFAULT_STORAGE_CLASS, *fresh, owner), steps, "not attached"
+    )
 
 
-def _claims(workload: Workload) -> Iterator[str]:
+def _claim_names(workload: Workload) -> Iterator[str]:
     for volume in workload.spec.rest.get("volumes") or ():
         claim = volume.get("persistentVolumeClaim") or {}
         if claim.get("claimName"):

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.checks.causes import Cause
-from wavetank.checks.experiment import Experiment, rounds, waiting
+from wavetank.checks.experiment import Experiment, fair_rounds, wait_seconds
+from wavetank.checks.findings import ManifestFinding
 from wavetank.invariants.operations.object_intent import (
     a_container_that_hangs_is_restarted,
     a_rollout_keeps_its_deadline,
@@ -18,10 +18,10 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.workloads import (
     Workload,
-    about,
+    all_pod_sources,
+    kind_and_key_of,
     pod_of,
-    with_at_most,
-    with_pods,
+    with_replicas_at_most,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import parse_behaviours
@@ -29,77 +29,84 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 
-LEAST_MEMORY = 2**20
+MIN_MEMORY_BYTES = 2**20
 """The memory that every container is assumed to use, in bytes."""
 
-HOURS = (*waiting(30) * 6, *waiting(600) * 3, *waiting(3600) * 6)
+OBSERVATION_STEPS = (*wait_seconds(30) * 6, *wait_seconds(600) * 3, *wait_seconds(3600) * 6)
 """The steps for which containers are observed: several hours, at short intervals first."""
 
 
-def container_suspicions(manifests: Manifests) -> Iterator[Cause]:
+def suspect_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the suspected findings with their experiments. Raises ``BadInput`` for a bad
     annotation.
     """
-    places = dict(zip(map(about, manifests.objects), manifests.places, strict=True))
-    for workload in with_pods(manifests):
+    places = dict(zip(map(kind_and_key_of, manifests.objects), manifests.places, strict=True))
+    for workload in all_pod_sources(manifests):
         pod = pod_of(workload.template_of)
         try:
             behaviours = {} if pod is None else parse_behaviours(pod)
         except ValueError as error:
-            raise places[about(workload.template_of)].error(str(error)) from None
+            raise places[kind_and_key_of(workload.template_of)].error(str(error)) from None
         if behaviours and workload.spec.restart_policy == "Always":
-            yield from _as_declared(workload, behaviours)
+            yield from _suspect_declared_behaviour(workload, behaviours)
         if not behaviours:
-            yield from _without_memory(workload)
+            yield from _suspect_tiny_memory_limit(workload)
         if workload.kind == "Deployment":
-            yield from _too_late(workload, behaviours)
+            yield from _suspect_progress_deadline(workload, behaviours)
 
 
-def _as_declared(workload: Workload, behaviours: dict[str, Behaviour]) -> Iterator[Cause]:
-    owner, settings = with_at_most(workload.template_of, 1), {"behaviours": FrozenMap(behaviours)}
+def _suspect_declared_behaviour(
+    workload: Workload, behaviours: dict[str, Behaviour]
+) -> Iterator[ManifestFinding]:
+    owner, settings = (
+        with_replicas_at_most(workload.template_of, 1),
+        {"behaviours": FrozenMap(behaviours)},
+    )
     if any(each.hangs_after is not None for each in behaviours.values()):
-        yield Cause(
+        yield ManifestFinding(
             "a container that hangs stays",
             (f"a container of {workload.title} ceases to answer, and nothing starts it again",),
             "a livenessProbe",
-            about=about(owner),
+            about=kind_and_key_of(owner),
             experiment=Experiment(
-                a_container_that_hangs_is_restarted, (owner,), HOURS, "", settings
+                a_container_that_hangs_is_restarted, (owner,), OBSERVATION_STEPS, "", settings
             ),
         )
         return
-    yield Cause(
+    yield ManifestFinding(
         "containers do not stay up",
         (f"a container of {workload.title} that does what its annotation says is killed",),
         "a startupProbe that waits long enough, probes of an open port with a longer "
         "timeoutSeconds, or for OOMKilled a higher memory limit",
-        about=about(owner),
-        experiment=Experiment(containers_keep_running, (owner,), HOURS, "", settings),
+        about=kind_and_key_of(owner),
+        experiment=Experiment(containers_keep_running, (owner,), OBSERVATION_STEPS, "", settings),
     )
 
 
-def _without_memory(workload: Workload) -> Iterator[Cause]:
+def _suspect_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
     """Suspect a memory limit with no unit, or with the CPU suffix: 512m is half a byte."""
-    owner = with_at_most(workload.template_of, 1)
+    owner = with_replicas_at_most(workload.template_of, 1)
     for each in workload.spec.containers:
         limit = each.resources.limits.get("memory", 0)
-        if 0 < limit < LEAST_MEMORY:
-            uses = {"behaviours": FrozenMap({each.image: Behaviour(memory=LEAST_MEMORY)})}
-            yield Cause(
+        if 0 < limit < MIN_MEMORY_BYTES:
+            uses = {"behaviours": FrozenMap({each.image: Behaviour(memory=MIN_MEMORY_BYTES)})}
+            yield ManifestFinding(
                 "containers do not stay up",
                 (
                     f"container {each.name} of {workload.title} "
                     f"may use {format_count(limit, 'byte')}",
                 ),
                 "write the memory limit in Mi or Gi: m is a thousandth of a byte",
-                about=about(owner),
-                experiment=Experiment(containers_keep_running, (owner,), rounds(6), "", uses),
+                about=kind_and_key_of(owner),
+                experiment=Experiment(containers_keep_running, (owner,), fair_rounds(6), "", uses),
             )
 
 
-def _too_late(workload: Workload, behaviours: dict[str, Behaviour]) -> Iterator[Cause]:
+def _suspect_progress_deadline(
+    workload: Workload, behaviours: dict[str, Behaviour]
+) -> Iterator[ManifestFinding]:
     """Suspect that pods cannot become ready within ``progressDeadlineSeconds``."""
-    owner, containers = with_at_most(workload.template_of, 1), workload.spec.containers
+    owner, containers = with_replicas_at_most(workload.template_of, 1), workload.spec.containers
     behaviours = {each.image: Behaviour() for each in containers} | behaviours
     waits = [
         max(probe.initial_delay_seconds, behaviours[each.image].opens_after)
@@ -108,18 +115,18 @@ def _too_late(workload: Workload, behaviours: dict[str, Behaviour]) -> Iterator[
     ]
     deadline = owner.spec.progress_deadline_seconds
     if deadline and max(waits, default=0) > deadline:
-        yield Cause(
+        yield ManifestFinding(
             "a rollout is declared failed",
             (
                 f"the pods of {workload.title} need {max(waits):,} seconds to be ready, and its "
                 f"progressDeadlineSeconds are {deadline:,}: kubectl rollout status gives up first",
             ),
             "raise progressDeadlineSeconds",
-            about=about(owner),
+            about=kind_and_key_of(owner),
             experiment=Experiment(
                 a_rollout_keeps_its_deadline,
                 (owner,),
-                (*rounds(1), *waiting(max(deadline - 9, 1))),
+                (*fair_rounds(1), *wait_seconds(max(deadline - 9, 1))),
                 settings={"behaviours": FrozenMap(behaviours), "warm_up": 0},
             ),
         )

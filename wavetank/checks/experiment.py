@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import field, frozen
 
-from wavetank.inventory.placeholders import next_of
+from wavetank.inventory.placeholders import next_image
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -26,10 +26,10 @@ from wavetank.model.machines.forwarding import destination
 from wavetank.model.services.ingress import ways_of
 from wavetank.model.world import Action
 
-WHOLE_MOST = 120
+MAX_EXPERIMENT_PODS = 120
 """The most pods in an experiment. With more, the finding gets no reproduction."""
 
-Step = Callable[[ControlPlane], Iterable[Action]]
+ExperimentStep = Callable[[ControlPlane], Iterable[Action]]
 """A function from the state to the next actions. Actions that are not enabled are skipped."""
 
 
@@ -46,24 +46,24 @@ class Experiment:
 
     invariant: Callable[..., Any]
     objects: tuple[Any, ...]
-    steps: tuple[Step, ...] = ()
+    steps: tuple[ExperimentStep, ...] = ()
     says: str = ""
     settings: Mapping[str, Any] = field(factory=dict)
     without: str = ""
     whole: bool = False
 
 
-def doing(*actions: Action) -> Step:
+def fixed_actions(*actions: Action) -> ExperimentStep:
     """Return a step that takes exactly these actions."""
     return lambda plane: actions
 
 
-def rounds(number: int) -> tuple[Step, ...]:
+def fair_rounds(number: int) -> tuple[ExperimentStep, ...]:
     """Return this many fair rounds, each of ten seconds in which all components run."""
     return (calm_round,) * number
 
 
-def waiting(seconds: int) -> tuple[Step, ...]:
+def wait_seconds(seconds: int) -> tuple[ExperimentStep, ...]:
     """Return steps that advance the clock with only node heartbeats, followed by two fair
     rounds.
     """
@@ -72,29 +72,29 @@ def waiting(seconds: int) -> tuple[Step, ...]:
         yield PassTime(seconds)
         yield from (CatchUp(kubelet_of(node)) for node in plane.nodes)
 
-    return (heartbeats, *rounds(2))
+    return (heartbeats, *fair_rounds(2))
 
 
-def rollout_of(owner: Any, image: str = "") -> RollOut:
+def rollout_action(owner: Any, image: str = "") -> RollOut:
     """Return the action that rolls the workload out to this image, by default its next one."""
     name = key_of(owner) if owner.kind == "Deployment" else f"{owner.kind} {key_of(owner)}"
-    return RollOut(name, image or next_of(owner.spec.template.spec.containers[0].image))
+    return RollOut(name, image or next_image(owner.spec.template.spec.containers[0].image))
 
 
-def drain(plane: ControlPlane) -> list[Action]:
+def drain_first_node(plane: ControlPlane) -> list[Action]:
     """Return a drain of the first node that has a pod."""
     nodes = [pod.spec.node_name for pod in plane.objects(Pod.kind) if pod.spec.node_name]
     return [Drain(node) for node in nodes[:1]]
 
 
-def asking(service: Service, port: ServicePort) -> Step:
+def request_service(service: Service, port: ServicePort) -> ExperimentStep:
     """Return a step in which a client sends the Service enough requests to reach each pod."""
     meta = service.metadata
     to = destination(f"{meta.name}.{meta.namespace}", port.port, port.protocol)
     return lambda plane: [Ask(plane.nodes[0], to, nth) for nth in range(len(plane.pods) or 1)]
 
 
-def browsing(service: str, port: int | str) -> Step:
+def request_ingress(service: str, port: int | str) -> ExperimentStep:
     """Return a step in which an external client requests each Ingress path to this Service port."""
     return lambda plane: [
         Browse(url_of(way))

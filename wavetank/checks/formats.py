@@ -10,20 +10,20 @@ from xml.etree import ElementTree as Xml
 
 from attrs import frozen
 
-from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.checks import Checked
-from wavetank.checks.linters import linted_as
-from wavetank.inventory.workloads import about
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.linters import linter_checks_for
+from wavetank.checks.runner import CheckResult
+from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.traces.trace import Trace
 from wavetank.version import __version__
 
-LEVELS = {Weight.WRONG: "error", Weight.WARNING: "warning", Weight.UNDECIDED: "note"}
+SARIF_LEVELS = {Severity.WRONG: "error", Severity.WARNING: "warning", Severity.UNDECIDED: "note"}
 """The SARIF level of each severity."""
 
 
 @frozen
-class Found:
+class ReportEntry:
     """A finding or a counterexample, in a common form.
 
     - ``name``: the headline, which is the same for all of its type.
@@ -33,7 +33,7 @@ class Found:
 
     name: str
     lines: tuple[str, ...]
-    weight: Weight
+    weight: Severity
     place: SourceLocation | None
 
     @property
@@ -42,44 +42,44 @@ class Found:
         return "\n".join(self.lines)
 
 
-def all_found(checked: Checked) -> Iterator[Found]:
+def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
     """Yield all findings and counterexamples, in the order in which they are printed."""
     manifests = checked.manifests
-    places = dict(zip(map(about, manifests.objects), manifests.places, strict=True))
+    places = dict(zip(map(kind_and_key_of, manifests.objects), manifests.places, strict=True))
     for cause in checked.causes:
-        yield _of_cause(cause, places.get(cause.about))
+        yield _finding_entry(cause, places.get(cause.about))
     for trace in checked.result.traces:
-        yield _of_trace(trace)
+        yield _trace_entry(trace)
 
 
-def _of_cause(cause: Cause, place: SourceLocation | None) -> Found:
+def _finding_entry(cause: ManifestFinding, place: SourceLocation | None) -> ReportEntry:
     lines = (*cause.story, f"try: {cause.suggestion}", *cause.happened)
-    return Found(cause.name, lines, cause.weight, place)
+    return ReportEntry(cause.name, lines, cause.weight, place)
 
 
-def _of_trace(trace: Trace) -> Found:
+def _trace_entry(trace: Trace) -> ReportEntry:
     steps = (f"{n}. {each.sentence()}" for n, each in enumerate(trace.actions, start=1))
-    weight = Weight.UNDECIDED if trace.verdict == "not_reached" else Weight.WRONG
-    return Found(trace.invariant, (*trace.evidence, *steps), weight, None)
+    weight = Severity.UNDECIDED if trace.verdict == "not_reached" else Severity.WRONG
+    return ReportEntry(trace.invariant, (*trace.evidence, *steps), weight, None)
 
 
-def as_sarif(checked: Checked) -> str:
+def format_sarif(checked: CheckResult) -> str:
     """Return a log in the Static Analysis Results Interchange Format, version 2.1.0."""
-    found = tuple(all_found(checked))
-    rules = [_rule(name) for name in dict.fromkeys(each.name for each in found)]
+    found = tuple(report_entries(checked))
+    rules = [_sarif_rule(name) for name in dict.fromkeys(each.name for each in found)]
     driver = {"name": "wavetank", "version": __version__, "rules": rules}
     log = {
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
-        "runs": [{"tool": {"driver": driver}, "results": [_result(each) for each in found]}],
+        "runs": [{"tool": {"driver": driver}, "results": [_sarif_result(each) for each in found]}],
     }
     return json.dumps(log, indent=2)
 
 
-def _rule(name: str) -> dict[str, Any]:
+def _sarif_rule(name: str) -> dict[str, Any]:
     """Return the SARIF rule for a type of finding, with the names that linters have for it."""
     rule: dict[str, Any] = {"id": _slug(name), "name": name}
-    if known := linted_as(name):
+    if known := linter_checks_for(name):
         rule["properties"] = {"linted_as": list(known)}
     return rule
 
@@ -88,10 +88,10 @@ def _slug(name: str) -> str:
     return name.replace(",", "").replace(" ", "-").replace("_", "-")
 
 
-def _result(found: Found) -> dict[str, Any]:
+def _sarif_result(found: ReportEntry) -> dict[str, Any]:
     result: dict[str, Any] = {
         "ruleId": _slug(found.name),
-        "level": LEVELS[found.weight],
+        "level": SARIF_LEVELS[found.weight],
         "message": {"text": f"{found.name}: {found.text}"},
     }
     if found.place is not None:
@@ -101,18 +101,18 @@ def _result(found: Found) -> dict[str, Any]:
     return result
 
 
-def as_junit(checked: Checked) -> str:
+def format_junit(checked: CheckResult) -> str:
     """Return a JUnit XML test suite. Problems are failed cases, and undecided findings are skipped.
 
     A warning passes, with its text as output. Without findings there is one case, which passes, or
     is skipped if something was left unchecked.
     """
-    found = tuple(all_found(checked))
+    found = tuple(report_entries(checked))
     suite = Xml.Element("testsuite", name="wavetank check", time=f"{checked.result.seconds:.3f}")
     for each in found:
         where = each.place.file if each.place is not None else ", ".join(checked.paths)
         case = Xml.SubElement(suite, "testcase", classname=where, name=each.name)
-        tag = {Weight.WRONG: "failure", Weight.UNDECIDED: "skipped"}.get(each.weight)
+        tag = {Severity.WRONG: "failure", Severity.UNDECIDED: "skipped"}.get(each.weight)
         if tag is None:
             Xml.SubElement(case, "system-out").text = each.text
         else:

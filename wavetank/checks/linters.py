@@ -9,70 +9,72 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from wavetank.checks.causes import Cause
+from wavetank.checks.findings import ManifestFinding
 
 KUBE_LINTER, KUBE_SCORE, POLARIS = "kube-linter", "kube-score", "polaris"
 
-REFUSED = "the API server refuses the manifest"
+INVALID_MANIFEST = "the API server refuses the manifest"
 """``check`` validates manifests as the API server does, and reports these as bad input."""
 
-Checks = Mapping[str, tuple[str, ...]]
+ChecksByTool = Mapping[str, tuple[str, ...]]
 
 
-def _of(kube_linter: str = "", kube_score: str = "", polaris: str = "") -> Checks:
+def _by_tool(kube_linter: str = "", kube_score: str = "", polaris: str = "") -> ChecksByTool:
     by_tool = {KUBE_LINTER: kube_linter, KUBE_SCORE: kube_score, POLARIS: polaris}
     return {tool: tuple(names.split()) for tool, names in by_tool.items() if names}
 
 
-SHOWN: Mapping[str, Checks] = {
-    "a drain is an outage": _of(
+CHECKS_BY_FINDING: Mapping[str, ChecksByTool] = {
+    "a drain is an outage": _by_tool(
         "minimum-three-replicas hpa-minimum-three-replicas",
         "deployment-replicas horizontalpodautoscaler-replicas",
         "deploymentMissingReplicas hpaMinAvailability",
     ),
-    "a drain of two nodes at once is an outage": _of(
+    "a drain of two nodes at once is an outage": _by_tool(
         "",
         "deployment-has-poddisruptionbudget statefulset-has-poddisruptionbudget",
         "missingPodDisruptionBudget",
     ),
-    "a budget blocks every drain": _of(
+    "a budget blocks every drain": _by_tool(
         "pdb-max-unavailable pdb-min-available",
         "poddisruptionbudget-has-policy",
         "pdbDisruptionsIsZero pdbMinAvailableGreaterThanOrEqualToHPAMinReplicas",
     ),
-    "a drain waits for pods that fail": _of("pdb-unhealthy-pod-eviction-policy"),
-    "the loss of a node is an outage": _of(
+    "a drain waits for pods that fail": _by_tool("pdb-unhealthy-pod-eviction-policy"),
+    "the loss of a node is an outage": _by_tool(
         "no-anti-affinity",
         "deployment-has-host-podantiaffinity statefulset-has-host-podantiaffinity",
     ),
-    "the loss of a zone is an outage": _of(polaris="topologySpreadConstraint"),
-    "a rollout takes all pods at once": _of("no-rolling-update-strategy", "deployment-strategy"),
-    "requests fail during a rollout": _of(
+    "the loss of a zone is an outage": _by_tool(polaris="topologySpreadConstraint"),
+    "a rollout takes all pods at once": _by_tool(
+        "no-rolling-update-strategy", "deployment-strategy"
+    ),
+    "requests fail during a rollout": _by_tool(
         "no-readiness-probe", "pod-probes", "readinessProbeMissing"
     ),
-    "a rollout never completes": _of("host-network", "", "hostNetworkSet hostPortSet"),
-    "a service selects nobody": _of("dangling-service", "service-targets-pod"),
-    "an ingress leads nowhere": _of("dangling-ingress", "ingress-targets-service"),
-    "an autoscaler scales nothing": _of(
+    "a rollout never completes": _by_tool("host-network", "", "hostNetworkSet hostPortSet"),
+    "a service selects nobody": _by_tool("dangling-service", "service-targets-pod"),
+    "an ingress leads nowhere": _by_tool("dangling-ingress", "ingress-targets-service"),
+    "an autoscaler scales nothing": _by_tool(
         "dangling-horizontalpodautoscaler", "horizontalpodautoscaler-has-target"
     ),
-    "an autoscaler never scales": _of(polaris="hpaMaxAvailability"),
-    "an autoscaler fights the manifest": _of(
+    "an autoscaler never scales": _by_tool(polaris="hpaMaxAvailability"),
+    "an autoscaler fights the manifest": _by_tool(
         "", "deployment-targeted-by-hpa-does-not-have-replicas-configured"
     ),
-    "an autoscaler cannot measure": _of(
+    "an autoscaler cannot measure": _by_tool(
         "unset-cpu-requirements", "container-resources", "cpuRequestsMissing"
     ),
-    "a quota refuses pods": _of(
+    "a quota refuses pods": _by_tool(
         "unset-memory-requirements",
         "",
         "memoryRequestsMissing memoryLimitsMissing cpuLimitsMissing",
     ),
-    "a pod needs what is not there": _of("non-existent-service-account env-value-from"),
-    "pods cannot be found by name": _of("", "statefulset-has-servicename"),
-    "a probe asks a port that nobody lists": _of("liveness-port readiness-port startup-port"),
-    "a container that hangs stays": _of("no-liveness-probe", "", "livenessProbeMissing"),
-    REFUSED: _of(
+    "a pod needs what is not there": _by_tool("non-existent-service-account env-value-from"),
+    "pods cannot be found by name": _by_tool("", "statefulset-has-servicename"),
+    "a probe asks a port that nobody lists": _by_tool("liveness-port readiness-port startup-port"),
+    "a container that hangs stays": _by_tool("no-liveness-probe", "", "livenessProbeMissing"),
+    INVALID_MANIFEST: _by_tool(
         "mismatching-selector invalid-target-ports no-extensions-v1beta restart-policy",
         "deployment-pod-selector-labels-match-template-metadata-labels "
         "statefulset-pod-selector-labels-match-template-metadata-labels "
@@ -82,7 +84,7 @@ SHOWN: Mapping[str, Checks] = {
 }
 """By finding, the linter checks meant to prevent it. A simulation or static check confirms them."""
 
-ABOUT: Mapping[str, str] = {
+FIELD_BY_CHECK: Mapping[str, str] = {
     check: blamed
     for blamed, checks in {
         "minReplicas": "hpa-minimum-three-replicas horizontalpodautoscaler-replicas "
@@ -111,7 +113,7 @@ ABOUT: Mapping[str, str] = {
 causes.
 """
 
-NO_HARM: Checks = _of(
+HARMLESS_CHECKS: ChecksByTool = _by_tool(
     "latest-tag job-ttl-seconds-after-finished "
     "duplicate-env-var priority-class-name no-node-affinity dnsconfig-options "
     "dangling-networkpolicy dangling-networkpolicypeer-podselector dangling-servicemonitor",
@@ -124,7 +126,7 @@ NO_HARM: Checks = _of(
 )
 """Checks about possible failures, none of which occurs in what is explored here."""
 
-NO_OUTCOME: Checks = _of(
+POLICY_CHECKS: ChecksByTool = _by_tool(
     "access-to-create-pods access-to-secrets cluster-admin-role-binding default-service-account "
     "deprecated-service-account-field docker-sock drop-net-raw-capability env-var-secret "
     "exposed-services host-ipc host-pid no-read-only-root-fs non-isolated-pod "
@@ -146,36 +148,42 @@ NO_OUTCOME: Checks = _of(
 """Checks about permissions, isolation or style, which cause no failure in a simulation."""
 
 
-def linted_as(cause: str) -> tuple[str, ...]:
+def linter_checks_for(cause: str) -> tuple[str, ...]:
     """Return the linter checks for a headline, such as ``kube-score/deployment-replicas``, if
     any.
     """
     name = cause.partition(", on the nodes that were made up")[0]
     return tuple(
-        f"{tool}/{check}" for tool, names in SHOWN.get(name, {}).items() for check in names
+        f"{tool}/{check}"
+        for tool, names in CHECKS_BY_FINDING.get(name, {}).items()
+        for check in names
     )
 
 
-def confirmed_by(cause: Cause) -> tuple[str, ...]:
+def confirmed_linter_checks(cause: ManifestFinding) -> tuple[str, ...]:
     """Return the linter checks for this finding that concern a field which it blames."""
     blamed = (None, *cause.blames)
-    return tuple(c for c in linted_as(cause.name) if ABOUT.get(c.partition("/")[2]) in blamed)
+    return tuple(
+        c
+        for c in linter_checks_for(cause.name)
+        if FIELD_BY_CHECK.get(c.partition("/")[2]) in blamed
+    )
 
 
 CONFIRMED, HARMLESS, NOT_EXPLORED = "confirmed", "no harm in what was explored", "not explored"
 
 
-def verdicts(causes: Iterable[Cause], *, is_whole: bool) -> dict[str, str]:
+def linter_verdicts(causes: Iterable[ManifestFinding], *, is_whole: bool) -> dict[str, str]:
     """Return the verdict on each linter check that predicts a failure, given the findings.
 
     ``is_whole``: whether everything was simulated. If not, no check is called harmless.
     """
     found = {
         f"{tool}/{check}": HARMLESS if is_whole else NOT_EXPLORED
-        for checks in (*SHOWN.values(), NO_HARM)
+        for checks in (*CHECKS_BY_FINDING.values(), HARMLESS_CHECKS)
         for tool, names in checks.items()
         for check in names
     }
     for cause in causes:
-        found |= dict.fromkeys(confirmed_by(cause), f"{CONFIRMED}: {cause.name}")
+        found |= dict.fromkeys(confirmed_linter_checks(cause), f"{CONFIRMED}: {cause.name}")
     return dict(sorted(found.items()))

@@ -8,15 +8,15 @@ from collections.abc import Sequence
 
 from attrs import evolve, frozen
 
-from wavetank.checks.placing.confirm import confirm
-from wavetank.checks.placing.cron_jobs import with_next_jobs
-from wavetank.checks.placing.questions import Question, ask
-from wavetank.checks.placing.remarks import (
-    assumptions,
-    bound_elsewhere,
+from wavetank.checks.placing.caveats import (
+    find_retargeted_workloads,
     has_smaller_replacements,
-    not_looked_at,
+    list_assumptions,
+    list_unevaluated,
 )
+from wavetank.checks.placing.confirm import confirm_placement
+from wavetank.checks.placing.cron_jobs import with_next_jobs
+from wavetank.checks.placing.questions import Question, solve_question
 from wavetank.invariants.feasibility import (
     FeasibilityResult,
     Feasible,
@@ -29,19 +29,19 @@ from wavetank.invariants.feasibility.deadline import TimeLeft, share_of_deadline
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.preemption import possible_victims
 from wavetank.invariants.feasibility.transforms import cordon_nodes
-from wavetank.inventory.demand import Wanted
+from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.installation import without_idle_hooks
-from wavetank.inventory.kinds import RUN, unseen_workloads
+from wavetank.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import read_dump
 from wavetank.support.errors import BadInput
 
-CONFIRMED_MAX = 10_000
+MAX_CONFIRMED_PODS = 10_000
 """The number of pods up to which the model's scheduler also confirms a placement."""
 
 
 @frozen
-class Placement:
+class PlacementReport:
     """The result of a feasibility question about manifests.
 
     - ``unseen``: the workload kinds that were ignored.
@@ -84,7 +84,7 @@ class Placement:
         return self.problem.pods
 
 
-def read_wanted(paths: Sequence[str]) -> Wanted:
+def read_demand(paths: Sequence[str]) -> PodDemand:
     """Read manifests that include their nodes. Raises ``BadInput``."""
     manifests, hooks = without_idle_hooks(read_dump(paths))
     if hooks:
@@ -100,22 +100,24 @@ def read_wanted(paths: Sequence[str]) -> Wanted:
             f"{', '.join(paths)}: no Node says what it has; expected status.allocatable, as "
             "`kubectl get nodes -o yaml` prints it"
         )
-    return Wanted(manifests, nodes)
+    return PodDemand(manifests, nodes)
 
 
-def decide(wanted: Wanted, question: Question, left: TimeLeft) -> Placement:
+def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> PlacementReport:
     """Decide the question, and list the assumptions and omissions behind the result.
 
     Raises ``BadInput`` for a question about a node or workload that is not in the input.
     """
     manifests, problem = wanted.manifests, question.problem(wanted)
-    unseen, busy = unseen_workloads(manifests, RUN), with_next_jobs(wanted)
-    unasked, assumed = not_looked_at(busy, question), assumptions(busy, question)
-    outcome, confirmed = ask(wanted, question, left), 0
+    unseen, busy = list_skipped_workloads(manifests, SIMULATED_KINDS), with_next_jobs(wanted)
+    unasked, assumed = list_unevaluated(busy, question), list_assumptions(busy, question)
+    outcome, confirmed = solve_question(wanted, question, left), 0
     if isinstance(outcome.answer, Infeasible):
         reasons = " ".join(outcome.answer.reasons)
         is_rejected = wanted.rejected or outcome.answer.by == "admission"
-        if moved := sorted(each for each in bound_elsewhere(wanted, question) if each in reasons):
+        if moved := sorted(
+            each for each in find_retargeted_workloads(wanted, question) if each in reasons
+        ):
             why = (
                 f"the pods of {format_names(moved)} have no place as they are; "
                 "see whatif for new ones"
@@ -125,7 +127,7 @@ def decide(wanted: Wanted, question: Question, left: TimeLeft) -> Placement:
             why = "the pods have no place as they are; a LimitRange makes new ones smaller (whatif)"
             outcome = evolve(outcome, answer=Undecided(why))
     if isinstance(outcome.answer, Feasible) and busy is not wanted:
-        then = ask(busy, question, left).answer
+        then = solve_question(busy, question, left).answer
         if not isinstance(then, Feasible):
             why = (
                 then.why
@@ -133,14 +135,17 @@ def decide(wanted: Wanted, question: Question, left: TimeLeft) -> Placement:
                 else then.summary or format_names(then.reasons)
             )
             unasked += (f"when CronJobs run; all else has a place, but with a Job of each: {why}",)
-    if isinstance(outcome.answer, Feasible) and len(wanted.pods) + problem.pods <= CONFIRMED_MAX:
+    if (
+        isinstance(outcome.answer, Feasible)
+        and len(wanted.pods) + problem.pods <= MAX_CONFIRMED_PODS
+    ):
         before = cordon_nodes(problem, question.drain)
-        confirmed = confirm(before, outcome.answer.steps, share_of_deadline(left, 0.5))
-    return Placement(problem, outcome, manifests, unseen, unasked, assumed, confirmed)
+        confirmed = confirm_placement(before, outcome.answer.steps, share_of_deadline(left, 0.5))
+    return PlacementReport(problem, outcome, manifests, unseen, unasked, assumed, confirmed)
 
 
 def place(
     paths: Sequence[str], question: Question | None = None, *, timeout_s: float = 20.0
-) -> Placement:
+) -> PlacementReport:
     """Read the manifests, then decide within ``timeout_s`` seconds. Raises ``BadInput``."""
-    return decide(read_wanted(paths), question or Question(), start_deadline(timeout_s))
+    return decide_placement(read_demand(paths), question or Question(), start_deadline(timeout_s))

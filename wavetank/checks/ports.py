@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.experiment import Experiment, asking, waiting
+from wavetank.checks.experiment import Experiment, request_service, wait_seconds
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     a_container_that_hangs_is_restarted,
@@ -19,8 +19,13 @@ from wavetank.invariants.operations.object_intent import (
     what_is_asked_for_runs,
     whoever_asks_is_answered,
 )
-from wavetank.inventory.placeholders import configuration_of
-from wavetank.inventory.workloads import Workload, about, behind, with_pods
+from wavetank.inventory.placeholders import config_references
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    selected_workloads,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, Probe
@@ -32,74 +37,80 @@ from wavetank.model.machines.behaviour import Behaviour
 PROBES = ("startup", "liveness", "readiness")
 """A container's probes. If several fail, the first in this order determines the effect."""
 
-OF_COMPONENTS = range(10_248, 10_260)
+COMPONENT_PORTS = range(10_248, 10_260)
 """The ports on which Kubernetes components and its ingress controller serve probes unlisted."""
 
 
-NOT_LISTED = "a probe asks a port that nobody lists"
+UNLISTED_PROBE_PORT = "a probe asks a port that nobody lists"
 
 
-def port_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for probes and Services whose port no container lists."""
-    for workload in with_pods(manifests):
-        for container in _running(workload):
+    for workload in all_pod_sources(manifests):
+        for container in _long_running_containers(workload):
             probes_by_port: dict[Any, list[str]] = {}
             for name in PROBES:
-                probes_by_port.setdefault(_port_asked(container, name)[1], []).append(name)
+                probes_by_port.setdefault(_probe_and_port(container, name)[1], []).append(name)
             for port, names in probes_by_port.items():
                 if not _is_open(manifests, workload, container, port):
-                    yield _probe(workload, container, names)
+                    yield _report_probe(workload, container, names)
     for service in manifests.of_kind("Service"):
-        serving = behind(manifests, service)
+        serving = selected_workloads(manifests, service)
         for port in service.spec.ports if serving else ():
-            yield from _service(manifests, serving, service, port)
+            yield from _check_target_port(manifests, serving, service, port)
 
 
-def _running(workload: Workload) -> tuple[Container, ...]:
+def _long_running_containers(workload: Workload) -> tuple[Container, ...]:
     sidecars = (each for each in workload.spec.init_containers if each.restart_policy == "Always")
     return (*sidecars, *workload.spec.containers)
 
 
-def _listed(*some: Workload) -> tuple[int, ...]:
-    containers = (each for workload in some for each in _running(workload))
+def _listed_ports(*some: Workload) -> tuple[int, ...]:
+    containers = (each for workload in some for each in _long_running_containers(workload))
     return tuple(sorted({port.container_port for each in containers for port in each.ports}))
 
 
-def lists(workload: Workload, port: Any) -> bool:
+def lists_port(workload: Workload, port: Any) -> bool:
     """Return whether one of the workload's containers lists the port, by number or name."""
     return any(
-        port in (p.container_port, p.name) for each in _running(workload) for p in each.ports
+        port in (p.container_port, p.name)
+        for each in _long_running_containers(workload)
+        for p in each.ports
     )
 
 
-_OF_ANOTHER_HOST = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
+_REMOTE_PORT = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
 """Matches the port in ``http://auth:80``, which belongs to another host."""
 
 
-def _is_told_of(manifests: Manifests, workload: Workload, port: int) -> bool:
+def _is_port_mentioned(manifests: Manifests, workload: Workload, port: int) -> bool:
     """Return whether the port appears in a command line, environment or ConfigMap, and so is
     open.
     """
     pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
-    given = {each.name for each in configuration_of(pod)}
+    given = {each.name for each in config_references(pod)}
     settings = [
-        each.rest.get(name) for each in _running(workload) for name in ("command", "args", "env")
+        each.rest.get(name)
+        for each in _long_running_containers(workload)
+        for name in ("command", "args", "env")
     ]
-    settings += [each.data for each in manifests.of_kind("ConfigMap") if about(each) in given]
-    return re.search(rf"\b{port}\b", _OF_ANOTHER_HOST.sub("", repr(settings))) is not None
+    settings += [
+        each.data for each in manifests.of_kind("ConfigMap") if kind_and_key_of(each) in given
+    ]
+    return re.search(rf"\b{port}\b", _REMOTE_PORT.sub("", repr(settings))) is not None
 
 
-def as_listed(*some: Workload) -> dict[str, Any]:
+def listed_ports_settings(*some: Workload) -> dict[str, Any]:
     """Return configuration settings under which these pods listen only on their listed ports."""
     behaviours = {
-        each.image: Behaviour(ports=_listed(workload) or (0,))
+        each.image: Behaviour(ports=_listed_ports(workload) or (0,))
         for workload in some
-        for each in _running(workload)
+        for each in _long_running_containers(workload)
     }
     return {"behaviours": FrozenMap(behaviours)}
 
 
-def _port_asked(container: Container, name: str) -> tuple[Probe, Any]:
+def _probe_and_port(container: Container, name: str) -> tuple[Probe, Any]:
     """Return the named probe and the pod's port that it targets, or None for no port."""
     read = container.readiness_probe if name == "readiness" else probe_named(container, name)
     probe = read or Probe()
@@ -116,18 +127,22 @@ def _is_open(manifests: Manifests, workload: Workload, container: Container, por
     """
     if not isinstance(port, int):
         return port is None or any(port == each.name for each in container.ports)
-    if not container.ports or lists(workload, port) or port in OF_COMPONENTS:
+    if not container.ports or lists_port(workload, port) or port in COMPONENT_PORTS:
         return True
-    return _is_told_of(manifests, workload, port)
+    return _is_port_mentioned(manifests, workload, port)
 
 
-def _probe(workload: Workload, container: Container, names: Sequence[str]) -> Cause:
+def _report_probe(
+    workload: Workload, container: Container, names: Sequence[str]
+) -> ManifestFinding:
     """Report these probes, which all target the same closed port."""
-    is_name = isinstance(_port_asked(container, names[0])[1], str)
+    is_name = isinstance(_probe_and_port(container, names[0])[1], str)
     name = "readiness" if is_name and "readiness" in names else names[0]
-    probe, port = _port_asked(container, name)
-    owner, opened = (workload.template_of,), as_listed(workload)
-    patience = waiting(probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold)
+    probe, port = _probe_and_port(container, name)
+    owner, opened = (workload.template_of,), listed_ports_settings(workload)
+    patience = wait_seconds(
+        probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold
+    )
     if name == "readiness" or (is_name and name == "startup"):
         effect = "it never gets ready"
         experiment = Experiment(what_is_asked_for_runs, owner, patience, "not ready", opened)
@@ -140,38 +155,42 @@ def _probe(workload: Workload, container: Container, names: Sequence[str]) -> Ca
         experiment = Experiment(containers_keep_running, owner, patience * 4, "", opened)
     listed = [f"{each.container_port} {each.name}".strip() for each in container.ports]
     probes = f"{' and '.join(names)} probe{'s' * (len(names) > 1)}"
-    return Cause(
-        NOT_LISTED,
+    return ManifestFinding(
+        UNLISTED_PROBE_PORT,
         (
             f"container {container.name} of {workload.title} has its {probes} on port "
             f"{port}, and lists {', '.join(listed) or 'none'}: "
             + (effect if is_name else f"if it opens no other, {effect}"),
         ),
         "list the port if the container listens on it, or let the probe ask another",
-        Weight.WRONG if is_name else Weight.WARNING,
-        about=about(workload.template_of),
+        Severity.WRONG if is_name else Severity.WARNING,
+        about=kind_and_key_of(workload.template_of),
         blames=tuple(f"{each}Probe" for each in names),
         experiment=experiment,
     )
 
 
-def _service(
+def _check_target_port(
     manifests: Manifests, serving: Sequence[Workload], service: Service, port: ServicePort
-) -> Iterator[Cause]:
+) -> Iterator[ManifestFinding]:
     meta, target = service.metadata, port.target_port or port.port
-    ports = [each for workload in serving for c in _running(workload) for each in c.ports]
+    ports = [
+        each for workload in serving for c in _long_running_containers(workload) for each in c.ports
+    ]
     if any(
         p.container_port == target or (p.name, p.protocol) == (target, port.protocol) for p in ports
     ):
         return
     if isinstance(target, int):
-        containers = [each for workload in serving for each in _running(workload)]
-        probed = {_port_asked(each, name)[1] for each in containers for name in PROBES}
-        is_open = target in probed or any(_is_told_of(manifests, each, target) for each in serving)
+        containers = [each for workload in serving for each in _long_running_containers(workload)]
+        probed = {_probe_and_port(each, name)[1] for each in containers for name in PROBES}
+        is_open = target in probed or any(
+            _is_port_mentioned(manifests, each, target) for each in serving
+        )
         if is_open or service.spec.cluster_ip == "None" or not all(c.ports for c in containers):
             return
     listed = ", ".join(sorted({f"{p.container_port}/{p.protocol} {p.name}".strip() for p in ports}))
-    yield Cause(
+    yield ManifestFinding(
         "a service names a port that nobody has",
         (
             f"{format_object_name('Service', meta.namespace, meta.name)} "
@@ -180,19 +199,21 @@ def _service(
             f"they list {listed or 'none'}",
         ),
         "let targetPort be the name or the number of a container's port of that protocol",
-        Weight.WARNING if isinstance(target, int) else Weight.WRONG,
-        about=about(service),
-        experiment=asked_at(service, port, serving[0]),
+        Severity.WARNING if isinstance(target, int) else Severity.WRONG,
+        about=kind_and_key_of(service),
+        experiment=service_request_experiment(service, port, serving[0]),
     )
 
 
-def asked_at(service: Service, port: ServicePort, *some: Workload) -> Experiment:
+def service_request_experiment(service: Service, port: ServicePort, *some: Workload) -> Experiment:
     """Return an experiment in which clients call a Service port once these pods could be ready."""
-    probes = [each.readiness_probe for workload in some for each in _running(workload)]
+    probes = [
+        each.readiness_probe for workload in some for each in _long_running_containers(workload)
+    ]
     delay = max((each.initial_delay_seconds for each in probes if each is not None), default=0)
     return Experiment(
         whoever_asks_is_answered,
         (service, *(each.template_of for each in some)),
-        (*(waiting(delay) if delay else ()), asking(service, port)),
-        settings=as_listed(*some),
+        (*(wait_seconds(delay) if delay else ()), request_service(service, port)),
+        settings=listed_ports_settings(*some),
     )

@@ -9,16 +9,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.checks.causes import Cause
-from wavetank.checks.experiment import WHOLE_MOST, Experiment, doing, rounds
-from wavetank.checks.outcomes import NOT_LET_IN, REFUSED, WITHIN_LIMITS
+from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment, fair_rounds, fixed_actions
+from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.operation_findings import PODS_REJECTED, QUOTA_REJECTS, WITHIN_LIMITS
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import manifests_are_let_in, pods_are_let_in
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.creation import is_unapplied
-from wavetank.inventory.installation import as_created
+from wavetank.inventory.installation import as_initial_object
 from wavetank.inventory.quotas import QuotaLedger, format_quota_amount
-from wavetank.inventory.workloads import Workload, about, with_pods
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
@@ -27,13 +27,13 @@ from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import CatchUp
 
 
-def quota_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each way in which admission rejects pods or other manifests."""
     admission = Admission(manifests)
     if not admission.has_policy:
         return
     demand: list[tuple[Workload, Pod]] = []
-    for workload in with_pods(manifests):
+    for workload in all_pod_sources(manifests):
         if workload.kind == "CronJob" or not workload.active_replicas:
             continue
         meta = ObjectMeta(workload.name, workload.namespace)
@@ -41,47 +41,49 @@ def quota_causes(manifests: Manifests) -> Iterator[Cause]:
         if not rejection:
             demand.append((workload, Pod(meta, spec)))
         elif workload.kind == Pod.kind and is_unapplied(workload.template_of):
-            yield _rejected_pod(workload, rejection)
+            yield _report_rejected_pod(workload, rejection)
     for quota in manifests.of_kind("ResourceQuota"):
         yield from _check_objects(admission, quota)
         inside = [each for each in demand if each[0].namespace == quota.metadata.namespace]
         yield from _check_pods(admission, quota, inside)
 
 
-def _rejected_pod(workload: Workload, rejection: str) -> Cause:
-    pod = as_created(workload.template_of)
-    steps = (doing(Apply(about(pod)), CatchUp(KUBECTL)),)
-    return Cause(
-        NOT_LET_IN,
+def _report_rejected_pod(workload: Workload, rejection: str) -> ManifestFinding:
+    pod = as_initial_object(workload.template_of)
+    steps = (fixed_actions(Apply(kind_and_key_of(pod)), CatchUp(KUBECTL)),)
+    return ManifestFinding(
+        PODS_REJECTED,
         (f"the API server rejects {workload.title}: {rejection}",),
         WITHIN_LIMITS,
-        about=about(pod),
+        about=kind_and_key_of(pod),
         experiment=Experiment(pods_are_let_in, (), steps, settings={"edits": (pod,)}),
     )
 
 
-def _check_objects(admission: Admission, quota: Any) -> Iterator[Cause]:
+def _check_objects(admission: Admission, quota: Any) -> Iterator[ManifestFinding]:
     """Report new Services, claims and other objects beyond the quota. Live ones were admitted."""
     ledger, namespace = QuotaLedger(admission, (quota,)), quota.metadata.namespace
     objects = (o for o in admission.manifests.objects if o.metadata.namespace == namespace)
     counted = [obj for obj in objects if obj.kind != Pod.kind and ledger.usage_of(obj)]
     new = [obj for obj in counted if not obj.metadata.uid]
     ledger.charge(counted)
-    for name in dict.fromkeys(name for obj in new for name in _exceeded(ledger, obj)):
-        edits = tuple(as_created(o) for o in counted if (key_of(quota), name) in ledger.usage_of(o))
-        steps = [doing(Apply(about(obj)), CatchUp(KUBECTL)) for obj in edits]
-        yield Cause(
+    for name in dict.fromkeys(name for obj in new for name in _exceeded_resources(ledger, obj)):
+        edits = tuple(
+            as_initial_object(o) for o in counted if (key_of(quota), name) in ledger.usage_of(o)
+        )
+        steps = [fixed_actions(Apply(kind_and_key_of(obj)), CatchUp(KUBECTL)) for obj in edits]
+        yield ManifestFinding(
             "a quota refuses manifests",
-            (f"{about(quota)} allows {name} {quota.spec.rest['hard'][name]}: too few",),
+            (f"{kind_and_key_of(quota)} allows {name} {quota.spec.rest['hard'][name]}: too few",),
             "raise the quota, or want less",
-            about=about(quota),
+            about=kind_and_key_of(quota),
             experiment=Experiment(
                 manifests_are_let_in, (quota,), tuple(steps), "quota", {"edits": edits}
             ),
         )
 
 
-def _exceeded(ledger: QuotaLedger, obj: Any) -> Iterator[str]:
+def _exceeded_resources(ledger: QuotaLedger, obj: Any) -> Iterator[str]:
     """Yield the resources that a charged object exceeds if it is the last to be created."""
     for rejection in ledger.find_rejections([obj], 1, ledger.total_of([obj], -1)):
         yield from rejection.exceeded
@@ -89,7 +91,7 @@ def _exceeded(ledger: QuotaLedger, obj: Any) -> Iterator[str]:
 
 def _check_pods(
     admission: Admission, quota: Any, demand: Sequence[tuple[Workload, Pod]]
-) -> Iterator[Cause]:
+) -> Iterator[ManifestFinding]:
     """Report workloads that omit a resource which the quota limits, or together exceed it."""
     ledger = QuotaLedger(admission, (quota,))
     title = format_object_name(quota.kind, quota.metadata.namespace, quota.metadata.name)
@@ -99,24 +101,24 @@ def _check_pods(
         if not missing or (workload.kind == Pod.kind and not is_unapplied(workload.template_of)):
             valid.append((workload, pod))
             continue
-        yield Cause(
-            REFUSED,
+        yield ManifestFinding(
+            QUOTA_REJECTS,
             (
                 f"{title} bounds {' and '.join(missing)}, and not every container of "
                 f"{workload.title} says how much it wants: its pods are never created",
             ),
             "let each container say it, or add a LimitRange with defaults",
-            about=about(workload.template_of),
+            about=kind_and_key_of(workload.template_of),
             blames=tuple(name if "." in name else f"requests.{name}" for name in missing),
             experiment=_apply_under_quota(quota, workload),
         )
     for workload, pod in valid:
         ledger.charge([pod], workload.active_replicas)
-    for name in sorted({name for _, pod in valid for name in _exceeded(ledger, pod)}):
+    for name in sorted({name for _, pod in valid for name in _exceeded_resources(ledger, pod)}):
         users = [w for w, pod in valid if (key_of(quota), name) in ledger.usage_of(pod)]
         want = "wants" if len(users) == 1 else "together want"
-        yield Cause(
-            REFUSED,
+        yield ManifestFinding(
+            QUOTA_REJECTS,
             (
                 f"{title} allows {name} {format_quota_amount(name, ledger.hard(quota)[name])}, "
                 f"and {' and '.join(each.title for each in users)} {want} "
@@ -124,7 +126,7 @@ def _check_pods(
                 "never created",
             ),
             "raise the quota, or want less",
-            about=about(quota),
+            about=kind_and_key_of(quota),
             experiment=_apply_under_quota(quota, *(workload for workload, _ in valid)),
         )
 
@@ -132,6 +134,6 @@ def _check_pods(
 def _apply_under_quota(quota: Any, *workloads: Workload) -> Experiment:
     """Return an experiment that creates the workloads once the quota is in force."""
     owners = tuple(each.as_scaled for each in workloads)
-    steps = (doing(*(Apply(about(each)) for each in owners)), *rounds(8))
-    is_small = sum(each.replicas for each in workloads) <= WHOLE_MOST
+    steps = (fixed_actions(*(Apply(kind_and_key_of(each)) for each in owners)), *fair_rounds(8))
+    is_small = sum(each.replicas for each in workloads) <= MAX_EXPERIMENT_PODS
     return Experiment(pods_are_let_in, (quota,), steps * is_small, "quota", {"edits": owners})

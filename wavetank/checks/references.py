@@ -10,40 +10,45 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.experiment import Experiment, asking, browsing
+from wavetank.checks.experiment import Experiment, request_ingress, request_service
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     a_stateful_pod_is_found_by_name,
     more_load_brings_more_pods,
     whoever_asks_is_answered,
 )
-from wavetank.inventory.workloads import Workload, about, behind, with_pods
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    selected_workloads,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches
 
-SCALABLE = ("Deployment", "StatefulSet", "ReplicaSet")
+SCALABLE_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
 """The kinds of autoscaler target that the model fully supports."""
 
 
-def reference_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_references(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for references that resolve to nothing."""
-    yield from _scalers(manifests)
-    yield from _services(manifests)
-    yield from _ingresses(manifests)
-    yield from _stateful_names(manifests)
+    yield from _check_scale_targets(manifests)
+    yield from _check_service_selectors(manifests)
+    yield from _check_ingress_backends(manifests)
+    yield from _check_governing_services(manifests)
 
 
-def _scalers(manifests: Manifests) -> Iterator[Cause]:
-    present = set(map(about, manifests.objects))
+def _check_scale_targets(manifests: Manifests) -> Iterator[ManifestFinding]:
+    present = set(map(kind_and_key_of, manifests.objects))
     for scaler in manifests.of_kind("HorizontalPodAutoscaler"):
         meta, target = scaler.metadata, scaler.spec.scale_target_ref
         if (
-            target.kind in SCALABLE
+            target.kind in SCALABLE_KINDS
             and f"{target.kind} {meta.namespace}/{target.name}" not in present
         ):
-            yield Cause(
+            yield ManifestFinding(
                 "an autoscaler scales nothing",
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
@@ -51,18 +56,18 @@ def _scalers(manifests: Manifests) -> Iterator[Cause]:
                     f"{target.name}, which is not among the manifests",
                 ),
                 "let scaleTargetRef name a workload that is there",
-                about=about(scaler),
+                about=kind_and_key_of(scaler),
                 experiment=Experiment(more_load_brings_more_pods, (scaler,)),
             )
 
 
-def _services(manifests: Manifests) -> Iterator[Cause]:
+def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
     for service in manifests.of_kind("Service"):
         meta = service.metadata
         if not service.spec.selector or service.spec.type == "ExternalName":
             continue
         selector = LabelSelector(service.spec.selector)
-        if behind(manifests, service):
+        if selected_workloads(manifests, service):
             continue
         if any(
             pod.metadata.namespace == meta.namespace and matches(selector, pod.metadata.labels)
@@ -70,31 +75,31 @@ def _services(manifests: Manifests) -> Iterator[Cause]:
         ):
             continue
         labels = ", ".join(f"{key}={value}" for key, value in service.spec.selector.items())
-        near = nearest_to(manifests, service, service.spec.selector)
-        unless = _unless(manifests, service, near)
-        requests = tuple(asking(service, port) for port in service.spec.ports)
-        yield Cause(
+        near = find_closest_workload(manifests, service, service.spec.selector)
+        unless = _describe_exception(manifests, service, near)
+        requests = tuple(request_service(service, port) for port in service.spec.ports)
+        yield ManifestFinding(
             "a service selects nobody",
             (
                 f"{format_object_name('Service', meta.namespace, meta.name)} "
                 f"selects pods with {labels}, and no "
                 f"workload of its namespace has such pods: nobody answers its requests{unless}",
-                *map(has_labels, near),
+                *map(describe_labels, near),
             ),
             "let its selector match the labels of a pod template",
-            Weight.WARNING if unless else Weight.WRONG,
-            about=about(service),
+            Severity.WARNING if unless else Severity.WRONG,
+            about=kind_and_key_of(service),
             experiment=Experiment(
                 whoever_asks_is_answered, (service, *(each.template_of for each in near)), requests
             ),
         )
 
 
-_OF_A_ROLE = re.compile("active|leader|master|primary|replica|standby")
+_ROLE_LABEL = re.compile("active|leader|master|primary|replica|standby")
 """Matches the role labels that pods set on themselves, as those of Vault and Patroni do."""
 
 
-def _unless(manifests: Manifests, service: Any, near: Sequence[Workload]) -> str:
+def _describe_exception(manifests: Manifests, service: Any, near: Sequence[Workload]) -> str:
     """Return a clause on how the Service may still get pods, or "" if it cannot."""
     wanted, space = service.spec.selector, service.metadata.namespace
     if manifests.may_make_more_pods:
@@ -104,23 +109,25 @@ def _unless(manifests: Manifests, service: Any, near: Sequence[Workload]) -> str
     for each in near:
         lacking = [key for key in wanted if each.labels.get(key) != wanted[key]]
         if lacking and all(
-            k not in each.labels and _OF_A_ROLE.search(k + wanted[k]) for k in lacking
+            k not in each.labels and _ROLE_LABEL.search(k + wanted[k]) for k in lacking
         ):
             return f", unless pods get {lacking[0]} while they run"
     return ""
 
 
-def nearest_to(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> list[Workload]:
+def find_closest_workload(
+    manifests: Manifests, obj: Any, labels: Mapping[str, str]
+) -> list[Workload]:
     """Return the workload that was probably meant, if any, by its name and its matching labels."""
 
     def likeness(each: Workload) -> int:
         same = sum(each.labels.get(key) == value for key, value in labels.items())
         return same + int(each.name == obj.metadata.name)
 
-    return sorted(filter(likeness, with_pods(manifests)), key=likeness)[-1:]
+    return sorted(filter(likeness, all_pod_sources(manifests)), key=likeness)[-1:]
 
 
-def has_labels(workload: Workload) -> str:
+def describe_labels(workload: Workload) -> str:
     """Describe the labels of the workload's pods."""
     labels = ", ".join(f"{key}={value}" for key, value in workload.labels.items())
     return f"the pods of {workload.title} have {labels or 'no label'}"
@@ -129,7 +136,7 @@ def has_labels(workload: Workload) -> str:
 # -- references to missing Services --------------------------------------------------------------
 
 
-def _ingresses(manifests: Manifests) -> Iterator[Cause]:
+def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
     services = {key_of(each): each for each in manifests.of_kind("Service")}
     for ingress in manifests.of_kind("Ingress"):
         space = ingress.metadata.namespace
@@ -138,16 +145,16 @@ def _ingresses(manifests: Manifests) -> Iterator[Cause]:
             if port == "use-annotation" or (service and service.spec.type == "ExternalName"):
                 continue  # the Ingress controller resolves these
             if service is None:
-                why, weight = "which is not among the manifests", Weight.WARNING
+                why, weight = "which is not among the manifests", Severity.WARNING
             elif all(port not in (each.port, each.name) for each in service.spec.ports):
-                why, weight = f"which has no port {port}", Weight.WRONG
+                why, weight = f"which has no port {port}", Severity.WRONG
             else:
                 continue
-            pods = () if service is None else behind(manifests, service)
+            pods = () if service is None else selected_workloads(manifests, service)
             backend_objects = (
                 () if service is None else (service, *(each.template_of for each in pods))
             )
-            yield Cause(
+            yield ManifestFinding(
                 "an ingress leads nowhere",
                 (
                     f"{format_object_name('Ingress', space, ingress.metadata.name)} "
@@ -156,11 +163,11 @@ def _ingresses(manifests: Manifests) -> Iterator[Cause]:
                 ),
                 "let its backend name a Service that is there, and one of its ports",
                 weight,
-                about=about(ingress),
+                about=kind_and_key_of(ingress),
                 experiment=Experiment(
                     whoever_asks_is_answered,
                     (ingress, *backend_objects),
-                    (browsing(f"{space}/{name}", port),),
+                    (request_ingress(f"{space}/{name}", port),),
                 ),
             )
 
@@ -180,12 +187,12 @@ def _backends(spec: Any) -> Iterator[tuple[str, Any]]:
             yield service.get("name", ""), port.get("number") or port.get("name")
 
 
-def _stateful_names(manifests: Manifests) -> Iterator[Cause]:
+def _check_governing_services(manifests: Manifests) -> Iterator[ManifestFinding]:
     services = {key_of(each) for each in manifests.of_kind("Service")}
     for owner in manifests.of_kind("StatefulSet"):
         meta, name = owner.metadata, owner.spec.service_name
         if name and f"{meta.namespace}/{name}" not in services:
-            yield Cause(
+            yield ManifestFinding(
                 "pods cannot be found by name",
                 (
                     f"the pods of {format_object_name('StatefulSet', meta.namespace, meta.name)} "
@@ -194,7 +201,7 @@ def _stateful_names(manifests: Manifests) -> Iterator[Cause]:
                     "not among the manifests",
                 ),
                 f"add a Service {name} with clusterIP None",
-                Weight.WARNING,
-                about=about(owner),
+                Severity.WARNING,
+                about=kind_and_key_of(owner),
                 experiment=Experiment(a_stateful_pod_is_found_by_name, (owner,)),
             )

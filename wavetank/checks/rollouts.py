@@ -7,8 +7,15 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.experiment import Experiment, Step, doing, drain, rollout_of, rounds
+from wavetank.checks.experiment import (
+    Experiment,
+    ExperimentStep,
+    drain_first_node,
+    fair_rounds,
+    fixed_actions,
+    rollout_action,
+)
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -21,8 +28,14 @@ from wavetank.invariants.kube.oracle.convergence import completes_within_limit
 from wavetank.invariants.operations.object_intent import what_is_asked_for_runs
 from wavetank.invariants.operations.rollouts_and_drains import a_service_keeps_a_ready_pod
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.demand import Wanted
-from wavetank.inventory.workloads import Workload, about, behind, daemons, workloads
+from wavetank.inventory.demand import PodDemand
+from wavetank.inventory.workloads import (
+    Workload,
+    daemon_sets_of,
+    kind_and_key_of,
+    selected_workloads,
+    workloads_of,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.service import Service
 from wavetank.model.controllers.daemon_set.placing import surge
@@ -30,11 +43,11 @@ from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.same import once
 
 
-def rollout_causes(wanted: Wanted, ends: float) -> Iterator[Cause]:
+def check_rollouts(wanted: PodDemand, ends: float) -> Iterator[ManifestFinding]:
     """Yield rollout findings, given that all pods fit. ``ends`` is a monotonic deadline."""
     manifests = wanted.manifests
     tight: list[Workload] = []
-    for workload in workloads(manifests):
+    for workload in workloads_of(manifests):
         if workload.kind != "Deployment" or not workload.replicas:
             continue
         strategy = workload.template_of.spec.strategy
@@ -42,20 +55,20 @@ def rollout_causes(wanted: Wanted, ends: float) -> Iterator[Cause]:
             continue
         steps = Strategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
         if steps.max_unavailable >= workload.replicas:
-            yield from _all_at_once(manifests, workload)
+            yield from _check_full_unavailability(manifests, workload)
         elif steps.max_unavailable == 0:
             tight.append(workload)
-    if len(tight) > 1 and isinstance(_with_one_more(tight, wanted, ends), Feasible):
+    if len(tight) > 1 and isinstance(_solve_with_surge_pods(tight, wanted, ends), Feasible):
         return
     for place, workload in enumerate(tight):
         if time.monotonic() >= ends:
-            yield _no_time(tight[place:])
+            yield _report_timeout(tight[place:])
             return
-        yield from _no_room(workload, wanted, ends)
+        yield from _check_surge_capacity(workload, wanted, ends)
 
 
-def _with_one_more(
-    surging: Sequence[Workload], wanted: Wanted, ends: float
+def _solve_with_surge_pods(
+    surging: Sequence[Workload], wanted: PodDemand, ends: float
 ) -> Feasible | Infeasible | Undecided:
     """Decide whether everything fits with one extra pod for each of these workloads.
 
@@ -64,7 +77,7 @@ def _with_one_more(
     problem, more = wanted.problem, {workload.title: workload for workload in surging}
     groups = tuple(
         evolve(each, count=each.count + 1)
-        if _is_one_kind(each) and more.pop(each.name, None) is not None
+        if _ignores_revisions(each) and more.pop(each.name, None) is not None
         else each
         for each in problem.groups
     )
@@ -72,31 +85,33 @@ def _with_one_more(
     return decide_feasibility(evolve(problem, groups=groups), left=lambda: ends - time.monotonic())
 
 
-def _is_one_kind(group: PodGroup) -> bool:
+def _ignores_revisions(group: PodGroup) -> bool:
     """Return whether the group's affinity and spread rules treat old and new pods alike."""
     terms = (*affinity_of(group.spec), *anti_affinity_of(group.spec))
     spreads = spreads_of(group.spec)
     return not any(term.rest for term in terms) and not any(s.match_label_keys for s in spreads)
 
 
-def _no_time(remaining: Sequence[Workload]) -> Cause:
+def _report_timeout(remaining: Sequence[Workload]) -> ManifestFinding:
     names = ", ".join(workload.title for workload in remaining[:3])
     more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
-    return Cause(
+    return ManifestFinding(
         "a rollout is undecided",
         (f"{names}{more}: no time was left to look for room for one more pod",),
         "try again with more time",
-        Weight.UNDECIDED,
-        about=about(remaining[0].template_of),
+        Severity.UNDECIDED,
+        about=kind_and_key_of(remaining[0].template_of),
     )
 
 
-def _no_room(workload: Workload, wanted: Wanted, ends: float) -> Iterator[Cause]:
+def _check_surge_capacity(
+    workload: Workload, wanted: PodDemand, ends: float
+) -> Iterator[ManifestFinding]:
     """Report a rollout whose first surge pod does not fit while no old pod may be deleted."""
     unavailable = workload.template_of.spec.strategy.max_unavailable
-    answer = _with_one_more((workload,), wanted, ends)
+    answer = _solve_with_surge_pods((workload,), wanted, ends)
     if isinstance(answer, Infeasible):
-        yield Cause(
+        yield ManifestFinding(
             "a rollout never completes",
             (
                 f"{workload.title}: maxUnavailable {unavailable} of {workload.replicas:,} lets no "
@@ -106,39 +121,41 @@ def _no_room(workload: Workload, wanted: Wanted, ends: float) -> Iterator[Cause]
             ),
             "set maxUnavailable to 1, or add a node that fits",
             about_nodes=True,
-            blames=_of_the_host(workload),
-            about=about(workload.template_of),
+            blames=_host_port_fields(workload),
+            about=kind_and_key_of(workload.template_of),
             experiment=Experiment(
                 what_is_asked_for_runs,
                 (workload.as_scaled,),
-                (doing(rollout_of(workload.template_of)),),
+                (fixed_actions(rollout_action(workload.template_of)),),
                 "without a node",
                 whole=True,
             ),
         )
 
 
-def surging_daemons(manifests: Manifests) -> Iterator[Cause]:
+def suspect_daemon_surge(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect that a DaemonSet's surge pod conflicts with the old pod's host ports."""
-    for workload in daemons(manifests):
-        owner, by = workload.template_of, _of_the_host(workload)
+    for workload in daemon_sets_of(manifests):
+        owner, by = workload.template_of, _host_port_fields(workload)
         if by and surge(owner, 1):
-            yield Cause(
+            yield ManifestFinding(
                 "a rollout never completes",
                 (
                     f"{workload.title} starts a new pod before it stops the old one (maxSurge), "
                     f"and with {by[0]} both want the same port of their node",
                 ),
                 "maxSurge 0 and maxUnavailable 1",
-                about=about(owner),
+                about=kind_and_key_of(owner),
                 blames=by,
                 experiment=Experiment(
-                    what_is_asked_for_runs, (owner,), (doing(rollout_of(owner)), *rounds(2))
+                    what_is_asked_for_runs,
+                    (owner,),
+                    (fixed_actions(rollout_action(owner)), *fair_rounds(2)),
                 ),
             )
 
 
-def _of_the_host(workload: Workload) -> tuple[str, ...]:
+def _host_port_fields(workload: Workload) -> tuple[str, ...]:
     """Return the field by which the workload's pods use host ports, if any."""
     ports = [port for each in workload.spec.containers for port in each.ports]
     if ports and workload.spec.rest.get("hostNetwork"):
@@ -146,12 +163,14 @@ def _of_the_host(workload: Workload) -> tuple[str, ...]:
     return ("hostPort",) if any(port.host_port for port in ports) else ()
 
 
-def _all_at_once(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
+def _check_full_unavailability(
+    manifests: Manifests, workload: Workload
+) -> Iterator[ManifestFinding]:
     """Report the outage of a Service whose workload may have all pods unavailable."""
-    serving = _served_alone(manifests, workload)
+    serving = _exclusive_services(manifests, workload)
     if serving:
         unavailable = workload.template_of.spec.strategy.max_unavailable
-        yield Cause(
+        yield ManifestFinding(
             "a rollout takes all pods at once",
             (
                 f"{workload.title}: maxUnavailable {unavailable} of "
@@ -160,81 +179,86 @@ def _all_at_once(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
                 "meanwhile",
             ),
             "set maxUnavailable to fewer pods than there are",
-            Weight.WRONG if workload.replicas > 1 else Weight.WARNING,
-            about=about(serving[0]),
-            experiment=_outage(workload, serving[0], doing(rollout_of(workload.template_of))),
+            Severity.WRONG if workload.replicas > 1 else Severity.WARNING,
+            about=kind_and_key_of(serving[0]),
+            experiment=_outage_experiment(
+                workload, serving[0], fixed_actions(rollout_action(workload.template_of))
+            ),
         )
 
 
 def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]:
     """Return the Services that select the workload's pods."""
-    return tuple(_services(manifests).get(workload.title, ()))
+    return tuple(_index_services(manifests).get(workload.title, ()))
 
 
 @once
-def _services(manifests: Manifests) -> dict[str, list[Service]]:
+def _index_services(manifests: Manifests) -> dict[str, list[Service]]:
     found: dict[str, list[Service]] = {}
     for service in manifests.of_kind("Service"):
-        for workload in behind(manifests, service):
+        for workload in selected_workloads(manifests, service):
             found.setdefault(workload.title, []).append(service)
     return found
 
 
-def _served_alone(manifests: Manifests, workload: Workload) -> list[Service]:
+def _exclusive_services(manifests: Manifests, workload: Workload) -> list[Service]:
     """Return the Services that only this workload backs."""
     return [
         service
         for service in services_of(manifests, workload)
-        if sum(each.kind not in ("Job", "CronJob") for each in behind(manifests, service)) == 1
+        if sum(
+            each.kind not in ("Job", "CronJob") for each in selected_workloads(manifests, service)
+        )
+        == 1
     ]
 
 
-def _outage(workload: Workload, service: Service, step: Step) -> Experiment:
+def _outage_experiment(workload: Workload, service: Service, step: ExperimentStep) -> Experiment:
     objects = (workload.template_of, service)
-    return Experiment(a_service_keeps_a_ready_pod, objects, (step, *rounds(3)))
+    return Experiment(a_service_keeps_a_ready_pod, objects, (step, *fair_rounds(3)))
 
 
-def drain_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_single_replicas(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn about Services with a single pod, for which a node drain is an outage."""
-    for workload in workloads(manifests):
-        serving = _served_alone(manifests, workload)
+    for workload in workloads_of(manifests):
+        serving = _exclusive_services(manifests, workload)
         if workload.kind != "Job" and workload.replicas == 1 and serving:
-            yield Cause(
+            yield ManifestFinding(
                 "a drain is an outage",
                 (
                     f"{workload.title} has one pod, to which Service {serving[0].metadata.name} "
                     "sends its requests: while the node of that pod is drained nobody answers",
                 ),
                 "two replicas, and a PodDisruptionBudget with maxUnavailable 1",
-                Weight.WARNING,
-                about=about(serving[0]),
+                Severity.WARNING,
+                about=kind_and_key_of(serving[0]),
                 blames=("minReplicas",) if workload.scaled_by else (),
-                experiment=_outage(workload, serving[0], drain),
+                experiment=_outage_experiment(workload, serving[0], drain_first_node),
             )
 
 
-def paused_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_paused(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn about paused Deployments, which apply no change."""
-    for workload in workloads(manifests):
+    for workload in workloads_of(manifests):
         if workload.kind == "Deployment" and workload.template_of.spec.paused:
             is_new = not workload.template_of.status.replicas
             what = "it never gets a pod" if is_new else "no change of it is rolled out"
-            yield Cause(
+            yield ManifestFinding(
                 "a deployment is paused",
                 (f"{workload.title} has paused: true, and so {what}",),
                 "take paused out, or kubectl rollout resume",
-                Weight.WARNING,
-                about=about(workload.template_of),
+                Severity.WARNING,
+                about=kind_and_key_of(workload.template_of),
                 experiment=Experiment(what_is_asked_for_runs, (workload.template_of,)),
             )
 
 
-def slow_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_slow_rollouts(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report as undecided a rollout that legitimately takes longer than a simulation waits."""
     for deployment in manifests.of_kind("Deployment"):
         if not completes_within_limit(deployment):
             spec = deployment.spec
-            yield Cause(
+            yield ManifestFinding(
                 "a rollout is not followed to its end",
                 (
                     f"Deployment {deployment.metadata.name}: with minReadySeconds "
@@ -243,6 +267,6 @@ def slow_causes(manifests: Manifests) -> Iterator[Cause]:
                     "more than an hour, and no run waits for so long",
                 ),
                 "check it with a lower minReadySeconds: all else is the same",
-                Weight.UNDECIDED,
-                about=about(deployment),
+                Severity.UNDECIDED,
+                about=kind_and_key_of(deployment),
             )

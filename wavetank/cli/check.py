@@ -11,12 +11,12 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, the_same_of
-from wavetank.checks.checks import SECONDS_A_POD, Checked, check
-from wavetank.checks.conditions import Conditions, parse_faults
-from wavetank.checks.formats import as_junit, as_sarif
-from wavetank.checks.linters import confirmed_by, verdicts
-from wavetank.checks.small import pods_in
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.formats import format_junit, format_sarif
+from wavetank.checks.hunt_options import HuntOptions, parse_faults
+from wavetank.checks.linters import confirmed_linter_checks, linter_verdicts
+from wavetank.checks.runner import SECONDS_PER_POD, CheckResult, check
+from wavetank.checks.small_cluster import estimate_pods
 from wavetank.cli.options import (
     add_extension_option,
     add_save_options,
@@ -28,10 +28,10 @@ from wavetank.cli.terminal import print_line, progress
 from wavetank.extensions import load_extensions
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.configuration import not_run_remark
-from wavetank.inventory.kinds import unlooked
-from wavetank.inventory.nodes import nodes_remark
-from wavetank.inventory.workloads import about
+from wavetank.inventory.configuration import describe_unsimulated_kinds
+from wavetank.inventory.kinds import describe_unchecked_input
+from wavetank.inventory.nodes import describe_generated_nodes
+from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.support.errors import did_you_mean
 from wavetank.traces.saving import SaveResult, save_traces
@@ -103,7 +103,7 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Check the manifests, print the findings and save their traces. Static findings count too."""
     faults = None if options.faults is None else parse_faults(options.faults)
-    conditions = Conditions(faults, options.wishes, options.warm_up)
+    conditions = HuntOptions(faults, options.wishes, options.warm_up)
     load_extensions(options.extensions)
     folder = trace_folder_of(options)
     with progress("check") as on_progress:
@@ -131,7 +131,7 @@ def run(options: argparse.Namespace) -> int:
     return 3 if checked.is_undecided else 0
 
 
-def _apply_accept(checked: Checked, accepted: str) -> Checked:
+def _apply_accept(checked: CheckResult, accepted: str) -> CheckResult:
     """Remove the findings that an ``--accept`` value matches, and print how many it matched."""
     name, _, object_name = accepted.partition("=")
     same_name = [cause for cause in checked.causes if cause.name == name and not cause.undecided]
@@ -157,24 +157,24 @@ MAX_LISTED_FINDINGS = 20
 """Maximum number of omitted findings whose objects are listed by name."""
 
 
-def reproductions_of(checked: Checked) -> tuple[Trace, ...]:
+def reproductions_of(checked: CheckResult) -> tuple[Trace, ...]:
     """Return the distinct traces that reproduce a finding, in order."""
     return tuple(dict.fromkeys(c.shown for c in checked.causes if c.shown is not None))
 
 
-def _linter_verdicts(checked: Checked) -> dict[str, str]:
+def _linter_verdicts(checked: CheckResult) -> dict[str, str]:
     is_whole = not checked.not_hunted and not any(cause.undecided for cause in checked.causes)
-    return verdicts((c for c in checked.causes if not c.undecided), is_whole=is_whole)
+    return linter_verdicts((c for c in checked.causes if not c.undecided), is_whole=is_whole)
 
 
-def _print_report(checked: Checked, kept: SaveResult) -> None:
+def _print_report(checked: CheckResult, kept: SaveResult) -> None:
     result, config = checked.result, checked.config
     traces = (*reproductions_of(checked), *result.traces)
     saved = dict(zip(traces, kept.paths, strict=True))
     for line in format_skipped(checked.manifests, SEPARATELY_SIMULATED_KINDS):
         print_line(line)
-    if checked.made_up and not unlooked(checked.manifests):
-        print_line(nodes_remark(config.nodes))
+    if checked.made_up and not describe_unchecked_input(checked.manifests):
+        print_line(describe_generated_nodes(config.nodes))
     for group in group_causes(checked.causes):
         _print_causes(group, saved)
     for trace in result.traces:
@@ -190,29 +190,29 @@ def _print_report(checked: Checked, kept: SaveResult) -> None:
     else:
         _print_coverage(checked)
     if checked.unseen:
-        print_line(not_run_remark(checked.unseen))
+        print_line(describe_unsimulated_kinds(checked.unseen))
     print_line(_format_summary(checked))
 
 
-def group_causes(causes: Sequence[Cause]) -> Iterator[list[Cause]]:
+def group_causes(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFinding]]:
     """Group findings by name and severity, in order of first appearance."""
-    groups: dict[tuple[str, Weight], list[Cause]] = {}
+    groups: dict[tuple[str, Severity], list[ManifestFinding]] = {}
     for cause in causes:
         groups.setdefault((cause.name, cause.weight), []).append(cause)
     yield from groups.values()
 
 
-def _print_causes(causes: Sequence[Cause], saved: Mapping[Trace, Path | None]) -> None:
+def _print_causes(causes: Sequence[ManifestFinding], saved: Mapping[Trace, Path | None]) -> None:
     """Print findings of one name: for each fix, the affected objects and one reproduction."""
     print_line()
     print_line(_format_headline(causes[0]), style="bold")
-    limit = MAX_PRINTED_WARNINGS if causes[0].weight is Weight.WARNING else MAX_LISTED_FINDINGS
+    limit = MAX_PRINTED_WARNINGS if causes[0].weight is Severity.WARNING else MAX_LISTED_FINDINGS
     for suggestion in dict.fromkeys(cause.suggestion for cause in causes):
         same_fix = [cause for cause in causes if cause.suggestion == suggestion]
         for line in (line for cause in same_fix[:limit] for line in cause.story):
             print_line(f"  {line}")
         omitted = [cause.about or cause.story[0] for cause in same_fix[limit:]]
-        for line in the_same_of(omitted, MAX_LISTED_FINDINGS):
+        for line in describe_similar(omitted, MAX_LISTED_FINDINGS):
             print_line(f"  {line}")
         print_line(f"  try: {suggestion}")
         first = next((cause for cause in same_fix if cause.shown is not None), same_fix[0])
@@ -229,11 +229,11 @@ def _print_saved_trace(trace: Trace, path: Path | None) -> None:
         print_line(f"  replay it: {replay_command(trace, path)}")
 
 
-def _format_headline(cause: Cause) -> str:
-    return f"{cause.name} (a warning)" if cause.weight is Weight.WARNING else cause.name
+def _format_headline(cause: ManifestFinding) -> str:
+    return f"{cause.name} (a warning)" if cause.weight is Severity.WARNING else cause.name
 
 
-def _print_coverage(checked: Checked) -> None:
+def _print_coverage(checked: CheckResult) -> None:
     result, config, days = checked.result, checked.config, checked.days
     invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
     faults = ", ".join(f"{name} {n}" for name, n in config.faults.items() if n)
@@ -244,7 +244,7 @@ def _print_coverage(checked: Checked) -> None:
         why = "there was nothing to ask for" if days.is_at_rest else "the cluster did not come up"
         print_line(f"\ntried no rollout or drain: {why}")
     if days.parts:
-        seconds = round(SECONDS_A_POD * pods_in(config)) + 1
+        seconds = round(SECONDS_PER_POD * estimate_pods(config)) + 1
         print_line(
             f"a large cluster is tried in parts, one for each sort of workload ({days.parts:,}); "
             f"whether there is room after a drain or the loss of a zone takes --budget {seconds}s"
@@ -260,7 +260,7 @@ def _print_coverage(checked: Checked) -> None:
         )
 
 
-def _format_summary(checked: Checked) -> str:
+def _format_summary(checked: CheckResult) -> str:
     """Return the summary line: the findings and the number of runs."""
     result = checked.result
     open_questions = sum(cause.undecided for cause in checked.causes) + len(result.traces)
@@ -288,7 +288,7 @@ def _format_summary(checked: Checked) -> str:
     )
 
 
-def _format_json(checked: Checked, kept: SaveResult) -> str:
+def _format_json(checked: CheckResult, kept: SaveResult) -> str:
     result, manifests = checked.result, checked.manifests
     saved: dict[Trace | None, str] = {
         trace: str(path)
@@ -296,7 +296,7 @@ def _format_json(checked: Checked, kept: SaveResult) -> str:
         if path
     }
     places = {
-        about(obj): {"file": place.file, "line": place.line}
+        kind_and_key_of(obj): {"file": place.file, "line": place.line}
         for obj, place in zip(manifests.objects, manifests.places, strict=True)
     }
     data: dict[str, Any] = {
@@ -319,7 +319,7 @@ def _format_json(checked: Checked, kept: SaveResult) -> str:
                 "weight": cause.weight.value,
                 "undecided": cause.undecided,
                 "about": cause.about,
-                "linted_as": list(confirmed_by(cause)),
+                "linted_as": list(confirmed_linter_checks(cause)),
                 "shown_by": list(cause.happened),
                 "trace": saved.get(cause.shown),
                 **places.get(cause.about, {}),
@@ -341,9 +341,9 @@ def _format_json(checked: Checked, kept: SaveResult) -> str:
     return json.dumps(data, indent=2)
 
 
-FORMATS: dict[str, Callable[[Checked, SaveResult], str]] = {
+FORMATS: dict[str, Callable[[CheckResult, SaveResult], str]] = {
     "json": _format_json,
-    "sarif": lambda checked, kept: as_sarif(checked),
-    "junit": lambda checked, kept: as_junit(checked),
+    "sarif": lambda checked, kept: format_sarif(checked),
+    "junit": lambda checked, kept: format_junit(checked),
 }
 """Machine-readable output formats, by name."""

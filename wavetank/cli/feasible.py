@@ -13,8 +13,8 @@ from typing import Any
 
 from rich.table import Table
 
-from wavetank.checks.placement import Placement, decide, read_wanted
-from wavetank.checks.placing.questions import ALL, Question
+from wavetank.checks.placement import PlacementReport, decide_placement, read_demand
+from wavetank.checks.placing.questions import ALL_WORKLOADS, Question
 from wavetank.cli.terminal import print_line, print_table, status
 from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided
 from wavetank.invariants.feasibility.deadline import OutOfTime, start_deadline
@@ -106,9 +106,11 @@ def run(options: argparse.Namespace) -> int:
     try:
         with status("reading") as show:
             with _read_time_limit(None if left is None else max(left(), 1e-4)):
-                wanted = read_wanted(options.paths)
+                wanted = read_demand(options.paths)
             show(f"deciding, on {format_count(len(wanted.nodes), 'node')}")
-            placement = decide(wanted, question, left or start_deadline(DEFAULT_TIMEOUT_SECONDS))
+            placement = decide_placement(
+                wanted, question, left or start_deadline(DEFAULT_TIMEOUT_SECONDS)
+            )
     except OutOfTime:
         why = f"the manifests were not read within {seconds:g} s"
         print(json.dumps({"feasible": None, "why": why}) if options.json else f"undecided: {why}")
@@ -131,7 +133,7 @@ def _build_query(options: argparse.Namespace) -> Question:
         int(lose) if lose and lose.removeprefix("-").isdecimal() and len(lose) < 20 else lose,
         options.not_ready,
         tuple(dict.fromkeys(options.drain or ())),
-        () if options.rollout is None else tuple(options.rollout) or (ALL,),
+        () if options.rollout is None else tuple(options.rollout) or (ALL_WORKLOADS,),
         options.preempt,
     )
 
@@ -155,7 +157,7 @@ def _read_time_limit(seconds: float | None) -> Iterator[None]:
         yield
 
 
-def _print_placement(placement: Placement, question: Question) -> None:
+def _print_placement(placement: PlacementReport, question: Question) -> None:
     answer, outcome, problem = placement.answer, placement.outcome, placement.problem
     for line in placement.manifests.passed_over:
         print_line(f"passed over: {line}")
@@ -237,7 +239,7 @@ def _print_nodes(steps: Sequence[PlacementStep]) -> None:
         )
 
 
-def _to_json(placement: Placement) -> dict[str, Any]:
+def _to_json(placement: PlacementReport) -> dict[str, Any]:
     answer, outcome = placement.answer, placement.outcome
     data: dict[str, Any] = {
         "feasible": {"feasible": True, "infeasible": False, "undecided": None}[placement.verdict],

@@ -31,12 +31,18 @@ from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.deadlines import deadline
 from wavetank.support.errors import BadInput
 from wavetank.traces.saving import save_traces
-from wavetank.whatif.answer import Answer, Step, some
-from wavetank.whatif.inquiry import Inquiry
-from wavetank.whatif.load import cluster_of
-from wavetank.whatif.pace import TooSlow
-from wavetank.whatif.questions import GOES_WITH, VERBS, Question, check, work_of
-from wavetank.whatif.running import CannotRun
+from wavetank.whatif.evaluation import Evaluation
+from wavetank.whatif.load import load_cluster
+from wavetank.whatif.questions import (
+    VERBS,
+    VERBS_BY_OPTION,
+    WhatIfQuestion,
+    resolve_question,
+    validate_question,
+)
+from wavetank.whatif.result import ScheduleStep, WhatIfResult, abbreviate_names
+from wavetank.whatif.simulation import CannotRun
+from wavetank.whatif.time_estimate import TooSlow
 
 EPILOG = """\
 questions:
@@ -119,8 +125,10 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput(f"--timeout {options.timeout:g}: expected seconds above 0, at most 86400")
     paths = options.filename or list(filter(_is_path, options.words))
     verb, *words = [each for each in options.words if options.filename or each not in paths] or [""]
-    question = Question(verb, tuple(words), **{name: getattr(options, name) for name in GOES_WITH})
-    check(question)
+    question = WhatIfQuestion(
+        verb, tuple(words), **{name: getattr(options, name) for name in VERBS_BY_OPTION}
+    )
+    validate_question(question)
     if not paths:
         raise BadInput(f"{question}: no file or directory among these; expected a dump, or -")
     load_extensions(options.extensions)
@@ -146,22 +154,22 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _evaluate(
-    question: Question, paths: Sequence[str], options: argparse.Namespace
-) -> tuple[Answer, list[str], str]:
+    question: WhatIfQuestion, paths: Sequence[str], options: argparse.Namespace
+) -> tuple[WhatIfResult, list[str], str]:
     """Return the result (partial after a timeout), its assumptions and the cluster's size."""
     config = (
         read_scheduler_config(options.scheduler_config) if options.scheduler_config else DEFAULT
     )
-    answer, end, size = Answer(str(question)), time.monotonic() + options.timeout, ""
+    answer, end, size = WhatIfResult(str(question)), time.monotonic() + options.timeout, ""
     assumed: dict[str, list[str]] = {}
     with deadline(options.timeout) as limit, logged_status("reading the cluster") as set_status:
         try:
-            base = cluster_of(read_dump(paths), config)
+            base = load_cluster(read_dump(paths), config)
             assumed, nodes = base.facts.assumptions, len(base.snapshot.nodes)
             size = f"{format_count(nodes, 'node')}, {format_count(len(base.facts.pods), 'pod')}"
             set_status(str(question))
-            work = work_of(question, base)
-            inquiry = Inquiry(
+            work = resolve_question(question, base)
+            inquiry = Evaluation(
                 base, answer, options.force, lambda: end - time.monotonic(), set_status
             )
             inquiry.runs, inquiry.records = not options.plan_only, not options.no_save
@@ -179,10 +187,14 @@ def _evaluate(
                 answer.undecided = (
                     _format_timeout_hint(answer, options.timeout) if is_late else INTERRUPTED
                 )
-    return answer, [f"{s}: {some(about)}" if about else s for s, about in assumed.items()], size
+    return (
+        answer,
+        [f"{s}: {abbreviate_names(about)}" if about else s for s, about in assumed.items()],
+        size,
+    )
 
 
-def _format_timeout_hint(answer: Answer, timeout: float) -> str:
+def _format_timeout_hint(answer: WhatIfResult, timeout: float) -> str:
     if not answer.seconds_lacking:
         return answer.undecided
     takes = f"takes --timeout {timeout + answer.seconds_lacking:.0f}"
@@ -192,12 +204,12 @@ def _format_timeout_hint(answer: Answer, timeout: float) -> str:
 
 
 def _format_report(
-    answer: Answer, assumed: Sequence[str], saved: Sequence[Path], limit: int | None
+    answer: WhatIfResult, assumed: Sequence[str], saved: Sequence[Path], limit: int | None
 ) -> Iterator[str]:
     yield from (f"assumed: {each}" for each in assumed)
     if answer.waves and limit and not answer.problems:
         yield "\nin this order:" if answer.verdict == "works" else "\nthese waves went well:"
-        yield from _number_lines([some(each, limit) for each in answer.waves], limit)
+        yield from _number_lines([abbreviate_names(each, limit) for each in answer.waves], limit)
     elif answer.schedule and not (limit and answer.problems):
         yield "\nwhat happens:"
         yield from _number_lines(_format_steps(answer.schedule), limit and 2 * limit)
@@ -225,13 +237,15 @@ def _format_report(
         yield answer.undecided
 
 
-def _format_steps(steps: Sequence[Step]) -> list[str]:
+def _format_steps(steps: Sequence[ScheduleStep]) -> list[str]:
     """Format the steps, merging nodes that are cordoned or lost together into one sentence."""
     sentences: list[str] = []
     for verb, group in groupby(steps, lambda step: step.verb):
         same_verb, participle = list(group), {"cordon": "cordoned", "lose": "lost"}.get(verb)
         if participle and len(same_verb) > 1:
-            sentences.append(f"{some(each.node for each in same_verb)} are {participle}")
+            sentences.append(
+                f"{abbreviate_names(each.node for each in same_verb)} are {participle}"
+            )
         elif verb != "drain":
             sentences += map(str, same_verb)
     return sentences
@@ -244,8 +258,8 @@ def _number_lines(sentences: Sequence[str], limit: int | None) -> list[str]:
     return lines
 
 
-def _to_json(answer: Answer, assumed: Sequence[str], saved: Sequence[Path]) -> dict[str, Any]:
-    def steps(schedule: Sequence[Step]) -> list[dict[str, str]]:
+def _to_json(answer: WhatIfResult, assumed: Sequence[str], saved: Sequence[Path]) -> dict[str, Any]:
+    def steps(schedule: Sequence[ScheduleStep]) -> list[dict[str, str]]:
         return [{**each._asdict(), "text": str(each)} for each in schedule]
 
     problems = [

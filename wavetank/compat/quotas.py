@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from wavetank.inventory.pod_index import Facts
+from wavetank.inventory.pod_index import PodIndex
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 
 
-def over_quota(facts: Facts, new: Sequence[Pod]) -> Iterator[tuple[Any, int, str]]:
+def over_quota(facts: PodIndex, new: Sequence[Pod]) -> Iterator[tuple[Any, int, str]]:
     """Yield (quota, pods admitted, reason) for the pods that ``more_pods`` was asked to create.
 
     ``more_pods`` now returns only the admitted pods, and records the rejections in ``facts``.
@@ -21,7 +21,7 @@ def over_quota(facts: Facts, new: Sequence[Pod]) -> Iterator[tuple[Any, int, str
             yield rejection.quota, rejection.admitted, rejection.message
 
 
-def overdrawn(facts: Facts, space: str) -> list[tuple[Any, str, int]]:
+def overdrawn(facts: PodIndex, space: str) -> list[tuple[Any, str, int]]:
     """Return (quota, resource, excess) where a namespace's usage is above a quota's limit."""
     ledger = facts.creator.quotas
     return [
@@ -32,7 +32,7 @@ def overdrawn(facts: Facts, space: str) -> list[tuple[Any, str, int]]:
     ]
 
 
-def not_made_anew(facts: Facts, pod: Pod, gone: Iterable[Pod]) -> str:
+def not_made_anew(facts: PodIndex, pod: Pod, gone: Iterable[Pod]) -> str:
     """Return why a quota rejects the pod's replacement while ``gone`` are missing too, or ""."""
     ledger = facts.creator.quotas
     rejection = ledger.find_replacement_rejection(pod, ledger.total_of((pod, *gone), -1))

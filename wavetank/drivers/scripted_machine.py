@@ -27,6 +27,7 @@ from wavetank.drivers.scripts import Call, Failure, InvalidScript, Script, Span,
 from wavetank.drivers.step_cache import StepCache
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.invariant import InvariantViolation
+from wavetank.model.api.field_hints import add_field_hint
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
 from wavetank.runs.run import Run, why_not_enabled
@@ -242,6 +243,7 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
     def _failure(self, error: BaseException) -> Failure:
         is_built_in = isinstance(error, InvariantViolation) and bool(self.tank.findings)
         name = self.tank.findings[0].invariant.name if is_built_in else self._running
+        add_field_hint(error)
         spans, first = tuple(self._spans), self._first_action or 0
         return Failure(
             type(self), name, error, is_built_in, self.tank, first, spans, self._is_ending

@@ -85,13 +85,13 @@ def load_manifests(
 
     Raises ``BadInput``, also if the model has no cluster.
     """
-    from wavetank.inventory.configuration import world_of
+    from wavetank.inventory.configuration import load_manifest_world
 
     if layer.name not in CLUSTER_MODELS:
         raise BadInput(
             f"the {layer.name} model cannot run manifests; choose from: {', '.join(CLUSTER_MODELS)}"
         )
-    loaded = world_of(paths)
+    loaded = load_manifest_world(paths)
     if layer.name == "full":
         config = evolve(layer.config(), kube=loaded.config)
     else:

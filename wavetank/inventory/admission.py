@@ -16,7 +16,7 @@ from operator import attrgetter
 from typing import Any, NamedTuple
 
 from wavetank.invariants.feasibility import PodGroup
-from wavetank.inventory.workloads import namespace_labels, near_by_name
+from wavetank.inventory.workloads import namespace_labels, resolve_namespace_selectors
 from wavetank.manifests import Manifests
 from wavetank.model.api.affinity import PodAffinity, PodAffinityTerm
 from wavetank.model.api.carried import text_of
@@ -52,7 +52,7 @@ _SHARED_PARTS = attrgetter(
 )
 
 
-class Review(NamedTuple):
+class AdmissionReview(NamedTuple):
     """The result of admitting one pod, before quotas.
 
     ``spec``: the pod's spec after mutation. ``rejection``: the API server's reason for rejecting
@@ -93,7 +93,7 @@ class Admission:
         self.has_policy = bool(self.restricted) or any(o.kind in POLICY_KINDS for o in policies)
         self._shapes: dict[Hashable, int] = {}
         self._shape_by_identity: dict[Hashable, tuple[int, PodSpec]] = {}
-        self._reviews: dict[tuple[int, bool], Review] = {}
+        self._reviews: dict[tuple[int, bool], AdmissionReview] = {}
 
     def _all(self, kind: str, namespace: str = "") -> tuple[Any, ...]:
         return tuple(self._by_namespace.get((kind, namespace), ()))
@@ -115,33 +115,33 @@ class Admission:
             known = self._shape_by_identity[identity] = number, spec  # keeps the ids in use
         return known[0]
 
-    def review(self, pod: Pod, *, is_copy: bool = False) -> Review:
+    def review(self, pod: Pod, *, is_copy: bool = False) -> AdmissionReview:
         """Admit a new pod, ignoring quotas.
 
         ``is_copy``: the spec comes from an existing pod, so its classes are already applied.
         """
         if is_copy and pod.metadata.namespace not in self.restricted:
-            return Review(pod.spec)
+            return AdmissionReview(pod.spec)
         key = self.shape_of(pod), is_copy
         if key not in self._reviews:
             self._reviews[key] = self._review(pod, is_copy)
         admitted, rejection = self._reviews[key]
-        return Review(with_admitted_fields(pod.spec, admitted), rejection)
+        return AdmissionReview(with_admitted_fields(pod.spec, admitted), rejection)
 
-    def _review(self, pod: Pod, is_copy: bool) -> Review:
+    def _review(self, pod: Pod, is_copy: bool) -> AdmissionReview:
         sent = Pod(ObjectMeta("pod", pod.metadata.namespace), pod.spec)
         containers = (*sent.spec.containers, *sent.spec.init_containers)
         if sent.spec.resources or any(c.requests != c.resources.requests for c in containers):
             sent = as_stored(sent)  # requests default to limits
         by_class = () if is_copy else tuple(self._class_plugins(sent.spec))
         if not by_class and pod.metadata.namespace not in self.restricted:
-            return Review(sent.spec)
+            return AdmissionReview(sent.spec)
         admitted, rejection = self.create(sent, (*NAMESPACE_PLUGINS, *by_class))
         if admitted is None:  # pods that exist already still get what the other plugins add
             admitted = sent
             for plugin in (config.LIMIT_RANGER, *by_class):
                 admitted = self.create(admitted, (plugin,))[0] or admitted
-        return Review(admitted.spec, rejection if self.has_policy else "")
+        return AdmissionReview(admitted.spec, rejection if self.has_policy else "")
 
     def _class_plugins(self, spec: PodSpec) -> Iterator[str]:
         """Yield the class plugins that apply to the pod, and record missing classes."""
@@ -211,7 +211,7 @@ class Admission:
                 pod_affinity=_with_label_keys(near, group),
                 pod_anti_affinity=_with_label_keys(apart, group),
             )
-            spec = near_by_name(evolve(spec, affinity=affinity), self.namespaces)
+            spec = resolve_namespace_selectors(evolve(spec, affinity=affinity), self.namespaces)
         return group if spec is group.spec else evolve(group, spec=spec)
 
 

@@ -16,14 +16,14 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.pod_requests import requests_of
 
-RESIZING = ("PodResizePending", "PodResizeInProgress")
+RESIZE_CONDITIONS = ("PodResizePending", "PodResizeInProgress")
 
-GONE_IN_TIME = "a pod that is terminating is gone in time"
-MADE_BY_HAND = "pods without an owner need a new place too"
-STAYS_UNREADY = "a pod that is not ready stays so, and so does its replacement"
+ASSUME_TERMINATED = "a pod that is terminating is gone in time"
+ASSUME_UNMANAGED_MOVE = "pods without an owner need a new place too"
+ASSUME_STAYS_UNREADY = "a pod that is not ready stays so, and so does its replacement"
 
 
-def asks_for_more(template: PodSpec, spec: PodSpec) -> bool:
+def is_more_demanding(template: PodSpec, spec: PodSpec) -> bool:
     """Return whether the template has a request or scheduling constraint that the pod lacks.
 
     Admission only adds to a pod, so the template has changed since the pod was created.
@@ -37,18 +37,18 @@ def asks_for_more(template: PodSpec, spec: PodSpec) -> bool:
     )
 
 
-def is_replaced_by_another(workload: Any, pod: Pod) -> bool:
+def has_stricter_replacement(workload: Any, pod: Pod) -> bool:
     """Return whether the pod's replacement has stricter constraints than the pod.
 
     A Deployment's pods are replaced from their ReplicaSet's template, which does not change.
     """
     template = workload.spec.template.spec
     return bool(template.node_name) or (
-        workload.kind != "Deployment" and asks_for_more(template, pod.spec)
+        workload.kind != "Deployment" and is_more_demanding(template, pod.spec)
     )
 
 
-def gaps(nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[tuple[str, str]]:
+def find_assumptions(nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[tuple[str, str]]:
     """Yield (assumption, name of the node or pod that it concerns)."""
     for name in ("cpu", "memory"):
         lacking = [n for n in nodes if n.status.allocatable and name not in n.status.allocatable]
@@ -60,5 +60,5 @@ def gaps(nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[tuple[str, str]
             yield "pods request nothing, for none of them says resources", key_of(pod)
     for pod in pods:
         for condition in pod.status.conditions:
-            if condition.type in RESIZING and condition.status == "True":
+            if condition.type in RESIZE_CONDITIONS and condition.status == "True":
                 yield "a pod that is being resized has the size of its spec", key_of(pod)

@@ -13,17 +13,17 @@ from attrs import evolve
 
 from wavetank.invariants.feasibility import DisruptionBudget
 from wavetank.invariants.feasibility.problem import format_object_name
-from wavetank.inventory.demand import Wanted
+from wavetank.inventory.demand import PodDemand
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import READY, Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from wavetank.model.apiserver.eviction import may_go_unready
 from wavetank.model.controllers import budget as arithmetic
 
-WITHOUT_SCALE = ("DaemonSet", "Node", "Job")
+KINDS_WITHOUT_SCALE = ("DaemonSet", "Node", "Job")
 
 
-class Owned(NamedTuple):
+class OwnedPods(NamedTuple):
     """The pods that a budget selects from one owner.
 
     - ``kind``: the owner's kind, or Pod for pods without an owner.
@@ -36,7 +36,9 @@ class Owned(NamedTuple):
     replicas: int | None
 
 
-def needs(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> PodDisruptionBudgetStatus | None:
+def compute_budget_status(
+    budget: PodDisruptionBudget, owned: Sequence[OwnedPods]
+) -> PodDisruptionBudgetStatus | None:
     """Return the expected and desired pod counts, or None if they need a scale that an owner
     lacks.
     """
@@ -45,7 +47,7 @@ def needs(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> PodDisruptionB
         for each in owned
         if each.kind != Pod.kind
     )
-    has_scale = all(each.kind not in WITHOUT_SCALE for each in owned)
+    has_scale = all(each.kind not in KINDS_WITHOUT_SCALE for each in owned)
     if any(each.replicas is None and each.kind != Pod.kind for each in owned):
         expected = budget.status.expected_pods or expected
         conditions = budget.status.rest.get("conditions") or ()
@@ -60,9 +62,9 @@ def needs(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> PodDisruptionB
     return PodDisruptionBudgetStatus(expected_pods=counts[0], desired_healthy=counts[1])
 
 
-def blocks_drains(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> bool:
+def blocks_drains(budget: PodDisruptionBudget, owned: Sequence[OwnedPods]) -> bool:
     """Return whether the budget allows no disruption even when all these pods are healthy."""
-    status, healthy = needs(budget, owned), sum(each.pods for each in owned)
+    status, healthy = compute_budget_status(budget, owned), sum(each.pods for each in owned)
     return status is None or not arithmetic.disruptions_allowed(
         status.expected_pods, healthy, status.desired_healthy
     )
@@ -82,7 +84,7 @@ def is_unready(pod: Pod) -> bool:
     return any(said.type == READY and said.status != "True" for said in pod.status.conditions)
 
 
-def budgets(wanted: Wanted) -> Iterator[DisruptionBudget]:
+def build_disruption_budgets(wanted: PodDemand) -> Iterator[DisruptionBudget]:
     """Yield the input's PodDisruptionBudgets in the form that the feasibility solver uses.
 
     A pod is assumed to become ready once it is placed. A bound pod that is not ready stays so.
@@ -93,8 +95,8 @@ def budgets(wanted: Wanted) -> Iterator[DisruptionBudget]:
             format_object_name(each.kind, meta.namespace, meta.name), meta.namespace, selector, 0
         )
         pods = wanted.selected(meta.namespace, selector)
-        owned = _owned(wanted, budget, pods)
-        status = needs(each, owned) or PodDisruptionBudgetStatus()
+        owned = _group_by_owner(wanted, budget, pods)
+        status = compute_budget_status(each, owned) or PodDisruptionBudgetStatus()
         unready = [pod for pod in pods if pod.spec.node_name and is_unready(pod)]
         healthy = sum(own.pods for own in owned) - len(unready)
         may_evict_unready = may_go_unready(
@@ -114,7 +116,9 @@ def budgets(wanted: Wanted) -> Iterator[DisruptionBudget]:
         )
 
 
-def _owned(wanted: Wanted, budget: DisruptionBudget, pods: Sequence[Pod]) -> list[Owned]:
+def _group_by_owner(
+    wanted: PodDemand, budget: DisruptionBudget, pods: Sequence[Pod]
+) -> list[OwnedPods]:
     """Count by owner these pods and the missing pods that the budget will select."""
     owners: Counter[tuple[str, str, int | None]] = Counter()
     for pod in pods:
@@ -126,4 +130,4 @@ def _owned(wanted: Wanted, budget: DisruptionBudget, pods: Sequence[Pod]) -> lis
     for workload, group in wanted.lacking:
         if budget.guards(group):
             owners[workload.kind, workload.name, workload.replicas] += group.count
-    return [Owned(kind, number, replicas) for (kind, _, replicas), number in owners.items()]
+    return [OwnedPods(kind, number, replicas) for (kind, _, replicas), number in owners.items()]

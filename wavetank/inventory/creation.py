@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, Self
 
 from attrs import evolve
 
-from wavetank.inventory.admission import Admission, Review, with_admitted_fields
+from wavetank.inventory.admission import Admission, AdmissionReview, with_admitted_fields
 from wavetank.inventory.quotas import QuotaLedger, Rejection
 from wavetank.inventory.workloads import Workload
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
@@ -56,7 +56,7 @@ class PodCreator:
         self._claims: set[str] = set()
         self._with_replica_set: set[str] = set()
         self._unchanged: dict[tuple[int, int], bool] = {}
-        self._copies: dict[tuple[int, int], Review] = {}
+        self._copies: dict[tuple[int, int], AdmissionReview] = {}
 
     def copy(self) -> Self:
         """Return a creator in the same state, to be used independently."""
@@ -193,14 +193,14 @@ class PodCreator:
                 return
             self._claims.add(key_of(claim))
 
-    def review_copy(self, pod: Pod, owner: Any) -> Review:
+    def review_copy(self, pod: Pod, owner: Any) -> AdmissionReview:
         """Admit a new pod that is like an existing one, ignoring quotas.
 
         ``owner``: the pod's workload, or None. Where its template leaves a request or limit to a
         LimitRange, the new pod gets the present default and not the one that the old pod got.
         """
         if pod.metadata.namespace not in self.admission.restricted:
-            return Review(pod.spec)
+            return AdmissionReview(pod.spec)
         key = self.admission.shape_of(pod), id(owner)
         if key not in self._copies:
             spec = pod.spec
@@ -210,7 +210,7 @@ class PodCreator:
                 spec = _without_defaults(spec, template, admitted)
             self._copies[key] = self.admission.review(Pod(pod.metadata, spec), is_copy=True)
         spec, rejection = self._copies[key]
-        return Review(with_admitted_fields(pod.spec, spec), rejection)
+        return AdmissionReview(with_admitted_fields(pod.spec, spec), rejection)
 
     def is_replaced_unchanged(self, pod: Pod, owner: Any) -> bool:
         """Return whether a copy of the pod is admitted in its place, with the same resources."""

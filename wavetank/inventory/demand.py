@@ -31,7 +31,7 @@ from wavetank.invariants.feasibility.problem import (
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.creation import Creation, PodCreator, is_unapplied
-from wavetank.inventory.workloads import PLACED, Workload, all_workloads, daemons
+from wavetank.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads, daemon_sets_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.node import Node
@@ -42,18 +42,18 @@ from wavetank.model.cluster.taken_over import is_silent
 from wavetank.model.controllers.daemon_set.nodes import STOOD
 from wavetank.model.frozen_map import FrozenMap
 
-REVISIONS = {
+REVISION_LABELS = {
     "Deployment": "pod-template-hash",
     "StatefulSet": "controller-revision-hash",
     "DaemonSet": "controller-revision-hash",
 }
 """The label that distinguishes the pods of successive templates, by workload kind."""
 
-PODS_MAX = 150_000
+MAX_MEMBERS = 150_000
 """The number of a StatefulSet's members up to which their claims are admitted."""
 
 
-class Wanted:
+class PodDemand:
     """The inventory as ``feasible`` and ``check`` see it: what is to be placed on these nodes.
 
     - ``problem``: the input to the feasibility solver.
@@ -70,8 +70,10 @@ class Wanted:
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
         self.manifests, self.nodes = manifests, list(map(_with_hostname, nodes))
         self.admission, self.storage = Admission(manifests), StorageIndex(manifests.objects)
-        self.workloads = tuple(each for each in all_workloads(manifests) if each.kind in PLACED)
-        self.daemons = daemons(manifests)
+        self.workloads = tuple(
+            each for each in all_workloads(manifests) if each.kind in REPLICATED_KINDS
+        )
+        self.daemons = daemon_sets_of(manifests)
         self._named = {(w.kind, w.namespace, w.name): w for w in (*self.workloads, *self.daemons)}
         self.strays: list[str] = []
         self.creator = PodCreator(self.admission)
@@ -134,7 +136,7 @@ class Wanted:
         ordinals: list[int] = []
         if workload.kind == "StatefulSet":
             names = {each.metadata.name for each in existing}
-            every = range(obj.spec.start, obj.spec.start + min(workload.replicas, PODS_MAX))
+            every = range(obj.spec.start, obj.spec.start + min(workload.replicas, MAX_MEMBERS))
             ordinals = [n for n in every if f"{workload.name}-{n}" not in names]
         return creator.create_pods(
             obj, pod, rejection, count, existing=len(existing), ordinals=ordinals
@@ -239,8 +241,8 @@ class Wanted:
         """
         spec, labels = workload.template_of.spec.template.spec, workload.labels
         is_daemon = workload.kind == "DaemonSet"
-        if revision and workload.kind in REVISIONS:
-            labels = labels.set(REVISIONS[workload.kind], revision)
+        if revision and workload.kind in REVISION_LABELS:
+            labels = labels.set(REVISION_LABELS[workload.kind], revision)
         if is_daemon:
             spec = evolve(spec, tolerations=(*spec.tolerations, *STOOD))
         if templates := _claim_templates(workload):
@@ -260,7 +262,7 @@ class Wanted:
         if missing <= 0:
             return
         newest = max(existing, key=lambda pod: pod.metadata.creation_timestamp, default=None)
-        label = REVISIONS.get(workload.kind, "")
+        label = REVISION_LABELS.get(workload.kind, "")
         revision = "current" if newest is None else newest.metadata.labels.get(label, "")
         if templates := _claim_templates(workload):
             start, names = workload.template_of.spec.start, {pod.metadata.name for pod in existing}

@@ -10,7 +10,7 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.pod import Pod, is_terminal
 
-HELP = {
+ADVICE_BY_REASON = {
     "CrashLoopBackOff": "kubectl logs --previous tells what the container said before it ended",
     "ImagePullBackOff": "look for a slip in the image's name, or for a missing imagePullSecret",
     "ErrImagePull": "look for a slip in the image's name, or for a missing imagePullSecret",
@@ -45,7 +45,7 @@ def find_failing_containers(manifests: Manifests) -> Iterator[FailingContainer]:
         }
         for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
             waiting = status.state.waiting
-            if waiting is not None and waiting.reason in HELP and not is_terminal(pod):
+            if waiting is not None and waiting.reason in ADVICE_BY_REASON and not is_terminal(pod):
                 image = images.get(status.name, status.image)
                 yield FailingContainer(
                     pod,

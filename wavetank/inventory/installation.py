@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.inventory.workloads import about, pod_of, with_pod_spec
+from wavetank.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
 from wavetank.manifests import Manifests
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret
@@ -20,10 +20,17 @@ from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.frozen_map import FrozenMap
 
-MADE_BY_THE_CLUSTER = ("Node", "ControllerRevision", "EndpointSlice", "Lease", "Event", "IPAddress")
-MAKE_WORKLOADS = ("Deployment", "CronJob")
-HOOK = "helm.sh/hook"
-JOB_UID = ("controller-uid", "batch.kubernetes.io/controller-uid")
+CLUSTER_MANAGED_KINDS = (
+    "Node",
+    "ControllerRevision",
+    "EndpointSlice",
+    "Lease",
+    "Event",
+    "IPAddress",
+)
+WORKLOAD_OWNER_KINDS = ("Deployment", "CronJob")
+HELM_HOOK = "helm.sh/hook"
+JOB_UID_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
 
 
 def as_installed(manifests: Manifests) -> Manifests:
@@ -33,21 +40,21 @@ def as_installed(manifests: Manifests) -> Manifests:
     Services that use the same node port.
     """
     _check_node_ports(manifests)
-    present = set(map(about, manifests.objects))
+    present = set(map(kind_and_key_of, manifests.objects))
     objects: list[Any] = []
     places, passed_over = [], list(manifests.passed_over)
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
         if remark := _describe_idle_hook(obj):
             passed_over.append(remark)
-        elif not _is_over(obj):
+        elif not _is_finished(obj):
             owner = controller_of(obj)
             is_recreated = isinstance(obj, Pod) or (
                 owner is not None
-                and owner.kind in MAKE_WORKLOADS
+                and owner.kind in WORKLOAD_OWNER_KINDS
                 and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in present
             )
-            obj = _for_this_cluster(obj, present, len(objects))
-            objects.append(obj if is_recreated or pod_of(obj) is None else _ownerless(obj))
+            obj = _adapt_to_new_cluster(obj, present, len(objects))
+            objects.append(obj if is_recreated or pod_of(obj) is None else _without_owners(obj))
             places.append(place)
     return evolve(
         manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
@@ -71,13 +78,13 @@ def without_idle_hooks(manifests: Manifests) -> tuple[Manifests, tuple[str, ...]
 
 def _describe_idle_hook(obj: Any) -> str:
     """Return a remark if the object is a Helm hook for tests, rollback or deletion, else ""."""
-    hook = obj.metadata.annotations.get(HOOK)
+    hook = obj.metadata.annotations.get(HELM_HOOK)
     if hook and "install" not in hook and "upgrade" not in hook:
-        return f"{about(obj)}: Helm makes it only for {hook}"
+        return f"{kind_and_key_of(obj)}: Helm makes it only for {hook}"
     return ""
 
 
-def _for_this_cluster(obj: Any, present: set[str], number: int) -> Any:
+def _adapt_to_new_cluster(obj: Any, present: set[str], number: int) -> Any:
     """Resolve ``generateName``, and unbind a claim whose volume is not in the input."""
     if not obj.metadata.name:
         name = f"{obj.metadata.generate_name[:58]}{number}"
@@ -95,11 +102,14 @@ def _check_node_ports(manifests: Manifests) -> None:
         for port in encode_object(obj)["spec"].get("ports") or () if obj.kind == "Service" else ():
             number = port.get("nodePort")
             if number and taken.setdefault(number, obj) is not obj:
-                why = f"nodePort {number} is that of {about(taken[number])}; expected a free one"
+                why = (
+                    f"nodePort {number} is that of {kind_and_key_of(taken[number])}; "
+                    "expected a free one"
+                )
                 raise evolve(place, path="spec.ports").error(why)
 
 
-def _is_over(obj: Any) -> bool:
+def _is_finished(obj: Any) -> bool:
     if isinstance(obj, Job):
         conditions = obj.status.conditions
         return any(
@@ -108,15 +118,15 @@ def _is_over(obj: Any) -> bool:
     return isinstance(obj, Pod) and is_terminal(obj)
 
 
-def _ownerless(obj: Any) -> Any:
+def _without_owners(obj: Any) -> Any:
     if not obj.metadata.owner_references:
         return obj
     return evolve(obj, metadata=evolve(obj.metadata, owner_references=()))
 
 
-def is_created(obj: Any) -> bool:
+def is_initial_object(obj: Any) -> bool:
     """Return whether the object belongs in the initial state, and is not created by the cluster."""
-    if obj.kind in MADE_BY_THE_CLUSTER or (obj.kind, obj.metadata.name) == (
+    if obj.kind in CLUSTER_MANAGED_KINDS or (obj.kind, obj.metadata.name) == (
         "ServiceAccount",
         "default",
     ):
@@ -126,11 +136,11 @@ def is_created(obj: Any) -> bool:
     return obj.kind not in ("ReplicaSet", "Pod", "Job") or controller_of(obj) is None
 
 
-BLANK = "e30="
+BLANK_SECRET_VALUE = "e30="
 """``{}`` in base64, which is valid for every type of Secret."""
 
 
-def as_created(obj: Any) -> Any:
+def as_initial_object(obj: Any) -> Any:
     """Return the object as it is put into the initial state, and thus into traces.
 
     Old UIDs, a pod's node and scheduling gates are removed. A Secret keeps its keys but not its
@@ -146,18 +156,18 @@ def as_created(obj: Any) -> Any:
         return evolve(
             obj,
             metadata=evolve(obj.metadata, annotations=annotations),
-            data=FrozenMap(dict.fromkeys(keys, BLANK)),
+            data=FrozenMap(dict.fromkeys(keys, BLANK_SECRET_VALUE)),
             rest=obj.rest.discard("stringData"),
         )
     if isinstance(obj, Pod):
         obj = evolve(obj, spec=evolve(obj.spec, node_name=""))
     pod = pod_of(obj)
-    if pod is None or GATES not in pod.spec.rest:
+    if pod is None or SCHEDULING_GATES not in pod.spec.rest:
         return obj
-    return with_pod_spec(obj, evolve(pod.spec, rest=pod.spec.rest.discard(GATES)))
+    return with_pod_spec(obj, evolve(pod.spec, rest=pod.spec.rest.discard(SCHEDULING_GATES)))
 
 
-GATES = "schedulingGates"
+SCHEDULING_GATES = "schedulingGates"
 """Removed from pods, because the controllers that would lift them do not run here."""
 
 
@@ -165,10 +175,10 @@ def _without_uids(obj: Any) -> Any:
     """Remove a dumped object's references by UID to its owner, its claim or itself."""
     if isinstance(obj, Job) and obj.metadata.uid in obj.spec.template.labels.values():
         template = obj.spec.template
-        labels = FrozenMap({k: v for k, v in template.labels.items() if k not in JOB_UID})
+        labels = FrozenMap({k: v for k, v in template.labels.items() if k not in JOB_UID_LABELS})
         template = evolve(template, metadata=evolve(template.metadata, labels=labels))
         obj = evolve(obj, spec=evolve(obj.spec, selector=None, template=template))
     if isinstance(obj, PersistentVolume) and (claim := obj.spec.rest.get("claimRef")):
         rest = obj.spec.rest.set("claimRef", claim.discard("uid"))
         obj = evolve(obj, spec=evolve(obj.spec, rest=rest))
-    return _ownerless(obj)
+    return _without_owners(obj)

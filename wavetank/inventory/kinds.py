@@ -6,39 +6,39 @@ from collections import Counter
 from collections.abc import Sequence
 
 from wavetank.extensions import loaded_extensions
-from wavetank.inventory.workloads import PLACED
+from wavetank.inventory.workloads import REPLICATED_KINDS
 from wavetank.manifests import Manifests
 
-WITH_PODS = (*PLACED, "DaemonSet", "CronJob", "ReplicationController")
+KINDS_WITH_PODS = (*REPLICATED_KINDS, "DaemonSet", "CronJob", "ReplicationController")
 """All kinds that create pods."""
 
-RUN = (*PLACED, "DaemonSet", "CronJob")
+SIMULATED_KINDS = (*REPLICATED_KINDS, "DaemonSet", "CronJob")
 """The workload kinds that the model has controllers for."""
 
-LOOKED_AT = (
-    *WITH_PODS,
+CHECKED_KINDS = (
+    *KINDS_WITH_PODS,
     *("Pod", "Node", "Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota"),
     "Ingress",
 )
 """The kinds that are simulated or checked. Other kinds matter only through these."""
 
 
-def unseen_workloads(manifests: Manifests, seen: Sequence[str]) -> tuple[str, ...]:
+def list_skipped_workloads(manifests: Manifests, seen: Sequence[str]) -> tuple[str, ...]:
     """Return the input's workload kinds that are not in ``seen``, as in ``StatefulSet (2)``."""
     found = Counter({kind.rpartition("/")[2]: number for kind, number in manifests.skipped.items()})
     found.update(obj.kind for obj in manifests.objects)
     return tuple(
-        f"{kind} ({found[kind]})" for kind in WITH_PODS if found[kind] and kind not in seen
+        f"{kind} ({found[kind]})" for kind in KINDS_WITH_PODS if found[kind] and kind not in seen
     )
 
 
-def unlooked(manifests: Manifests) -> str:
+def describe_unchecked_input(manifests: Manifests) -> str:
     """List the input's kinds if none of them is simulated or checked, else return "".
 
     With extensions loaded the result is always "": a user's controllers and invariants may use any
     kind.
     """
-    if loaded_extensions() or any(obj.kind in LOOKED_AT for obj in manifests.objects):
+    if loaded_extensions() or any(obj.kind in CHECKED_KINDS for obj in manifests.objects):
         return ""
     found = Counter(obj.kind for obj in manifests.objects)
     found.update(manifests.skipped)

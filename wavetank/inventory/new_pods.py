@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, islice
 
 from wavetank.invariants.feasibility.problem import node_terms_of
-from wavetank.inventory.admission import Review
-from wavetank.inventory.assumptions import asks_for_more, is_replaced_by_another
-from wavetank.inventory.pod_index import Facts, Owner
+from wavetank.inventory.admission import AdmissionReview
+from wavetank.inventory.assumptions import has_stricter_replacement, is_more_demanding
+from wavetank.inventory.pod_index import Owner, PodIndex
 from wavetank.model.api import defaults
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
@@ -19,44 +19,46 @@ from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Uid
 from wavetank.support.errors import BadInput
 
-PODS_MOST = 150_000
+MAX_NEW_PODS = 150_000
 """The limit for one workload: as many pods as Kubernetes supports in a cluster."""
 
 
-def admitted(facts: Facts, pod: Pod) -> PodSpec:
+def admitted_spec_of(facts: PodIndex, pod: Pod) -> PodSpec:
     """Return the spec of a new pod after defaulting and mutating admission."""
     return facts.admission.review(defaults.pod(pod)).spec
 
 
-def _review_template(facts: Facts, owner: Owner) -> Review:
+def _review_template(facts: PodIndex, owner: Owner) -> AdmissionReview:
     template = facts.workloads[owner].spec.template.spec
-    return facts.admission.review(defaults.pod(Pod(_metadata(facts, owner), template)))
+    return facts.admission.review(defaults.pod(Pod(_template_metadata(facts, owner), template)))
 
 
-def more_pods(facts: Facts, owner: Owner, number: int) -> list[Pod]:
+def create_replicas(facts: PodIndex, owner: Owner, number: int) -> list[Pod]:
     """Create ``number`` more pods of the owner. Enrol and return those that are admitted.
 
     The pods are copies of an existing one, where there is one. Rejections are recorded in
     ``facts.rejected``. Raises ``BadInput`` for too many pods, and for a StatefulSet of which the
     input has only pods.
     """
-    if number > PODS_MOST:
-        raise BadInput(f"{owner}: {number:,} more pods; expected at most {PODS_MOST:,}")
+    if number > MAX_NEW_PODS:
+        raise BadInput(f"{owner}: {number:,} more pods; expected at most {MAX_NEW_PODS:,}")
     if number <= 0:
         if owner.kind == "Deployment" and owner in facts.workloads:  # it still gets a ReplicaSet
             facts.creator.create_replica_set(facts.workloads[owner], owner in facts.members)
         facts.rejected.pop(owner, None)
         return []
     is_stateful = owner.kind == "StatefulSet"
-    candidates, rejection = _members(facts, owner) if is_stateful else _replicas(facts, owner)
-    pods = _create(facts, owner, list(islice(candidates, number)), rejection)
+    candidates, rejection = (
+        _generate_members(facts, owner) if is_stateful else _generate_replicas(facts, owner)
+    )
+    pods = _create_admitted(facts, owner, list(islice(candidates, number)), rejection)
     for pod in pods if is_stateful else ():
         new_claims = claims.claims_of(facts.workloads[owner], members.ordinal_of(pod))
         facts.objects["PersistentVolumeClaim"][:0] = new_claims
     return pods
 
 
-def _create(facts: Facts, owner: Owner, pods: list[Pod], rejection: str) -> list[Pod]:
+def _create_admitted(facts: PodIndex, owner: Owner, pods: list[Pod], rejection: str) -> list[Pod]:
     """Pass equal pods through the API server. Enrol and return those that it admits."""
     if pods and facts.admission.has_policy:
         creation = facts.creator.create_pods(
@@ -76,14 +78,16 @@ def _create(facts: Facts, owner: Owner, pods: list[Pod], rejection: str) -> list
     return pods
 
 
-def _replicas(facts: Facts, owner: Owner) -> tuple[Iterator[Pod], str]:
+def _generate_replicas(facts: PodIndex, owner: Owner) -> tuple[Iterator[Pod], str]:
     """Return an endless supply of new pods, and the reason for rejecting them ("" for none)."""
     workload = facts.workloads.get(owner)
-    spec, rejection = Review(PodSpec(())) if workload is None else _review_template(facts, owner)
+    spec, rejection = (
+        AdmissionReview(PodSpec(())) if workload is None else _review_template(facts, owner)
+    )
     current = [facts.pods[key] for key in facts.members.get(owner, ())]
     if workload is not None:
         written = workload.spec.template.spec
-        current = [pod for pod in current if not asks_for_more(spec, pod.spec)]
+        current = [pod for pod in current if not is_more_demanding(spec, pod.spec)]
         if facts.creator.is_governed(owner.namespace):
             current = [pod for pod in current if _has_limits_of(written, pod.spec)]
     if current:
@@ -92,7 +96,7 @@ def _replicas(facts: Facts, owner: Owner) -> tuple[Iterator[Pod], str]:
         meta, spec = newest.metadata, evolve(copied.spec, node_name=spec.node_name)
         rejection = rejection or copied.rejection
     else:
-        meta = _metadata(facts, owner)
+        meta = _template_metadata(facts, owner)
     pods = (Pod(evolve(meta, name=f"{owner.name}-{number}"), spec) for number in count(1))
     return (pod for pod in pods if key_of(pod) not in facts.pods), rejection
 
@@ -107,7 +111,7 @@ def _has_limits_of(template: PodSpec, spec: PodSpec) -> bool:
     )
 
 
-def _metadata(facts: Facts, owner: Owner) -> ObjectMeta:
+def _template_metadata(facts: PodIndex, owner: Owner) -> ObjectMeta:
     return ObjectMeta(
         namespace=owner.namespace,
         labels=facts.workloads[owner].spec.template.labels,
@@ -115,7 +119,7 @@ def _metadata(facts: Facts, owner: Owner) -> ObjectMeta:
     )
 
 
-def _members(facts: Facts, owner: Owner) -> tuple[Iterator[Pod], str]:
+def _generate_members(facts: PodIndex, owner: Owner) -> tuple[Iterator[Pod], str]:
     """Return the missing members of a StatefulSet by ordinal, and the reason for rejecting them."""
     if owner not in facts.workloads:
         raise BadInput(f"{owner}: only its pods are known; add statefulsets to the dump")
@@ -125,27 +129,29 @@ def _members(facts: Facts, owner: Owner) -> tuple[Iterator[Pod], str]:
     return (pod for pod in pods if key_of(pod) not in facts.pods), rejection
 
 
-def daemon_pods(facts: Facts, owner: Owner, nodes: Sequence[Node]) -> list[Pod]:
+def create_daemon_pods(facts: PodIndex, owner: Owner, nodes: Sequence[Node]) -> list[Pod]:
     """Create a DaemonSet's pods for these nodes. Enrol and return those that are admitted."""
-    meta, (spec, rejection) = _metadata(facts, owner), _review_template(facts, owner)
+    meta, (spec, rejection) = _template_metadata(facts, owner), _review_template(facts, owner)
     spec = evolve(spec, tolerations=stood_by(spec))
     names = (node.metadata.name for node in nodes if should_run(facts.workloads[owner], node)[0])
     pods = [Pod(evolve(meta, name=f"{owner.name}-{n}"), evolve(spec, node_name=n)) for n in names]
-    return _create(facts, owner, pods, rejection)
+    return _create_admitted(facts, owner, pods, rejection)
 
 
-def missing_daemon_pods(facts: Facts, owner: Owner, nodes: Iterable[Node]) -> list[Pod]:
+def create_missing_daemon_pods(facts: PodIndex, owner: Owner, nodes: Iterable[Node]) -> list[Pod]:
     """Create a DaemonSet's pods for those of the nodes that have none."""
     served = {node_of_daemon(facts.pods[key]) for key in facts.members.get(owner, ())}
-    return daemon_pods(facts, owner, [node for node in nodes if node.metadata.name not in served])
+    return create_daemon_pods(
+        facts, owner, [node for node in nodes if node.metadata.name not in served]
+    )
 
 
-def successor(facts: Facts, pod: Pod, *, is_made: bool = True) -> PodSpec:
-    """Return the spec of the pod's replacement. See :func:`review_successor`."""
-    return review_successor(facts, pod, is_made=is_made).spec
+def replacement_spec_of(facts: PodIndex, pod: Pod, *, is_made: bool = True) -> PodSpec:
+    """Return the spec of the pod's replacement. See :func:`review_replacement`."""
+    return review_replacement(facts, pod, is_made=is_made).spec
 
 
-def review_successor(facts: Facts, pod: Pod, *, is_made: bool = True) -> Review:
+def review_replacement(facts: PodIndex, pod: Pod, *, is_made: bool = True) -> AdmissionReview:
     """Admit the pod's replacement, ignoring quotas. It is a copy unless the template has changed.
 
     ``is_made``: the replacement is really created, so a changed template is noted as an assumption.
@@ -155,13 +161,13 @@ def review_successor(facts: Facts, pod: Pod, *, is_made: bool = True) -> Review:
     workload = facts.workloads.get(owner)
     if facts.stays(key):
         return facts.creator.review_copy(pod, workload)
-    if workload is None or not is_replaced_by_another(workload, pod):
+    if workload is None or not has_stricter_replacement(workload, pod):
         spec, rejection = facts.creator.review_copy(pod, workload)
-        return Review(evolve(spec, node_name=""), rejection)
+        return AdmissionReview(evolve(spec, node_name=""), rejection)
     if is_made:
         facts.assume("pods are made anew from their template, which is not as they are", str(owner))
     spec, rejection = _review_template(facts, owner)
-    return Review(evolve(spec, rest=pod.spec.rest), rejection)
+    return AdmissionReview(evolve(spec, rest=pod.spec.rest), rejection)
 
 
 def node_of_daemon(pod: Pod) -> str:

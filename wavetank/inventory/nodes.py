@@ -12,7 +12,7 @@ from wavetank.invariants.feasibility.problem import (
     requests_of,
     spreads_of,
 )
-from wavetank.inventory.workloads import Workload, with_pods
+from wavetank.inventory.workloads import Workload, all_pod_sources
 from wavetank.manifests import Manifests
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
@@ -22,13 +22,13 @@ from wavetank.model.cluster.config import GIB, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
 
-ROOM = {"cpu": 2000, "memory": 4 * GIB, "ephemeral-storage": 50 * GIB}
+SMALLEST_NODE = {"cpu": 2000, "memory": 4 * GIB, "ephemeral-storage": 50 * GIB}
 """The allocatable resources of the smallest generated node, in millicores and bytes."""
 
-SIZES = (1, 2, 4, 8, 16, 32)
+NODE_SIZE_FACTORS = (1, 2, 4, 8, 16, 32)
 """The multiples of the smallest node that a generated node may have."""
 
-PODS = 110
+PODS_PER_NODE = 110
 
 
 POOL_SIZES = range(3, 100, 3)
@@ -36,7 +36,7 @@ POOL_SIZES = range(3, 100, 3)
 
 ZONES = ("zone-a", "zone-b", "zone-c")
 
-REGISTERED = {
+KUBELET_LABELS = {
     "kubernetes.io/os": "linux",
     "kubernetes.io/arch": "amd64",
     "beta.kubernetes.io/os": "linux",
@@ -46,7 +46,7 @@ REGISTERED = {
 """The labels that every kubelet sets, apart from the hostname and the zone."""
 
 
-def nodes_of(manifests: Manifests) -> tuple[Node, ...]:
+def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
     """Return the nodes of the input. If there are none, generate three or more.
 
     Generated nodes have the labels and devices that pods require, in several pools if one cannot
@@ -56,15 +56,19 @@ def nodes_of(manifests: Manifests) -> tuple[Node, ...]:
     nodes: tuple[Node, ...] = manifests.of_kind("Node")
     if nodes:
         return nodes
-    number, room = _room_for(with_pods(manifests))
-    keys = {each.topology_key for w in with_pods(manifests) for each in spreads_of(w.spec)}
-    domains: Labels = dict.fromkeys(keys - {*_made_up(0, {}, {}).metadata.labels}, ("a", "b", "c"))
-    for labels in _pools(with_pods(manifests)):
-        nodes += tuple(_made_up(len(nodes) + nth, domains | labels, room) for nth in range(number))
+    number, room = _size_pool(all_pod_sources(manifests))
+    keys = {each.topology_key for w in all_pod_sources(manifests) for each in spreads_of(w.spec)}
+    domains: PoolLabels = dict.fromkeys(
+        keys - {*_generate_node(0, {}, {}).metadata.labels}, ("a", "b", "c")
+    )
+    for labels in _choose_pools(all_pod_sources(manifests)):
+        nodes += tuple(
+            _generate_node(len(nodes) + nth, domains | labels, room) for nth in range(number)
+        )
     return nodes
 
 
-def _room_for(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
+def _size_pool(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
     """Return the number of nodes in a pool, and the allocatable resources of each."""
     demands = [(each, requests_of(each.spec)) for each in workloads]
 
@@ -76,7 +80,8 @@ def _room_for(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
         return everywhere + largest + -(-spread // (nodes // 3 * 2))
 
     capacities = [
-        {name: size * has for name, has in ROOM.items()} | {"pods": PODS} for size in SIZES
+        {name: size * has for name, has in SMALLEST_NODE.items()} | {"pods": PODS_PER_NODE}
+        for size in NODE_SIZE_FACTORS
     ]
     enough = (
         (number, capacity)
@@ -89,29 +94,29 @@ def _room_for(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
     return number, capacity | {name: share(name, number) for name in devices}
 
 
-Labels = dict[str, tuple[str, ...]]
+PoolLabels = dict[str, tuple[str, ...]]
 """The values of each label. The nodes of a pool take them in turn."""
 
 
-def _pools(workloads: Sequence[Workload]) -> list[Labels]:
+def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
     """Return the labels of as few pools as suit all workloads. A required hostname gets no pool."""
-    pools: list[tuple[Labels, list[PodSpec]]] = [({}, [])]
+    pools: list[tuple[PoolLabels, list[PodSpec]]] = [({}, [])]
     for spec in {(w.spec.node_selector, node_terms_of(w.spec)): w.spec for w in workloads}.values():
-        wanted = _labels_for(spec)
+        wanted = _required_labels(spec)
         for labels, members in pools:
-            more = {} if _suits(labels, spec) else wanted
-            if all(_suits(labels | more, each) for each in (*members, spec)):
+            more = {} if _matches_pool(labels, spec) else wanted
+            if all(_matches_pool(labels | more, each) for each in (*members, spec)):
                 labels.update(more)
                 members.append(spec)
                 break
         else:
-            if _suits(wanted, spec):
+            if _matches_pool(wanted, spec):
                 pools.append((wanted, [spec]))
     return [labels for labels, _ in pools]
 
 
-def _labels_for(spec: PodSpec) -> Labels:
-    wanted: Labels = {
+def _required_labels(spec: PodSpec) -> PoolLabels:
+    wanted: PoolLabels = {
         each.key: each.values or ("",)
         for term in (node_terms_of(spec) or ())[:1]
         for each in term.match_expressions
@@ -121,42 +126,42 @@ def _labels_for(spec: PodSpec) -> Labels:
     return {key: values for key, values in wanted.items() if key != HOSTNAME_LABEL}
 
 
-def _suits(labels: Labels, spec: PodSpec) -> bool:
-    nodes = (_made_up(nth, labels, {}).metadata for nth in range(len(ZONES)))
+def _matches_pool(labels: PoolLabels, spec: PodSpec) -> bool:
+    nodes = (_generate_node(nth, labels, {}).metadata for nth in range(len(ZONES)))
     terms = node_terms_of(spec)
     return any(node_affinity_matches(spec.node_selector, terms, n.labels, n.name) for n in nodes)
 
 
-def _made_up(nth: int, labels: Labels, capacity: dict[str, int]) -> Node:
+def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int]) -> Node:
     node = example_node(f"n{nth + 1}", ZONES[nth % len(ZONES)])
     own = {key: values[nth % len(values)] for key, values in labels.items()}
     return evolve(
         node,
-        metadata=evolve(node.metadata, labels=node.metadata.labels.update(REGISTERED | own)),
+        metadata=evolve(node.metadata, labels=node.metadata.labels.update(KUBELET_LABELS | own)),
         status=evolve(node.status, allocatable=FrozenMap(capacity)),
     )
 
 
-def nodes_remark(nodes: Sequence[Node]) -> str:
+def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     """Return the message that the nodes are generated, with their size and special labels."""
     room = nodes[0].status.allocatable
     names = "three, n1, n2, n3" if len(nodes) == 3 else f"{len(nodes)}, n1 to n{len(nodes)}"
-    cpu, memory, disk = (format_amount(name, room[name]) for name in ROOM)
-    size = f"{cpu} cpu, {memory} of memory, {disk} of ephemeral storage, {PODS} pods"
-    special = {name for name in room if name not in (*ROOM, "pods")} | {
+    cpu, memory, disk = (format_amount(name, room[name]) for name in SMALLEST_NODE)
+    size = f"{cpu} cpu, {memory} of memory, {disk} of ephemeral storage, {PODS_PER_NODE} pods"
+    special = {name for name in room if name not in (*SMALLEST_NODE, "pods")} | {
         f"{key}={value}"
         for nth, node in enumerate(nodes)
         for key, value in node.metadata.labels.items()
-        if _made_up(nth, {}, {}).metadata.labels.get(key) != value
+        if _generate_node(nth, {}, {}).metadata.labels.get(key) != value
     }
     more = f"; yours need what pods ask for too: {', '.join(sorted(special))}" if special else ""
     return f"no Node among the manifests: made up {names} (each {size}){more}"
 
 
-def schedulers_for(manifests: Manifests) -> tuple[SchedulerConfig, ...]:
+def build_scheduler_configs(manifests: Manifests) -> tuple[SchedulerConfig, ...]:
     """Return a configuration in which the default scheduler also serves every other scheduler name.
 
     The result is empty if all pods use the default scheduler.
     """
-    names = {DEFAULT_SCHEDULER, *(each.spec.scheduler_name for each in with_pods(manifests))}
+    names = {DEFAULT_SCHEDULER, *(each.spec.scheduler_name for each in all_pod_sources(manifests))}
     return (SchedulerConfig(tuple(map(ProfileConfig, sorted(names)))),) if len(names) > 1 else ()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.inventory.workloads import about, pod_of
+from wavetank.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.claims import CLASS, DEFAULT_CLASS, class_name
 from wavetank.model.api.meta import ObjectMeta
@@ -17,17 +17,17 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
 from wavetank.model.kubelet.reporting import gates_of
 
-MADE_UP = "disks.example.com"
+PLACEHOLDER_PROVISIONER = "disks.example.com"
 """The provisioner of generated StorageClasses."""
 
-ANY_CLASS = StorageClass(
+DEFAULT_STORAGE_CLASS = StorageClass(
     ObjectMeta("default-of-the-cluster", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
-    MADE_UP,
+    PLACEHOLDER_PROVISIONER,
 )
 """The generated default StorageClass, for claims that name none."""
 
 
-def made_up_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
+def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     """Generate the StorageClasses that claims name and the input lacks.
 
     Generate none if the input has no volume or class, since storage is then not simulated. Also
@@ -45,17 +45,17 @@ def made_up_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
     present = {each.metadata.name for each in classes} | {class_name(each) for each in volumes}
     named = sorted(name for name in wanted if name and name not in present)
-    generated = [StorageClass(ObjectMeta(name, ""), MADE_UP) for name in named]
+    generated = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in named]
     if None in wanted and not has_default:
-        generated.append(ANY_CLASS)
+        generated.append(DEFAULT_STORAGE_CLASS)
     return tuple(generated)
 
 
-CLASSES = {"priorityClassName": PriorityClass.kind, "runtimeClassName": RuntimeClass.kind}
+CLASS_FIELDS = {"priorityClassName": PriorityClass.kind, "runtimeClassName": RuntimeClass.kind}
 """The pod fields that name a cluster-scoped object, with its kind."""
 
 
-def granted(objects: Sequence[Any]) -> tuple[str, ...]:
+def find_external_dependencies(objects: Sequence[Any]) -> tuple[str, ...]:
     """Return the ConfigMaps and Secrets that pods need and the objects lack, and all readiness
     gates.
 
@@ -63,15 +63,15 @@ def granted(objects: Sequence[Any]) -> tuple[str, ...]:
     are open, as a controller of the real cluster would open them.
     """
     pods = [pod for pod in map(pod_of, objects) if pod is not None]
-    needed = {each.name for pod in pods for each in configuration_of(pod)}
+    needed = {each.name for pod in pods for each in config_references(pod)}
     needed |= {f"ReadinessGate {each}" for pod in pods for each in gates_of(pod)}
-    return tuple(sorted(needed - set(map(about, objects))))
+    return tuple(sorted(needed - set(map(kind_and_key_of, objects))))
 
 
-def made_up_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
+def generate_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
     """Generate the PriorityClasses and RuntimeClasses that pods name and the input lacks."""
     pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
-    present = set(map(about, manifests.objects))
+    present = set(map(kind_and_key_of, manifests.objects))
     return tuple(
         PriorityClass(ObjectMeta(each.key, ""))
         if each.kind == PriorityClass.kind
@@ -81,7 +81,7 @@ def made_up_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
     )
 
 
-def configuration_of(pod: Pod) -> Iterator[Reference]:
+def config_references(pod: Pod) -> Iterator[Reference]:
     """Yield the pod's references to ConfigMaps and Secrets."""
     yield from in_volumes(pod)
     for container in (*pod.spec.init_containers, *pod.spec.containers):
@@ -90,12 +90,12 @@ def configuration_of(pod: Pod) -> Iterator[Reference]:
 
 def class_references(pod: Pod) -> Iterator[Reference]:
     """Yield the pod's references to a PriorityClass or RuntimeClass, except built-in ones."""
-    for name, kind in CLASSES.items():
+    for name, kind in CLASS_FIELDS.items():
         named = pod.spec.rest.get(name)
         if named and not named.startswith("system-"):
             yield Reference(kind, named)
 
 
-def next_of(image: str) -> str:
+def next_image(image: str) -> str:
     """Return the image that a simulated rollout changes this one to."""
     return f"{image.partition('@')[0]}-next"

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from attrs import define, evolve, field
 
 from wavetank.inventory.admission import Admission
-from wavetank.inventory.budgets import WITHOUT_SCALE, Owned, needs
+from wavetank.inventory.budgets import KINDS_WITHOUT_SCALE, OwnedPods, compute_budget_status
 from wavetank.inventory.creation import Creation, PodCreator
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -18,7 +18,7 @@ from wavetank.model.api.selectors import matches
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.profile import Profile
 
-STAY = ("DaemonSet", "Node")
+NODE_BOUND_OWNERS = ("DaemonSet", "Node")
 """Owner kinds whose pods belong to one node. A drain skips these pods, and they end with the
 node.
 """
@@ -39,7 +39,7 @@ class Owner(NamedTuple):
 
 
 @define
-class Facts:
+class PodIndex:
     """The inventory as ``whatif`` sees it. Pods and budgets are identified by key.
 
     - ``config``, ``profiles``: the scheduler's configuration, and its profiles by name.
@@ -99,7 +99,7 @@ class Facts:
         """Return whether the pod is tied to its node. Unindexed pods, copied to a new node, are
         too.
         """
-        return key not in self.owners or self.owners[key].kind in STAY
+        return key not in self.owners or self.owners[key].kind in NODE_BOUND_OWNERS
 
     def profile_of(self, pod: Pod) -> Profile:
         """Return the pod's scheduler profile, or the first one for an unknown scheduler."""
@@ -119,10 +119,12 @@ class Facts:
 
     def _needs(self, budget: PodDisruptionBudget, keys: Iterable[str]) -> PodDisruptionBudgetStatus:
         owners = Counter(self.owners[key] for key in keys)
-        found = needs(budget, [Owned(o.kind, n, self._scale(o, n)) for o, n in owners.items()])
+        found = compute_budget_status(
+            budget, [OwnedPods(o.kind, n, self._scale(o, n)) for o, n in owners.items()]
+        )
         if found is None:
             self.uncountable[key_of(budget)] = min(
-                owners, key=lambda o: (o.kind not in WITHOUT_SCALE, o in self.replicas)
+                owners, key=lambda o: (o.kind not in KINDS_WITHOUT_SCALE, o in self.replicas)
             )
         status = found or PodDisruptionBudgetStatus()
         return evolve(status, observed_generation=budget.metadata.generation)

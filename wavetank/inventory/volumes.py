@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from attrs import evolve
 
-from wavetank.inventory.pod_index import Facts
+from wavetank.inventory.pod_index import PodIndex
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.claims import (
     BY_HAND,
@@ -24,10 +24,12 @@ from wavetank.model.scheduler.snapshot import Snapshot
 from wavetank.model.scheduler.storage import Storage
 from wavetank.model.sorts import Uid
 
-ANYWHERE = "a claim whose volume is not known can be had on every node (add pvc,pv,storageclasses)"
+ASSUME_VOLUME_ANYWHERE = (
+    "a claim whose volume is not known can be had on every node (add pvc,pv,storageclasses)"
+)
 
 
-def with_claims_of(snapshot: Snapshot, pods: Iterable[Pod], facts: Facts) -> Snapshot:
+def with_claims_of(snapshot: Snapshot, pods: Iterable[Pod], facts: PodIndex) -> Snapshot:
     """Return the snapshot with these pods' claims, bound unless they wait for a first consumer."""
     known = {key_of(each): each for each in facts.objects[PersistentVolumeClaim.kind]}
     storage = snapshot.storage or Storage({}, {})
@@ -36,13 +38,13 @@ def with_claims_of(snapshot: Snapshot, pods: Iterable[Pod], facts: Facts) -> Sna
     for pod in pods:
         for key in claims_of(pod):
             info = snapshot.named(pod.spec.node_name)
-            storage = bound(storage, key, None if info is None else info.node)
+            storage = bind_claim(storage, key, None if info is None else info.node)
             if storage.claims[key].status.phase == BOUND and storage.volume_of(key) is None:
-                facts.assume(ANYWHERE, key)
+                facts.assume(ASSUME_VOLUME_ANYWHERE, key)
     return evolve(snapshot, storage=storage)
 
 
-def bound(storage: Storage, key: str, node: Node | None) -> Storage:
+def bind_claim(storage: Storage, key: str, node: Node | None) -> Storage:
     """Return the storage with this claim bound, if it can be.
 
     ``node`` is the node of the claim's pod, or None while the pod is pending.
@@ -50,11 +52,11 @@ def bound(storage: Storage, key: str, node: Node | None) -> Storage:
     space, _, name = key.partition("/")
     claim = storage.claims.get(key)
     if claim is None:
-        return _with(storage, PersistentVolumeClaim(ObjectMeta(name, space)), None)
+        return _with_bound_claim(storage, PersistentVolumeClaim(ObjectMeta(name, space)), None)
     if claim.status.phase == BOUND:
         return storage
     if claim.spec.rest.get("volumeName"):
-        return _with(storage, claim, storage.volume_of(key))
+        return _with_bound_claim(storage, claim, storage.volume_of(key))
     storage_class = class_of(claim, storage.classes)
     if waits_for_a_pod(storage_class) and node is None:
         return storage
@@ -64,10 +66,10 @@ def bound(storage: Storage, key: str, node: Node | None) -> Storage:
     if volume is None and storage_class is not None and node is not None:
         unique = evolve(claim.metadata, uid=Uid(f"{space}.{name}"))
         volume = provisioned(evolve(claim, metadata=unique), storage_class, node)
-    return _with(storage, claim, volume)
+    return _with_bound_claim(storage, claim, volume)
 
 
-def _with(
+def _with_bound_claim(
     storage: Storage, claim: PersistentVolumeClaim, volume: PersistentVolume | None
 ) -> Storage:
     volumes, spec = FrozenMap(storage.volumes), claim.spec

@@ -25,7 +25,7 @@ from wavetank.model.api.wire import thaw
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
 
-PLACED = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
+REPLICATED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 """The workload kinds that have a replica count. A DaemonSet's pods depend on the nodes."""
 
 
@@ -96,12 +96,18 @@ def all_workloads(manifests: Manifests) -> tuple[Workload, ...]:
         for s in manifests.of_kind("HorizontalPodAutoscaler")
     }
     found = []
-    for obj in (obj for kind in (*PLACED, "DaemonSet") for obj in manifests.of_kind(kind)):
+    for obj in (
+        obj for kind in (*REPLICATED_KINDS, "DaemonSet") for obj in manifests.of_kind(kind)
+    ):
         meta, spec, owner = obj.metadata, obj.spec, controller_of(obj)
         if owner and owner.kind == "Deployment" and f"{meta.namespace}/{owner.name}" in deployments:
             continue
-        scaler = scalers.get((meta.namespace, obj.kind, meta.name)) if obj.kind in PLACED else None
-        replicas = _at_once(spec) if obj.kind == "Job" else getattr(spec, "replicas", 0)
+        scaler = (
+            scalers.get((meta.namespace, obj.kind, meta.name))
+            if obj.kind in REPLICATED_KINDS
+            else None
+        )
+        replicas = _job_parallelism(spec) if obj.kind == "Job" else getattr(spec, "replicas", 0)
         if scaler is not None and replicas:
             replicas = max(replicas, scaler.spec.min_replicas)
         found.append(
@@ -111,7 +117,7 @@ def all_workloads(manifests: Manifests) -> tuple[Workload, ...]:
                 meta.name,
                 replicas,
                 spec.template.labels,
-                near_by_name(spec.template.spec, namespaces),
+                resolve_namespace_selectors(spec.template.spec, namespaces),
                 spec.selector,
                 obj,
                 "" if scaler is None else scaler.metadata.name,
@@ -121,26 +127,30 @@ def all_workloads(manifests: Manifests) -> tuple[Workload, ...]:
 
 
 @once
-def workloads(manifests: Manifests) -> tuple[Workload, ...]:
-    """Return the workloads that have no controller, except DaemonSets (see :func:`daemons`)."""
+def workloads_of(manifests: Manifests) -> tuple[Workload, ...]:
+    """Return the workloads that have no controller, except DaemonSets (see
+    :func:`daemon_sets_of`).
+    """
     every = all_workloads(manifests)
-    return tuple(w for w in every if w.kind in PLACED and controller_of(w.template_of) is None)
+    return tuple(
+        w for w in every if w.kind in REPLICATED_KINDS and controller_of(w.template_of) is None
+    )
 
 
-def _at_once(spec: Any) -> int:
+def _job_parallelism(spec: Any) -> int:
     """Return how many pods of a Job run at the same time."""
     parallelism: int = 1 if spec.parallelism is None else spec.parallelism
     return parallelism if spec.completions is None else min(parallelism, spec.completions)
 
 
 @once
-def daemons(manifests: Manifests) -> tuple[Workload, ...]:
+def daemon_sets_of(manifests: Manifests) -> tuple[Workload, ...]:
     """Return the DaemonSets. Their ``replicas`` is 0, because the nodes determine the count."""
     return tuple(each for each in all_workloads(manifests) if each.kind == "DaemonSet")
 
 
 @once
-def with_pods(manifests: Manifests) -> tuple[Workload, ...]:
+def all_pod_sources(manifests: Manifests) -> tuple[Workload, ...]:
     """Return the workloads and DaemonSets, plus CronJobs and unmanaged Pods with one replica
     each.
     """
@@ -150,7 +160,7 @@ def with_pods(manifests: Manifests) -> tuple[Workload, ...]:
         if controller_of(obj) is None and (pod := pod_of(obj)) is not None
         for meta in (pod.metadata,)
     ]
-    return (*workloads(manifests), *daemons(manifests), *others)
+    return (*workloads_of(manifests), *daemon_sets_of(manifests), *others)
 
 
 def pod_of(obj: Any) -> Pod | None:
@@ -180,16 +190,16 @@ def with_pod_spec(obj: Any, spec: PodSpec) -> Any:
     return evolve(obj, **{name: with_pod_spec(getattr(obj, name), spec)})
 
 
-_OF_JOBS = ("job-name", "batch.kubernetes.io/job-name")
+_JOB_NAME_LABELS = ("job-name", "batch.kubernetes.io/job-name")
 """The labels that are added to the pods of a Job."""
 
 
 @once
-def _by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload, Any]]]:
+def _index_by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload, Any]]]:
     """Index (workload, labels of one of its pods) by namespace, and by namespace and label."""
     found: dict[tuple[str, ...], list[tuple[Workload, Any]]] = {}
-    for each in with_pods(manifests):
-        added = [dict.fromkeys(_OF_JOBS, each.name) if each.kind == "Job" else {}]
+    for each in all_pod_sources(manifests):
+        added = [dict.fromkeys(_JOB_NAME_LABELS, each.name) if each.kind == "Job" else {}]
         if each.kind == "StatefulSet":
             start = each.template_of.spec.start
             numbers = range(start, start + min(each.replicas or 1, 100))
@@ -203,14 +213,14 @@ def _by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload
     return found
 
 
-def behind(manifests: Manifests, obj: Any) -> tuple[Workload, ...]:
+def selected_workloads(manifests: Manifests, obj: Any) -> tuple[Workload, ...]:
     """Return the workloads whose pods a Service, a PodDisruptionBudget or a workload selects."""
     selector = obj.spec.selector
     if isinstance(obj, Service):
         selector = LabelSelector(selector) if selector else None
     if selector is None:
         return ()
-    index, space = _by_label(manifests), obj.metadata.namespace
+    index, space = _index_by_label(manifests), obj.metadata.namespace
     candidates = min(
         (index.get((space, *by), []) for by in ((), *selector.match_labels.items())), key=len
     )
@@ -225,7 +235,7 @@ def scaler_of(manifests: Manifests, workload: Workload) -> HorizontalPodAutoscal
     return next(s for s in scalers if key_of(s) == f"{workload.namespace}/{workload.scaled_by}")
 
 
-def with_at_most(obj: Any, replicas: int) -> Any:
+def with_replicas_at_most(obj: Any, replicas: int) -> Any:
     """Return the object with its replicas capped, if it has that field."""
     if getattr(getattr(obj, "spec", None), "replicas", 0) <= replicas:
         return obj
@@ -249,13 +259,13 @@ def namespace_labels(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
     }
 
 
-def near_by_name(spec: PodSpec, spaces: dict[str, FrozenMap[str, str]]) -> PodSpec:
+def resolve_namespace_selectors(spec: PodSpec, spaces: dict[str, FrozenMap[str, str]]) -> PodSpec:
     """Return the spec with each required term's ``namespaceSelector`` replaced by namespace
     names.
     """
 
     def put(terms: tuple[PodAffinityTerm, ...]) -> tuple[PodAffinityTerm, ...]:
-        return tuple(_term_by_name(term, spaces) for term in terms)
+        return tuple(_resolve_term(term, spaces) for term in terms)
 
     affinity = spec.affinity
     if affinity is None:
@@ -273,7 +283,7 @@ def near_by_name(spec: PodSpec, spaces: dict[str, FrozenMap[str, str]]) -> PodSp
     )
 
 
-def _term_by_name(term: PodAffinityTerm, spaces: dict[str, FrozenMap[str, str]]) -> PodAffinityTerm:
+def _resolve_term(term: PodAffinityTerm, spaces: dict[str, FrozenMap[str, str]]) -> PodAffinityTerm:
     wanted = term.rest.get("namespaceSelector")
     if wanted is None:
         return term
@@ -287,6 +297,6 @@ NO_NAMESPACE = "/"
 """A name that matches no namespace. An empty list would mean the pod's own namespace."""
 
 
-def about(obj: Any) -> str:
+def kind_and_key_of(obj: Any) -> str:
     """Return the object's kind and key, such as ``Service default/web``."""
     return f"{obj.kind} {key_of(obj)}"

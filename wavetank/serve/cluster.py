@@ -65,9 +65,9 @@ def load_cluster_config(paths: Sequence[str]) -> KubeConfig:
     """Load a cluster from manifests, or an empty one if there are none. Raises ``BadInput``."""
     if not paths:
         return empty_cluster()
-    from wavetank.inventory.configuration import world_of
+    from wavetank.inventory.configuration import load_manifest_world
 
-    return with_namespaces(world_of(paths).config)
+    return with_namespaces(load_manifest_world(paths).config)
 
 
 def build_kubeconfig(url: str) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from wavetank.inventory.installation import as_created
+from wavetank.inventory.installation import as_initial_object
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.cluster.users import (
@@ -159,7 +159,7 @@ def _objects_in(manifest: Any) -> tuple[Any, ...]:
         return _creatable(read_manifests([os.fspath(manifest)]))
     if not hasattr(manifest, "metadata"):
         raise BadInput(f"apply: expected YAML, a path, a dict or an object, found {manifest!r:.60}")
-    return (as_created(manifest),)
+    return (as_initial_object(manifest),)
 
 
 @lru_cache(maxsize=256)
@@ -172,4 +172,4 @@ def _creatable(manifests: Any) -> tuple[Any, ...]:
         raise BadInput(
             f"apply: the model does not know these kinds: {', '.join(manifests.skipped)}"
         )
-    return tuple(map(as_created, manifests.objects))
+    return tuple(map(as_initial_object, manifests.objects))

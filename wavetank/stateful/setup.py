@@ -15,7 +15,7 @@ from wavetank.drivers.step_cache import StepCache
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.inventory.configuration import world_of
+from wavetank.inventory.configuration import load_manifest_world
 from wavetank.model.world import Layer, Row
 from wavetank.runs.run import Run
 from wavetank.support.bundled_files import resolve_bundled
@@ -111,7 +111,7 @@ def _set_up(machine: Any) -> Setup:
 
 def _with_manifests(config: Any, paths: list[str]) -> tuple[Any, tuple[str, ...]]:
     """Return ``config`` with the cluster of the manifests, and notes on how that was completed."""
-    loaded = world_of(paths)
+    loaded = load_manifest_world(paths)
     fields = {name: getattr(loaded.config, name) for name in _FROM_MANIFESTS}
     return with_cluster_config(config, **fields), (*loaded.made_up, *loaded.left_out)
 

@@ -26,13 +26,13 @@ from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Observation
 from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
-KEPT = 3_000
+MAX_TRACE_STEPS = 3_000
 """The number of steps up to which a run keeps its actions for a trace."""
 
-FOLLOW = ServerReceives(SERVER)
+UPDATE_WATCH_CACHE = ServerReceives(SERVER)
 
 
-class Driver:
+class EventDriver:
     """Steps a simulation.
 
     - ``plane``, ``count``: the present state, and the number of steps taken.
@@ -42,13 +42,13 @@ class Driver:
 
     def __init__(self, config: KubeConfig, see: Callable[[Observation], None]) -> None:
         self.layer, self.see = layer_named(OPERATIONS_WORLD), see
-        self.config = evolve(config, wishes=KEPT)
+        self.config = evolve(config, wishes=MAX_TRACE_STEPS)
         # Only random drivers need the limit on user operations and the names of all past pods.
         self.plane: ControlPlane = evolve(self.layer.start(self.config), wishes=10**9, pods=())
         self.actions: list[Action] = []
         self.count = 0
 
-    def fork(self, see: Callable[[Observation], None]) -> Driver:
+    def fork(self, see: Callable[[Observation], None]) -> EventDriver:
         """Return a driver that continues independently from this state."""
         other = copy(self)
         other.actions, other.see = list(self.actions), see
@@ -71,12 +71,12 @@ class Driver:
     def _step(self, action: Action) -> tuple[Observation, ...]:
         moved = self.layer.step(self.plane, action)
         self.plane, self.count = moved.world, self.count + 1
-        if self.count <= KEPT:
+        if self.count <= MAX_TRACE_STEPS:
             self.actions.append(action)
         return moved.observed
 
     def _deliver(self, obj: Any) -> None:
-        self._step(FOLLOW)
+        self._step(UPDATE_WATCH_CACHE)
         for stream in streams_of(obj):
             for name, informer in self.plane.informers.get(stream, {}).items():
                 if informer.connected:
@@ -117,5 +117,5 @@ class Driver:
         trace.
         """
         self.plane = evolve(self.plane, config=evolve(self.config, **{field: (obj,)}))
-        if self.count <= KEPT:
+        if self.count <= MAX_TRACE_STEPS:
             self.config = evolve(self.config, **{field: (*getattr(self.config, field), obj)})

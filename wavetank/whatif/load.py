@@ -15,14 +15,19 @@ from attrs import evolve
 
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.admission import Admission
-from wavetank.inventory.assumptions import GONE_IN_TIME, STAYS_UNREADY, gaps
+from wavetank.inventory.assumptions import ASSUME_STAYS_UNREADY, ASSUME_TERMINATED, find_assumptions
 from wavetank.inventory.creation import is_unapplied
 from wavetank.inventory.installation import without_idle_hooks
-from wavetank.inventory.new_pods import admitted, missing_daemon_pods, more_pods, node_of_daemon
-from wavetank.inventory.nodes import PODS, nodes_of, nodes_remark
-from wavetank.inventory.pod_index import STAY, Facts, Owner
+from wavetank.inventory.new_pods import (
+    admitted_spec_of,
+    create_missing_daemon_pods,
+    create_replicas,
+    node_of_daemon,
+)
+from wavetank.inventory.nodes import PODS_PER_NODE, describe_generated_nodes, get_or_generate_nodes
+from wavetank.inventory.pod_index import NODE_BOUND_OWNERS, Owner, PodIndex
 from wavetank.inventory.volumes import with_claims_of
-from wavetank.inventory.workloads import PLACED, Workload, all_workloads
+from wavetank.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
@@ -39,14 +44,20 @@ from wavetank.model.scheduler.queue import profiles
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.support.errors import BadInput
-from wavetank.whatif.cluster import PENDING_STATUS, RUNS, SAMPLE, UNREADY_STATUS, Cluster
+from wavetank.whatif.planner import (
+    PENDING_STATUS,
+    READY_STATUS,
+    SAMPLED_NODES,
+    UNREADY_STATUS,
+    PlannedCluster,
+)
 from wavetank.worlds import custom_plugins
 
-WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
+WORKLOAD_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
 NOT_READY = Taint("node.kubernetes.io/not-ready")
 
 
-def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Cluster:
+def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> PlannedCluster:
     """Return the cluster before any operation. Raises ``BadInput`` if no node states its
     capacity.
     """
@@ -54,33 +65,37 @@ def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Clust
     objects: dict[str, list[Any]] = defaultdict(list)
     for obj in manifests.objects:
         objects[obj.kind].append(obj)
-    facts = Facts(config, profiles(config, Same(custom_plugins())), objects, Admission(manifests))
+    facts = PodIndex(
+        config, profiles(config, Same(custom_plugins())), objects, Admission(manifests)
+    )
     if hooks:
         facts.assume("Helm hooks that are not part of an installation do not exist", *hooks)
     if manifests.skipped:
         facts.assume("objects of kinds that are not known do nothing", *sorted(manifests.skipped))
     if manifests.passed_over:
         facts.assume("files that are no manifests do not matter", *manifests.passed_over)
-    facts.workloads = {_named(obj): obj for kind in WORKLOADS for obj in objects[kind]}
+    facts.workloads = {_as_owner(obj): obj for kind in WORKLOAD_KINDS for obj in objects[kind]}
     others = tuple(obj for obj in manifests.objects if obj.kind not in (Pod.kind, Node.kind))
     workloads = [each for each in all_workloads(manifests) if _is_top_level(each)]
-    facts.replicas = {_named(w.template_of): w.replicas for w in workloads if w.kind in PLACED}
-    nodes = _nodes(manifests, facts)
-    _take_in_pods(facts, nodes)
+    facts.replicas = {
+        _as_owner(w.template_of): w.replicas for w in workloads if w.kind in REPLICATED_KINDS
+    }
+    nodes = _load_nodes(manifests, facts)
+    _load_pods(facts, nodes)
     running = [pod for pod in facts.pods.values() if pod.spec.node_name]
     waiting = [pod for pod in facts.pods.values() if not pod.spec.node_name]
     _note_rollouts(facts)
-    daemons, replicas = _missing(facts, workloads, nodes)
+    daemons, replicas = _create_missing_pods(facts, workloads, nodes)
     facts.count_budgets()
     snapshot = snapshot_of_objects((*nodes.values(), *running, *others))
-    snapshot = evolve(snapshot, owners={**_selectors(facts), **snapshot.owners})
-    cluster = Cluster(facts, with_claims_of(snapshot, facts.pods.values(), facts))
+    snapshot = evolve(snapshot, owners={**_default_spread_selectors(facts), **snapshot.owners})
+    cluster = PlannedCluster(facts, with_claims_of(snapshot, facts.pods.values(), facts))
     for pods in (daemons, (*waiting, *replicas)):
         cluster.pending.update({key_of(pod): pod for pod in pods})
         cluster.settle()
     for key in filter(facts.stays, cluster.pending):
         facts.unserved.setdefault(node_of_daemon(cluster.pending[key]), []).append(key)
-    _note_the_rest(cluster)
+    _note_assumptions(cluster)
     preempted = (cluster.pending[key] for key in cluster.replaced)
     cluster.quota_change.update(facts.creator.quotas.total_of(preempted))
     cluster.replaced.clear()
@@ -92,32 +107,32 @@ def _is_top_level(workload: Workload) -> bool:
     return workload.kind not in ("ReplicaSet", "Job") or controller_of(workload.template_of) is None
 
 
-def _note_rollouts(facts: Facts) -> None:
+def _note_rollouts(facts: PodIndex) -> None:
     for owner, keys in facts.members.items():
         versions = {facts.pods[key].metadata.labels.get("pod-template-hash") for key in keys}
         if owner.kind == "Deployment" and len(versions) > 1:
             facts.assume("a rollout that is under way stands still meanwhile", str(owner))
 
 
-def _named(obj: Any) -> Owner:
+def _as_owner(obj: Any) -> Owner:
     return Owner(obj.kind, obj.metadata.namespace, obj.metadata.name)
 
 
-def _nodes(manifests: Manifests, facts: Facts) -> dict[str, Node]:
+def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
     given = facts.objects[Node.kind]
     if not given:
         if any(pod.spec.node_name for pod in facts.objects[Pod.kind]):
             raise BadInput("pods are bound to nodes, and there is no Node: add nodes to the dump")
-        given = list(nodes_of(manifests))
-        facts.assume(nodes_remark(given))
+        given = list(get_or_generate_nodes(manifests))
+        facts.assume(describe_generated_nodes(given))
     found = {}
     for node in given:
         meta, spec, allocatable = node.metadata, node.spec, node.status.allocatable
         if not allocatable.keys() - {"pods"}:
             facts.assume("a node that tells no status.allocatable has no room", meta.name)
         elif "pods" not in allocatable:
-            facts.assume(f"a node that tells no number of pods takes {PODS}", meta.name)
-            allocatable = allocatable.set("pods", PODS)
+            facts.assume(f"a node that tells no number of pods takes {PODS_PER_NODE}", meta.name)
+            allocatable = allocatable.set("pods", PODS_PER_NODE)
         if HOSTNAME not in meta.labels:
             facts.assume(f"a node without the label {HOSTNAME} has its name there", meta.name)
             meta = evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name))
@@ -139,24 +154,24 @@ def _is_down(node: Node) -> bool:
     return ready is not None and ready.status != "True"
 
 
-def _take_in_pods(facts: Facts, nodes: Mapping[str, Node]) -> None:
+def _load_pods(facts: PodIndex, nodes: Mapping[str, Node]) -> None:
     """Enrol the Pods of the input and charge them to their quotas, except rejected manifests."""
     pods, creator = facts.objects[Pod.kind], facts.creator
     unapplied = list(filter(is_unapplied, pods)) if facts.admission.has_policy else []
     for pod in filterfalse(is_unapplied, pods) if unapplied else pods:
-        _take_in(facts, pod, nodes)
+        _load_pod(facts, pod, nodes)
     if facts.admission.has_policy:
         creator.quotas.charge((*facts.pods.values(), *filter(is_terminal, pods)))
         creator.add_existing_objects(facts.pods.values())
     for pod in unapplied:
         creation = creator.create_pod(pod)
         if creation.rejections:
-            facts.rejected[_named(pod)] = creation
+            facts.rejected[_as_owner(pod)] = creation
         else:
-            _take_in(facts, pod, nodes)
+            _load_pod(facts, pod, nodes)
 
 
-def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
+def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
     if is_terminal(pod):
         return
     if not pod.metadata.name:
@@ -165,17 +180,20 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
     if not pod.metadata.uid and (
         not pod.spec.node_name or "priorityClassName" in pod.spec.rest or facts.admission.has_policy
     ):
-        pod = evolve(pod, spec=admitted(facts, pod))
+        pod = evolve(pod, spec=admitted_spec_of(facts, pod))
     key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
     if is_deleting(pod) and node in nodes and is_silent(nodes[node]):
         facts.assume("a pod that is terminating on a silent node stays as long as the Node", key)
         pod = Pod(evolve(pod.metadata, deletion_timestamp=None), pod.spec, UNREADY_STATUS)
-        if owner.kind not in (*STAY, "StatefulSet"):  # its replacement did not wait for it
+        if owner.kind not in (
+            *NODE_BOUND_OWNERS,
+            "StatefulSet",
+        ):  # its replacement did not wait for it
             facts.written_off.add(key)
             meta = ObjectMeta(pod.metadata.name, pod.metadata.namespace)
-            pod, owner = evolve(pod, metadata=meta), _named(pod)
+            pod, owner = evolve(pod, metadata=meta), _as_owner(pod)
     elif is_deleting(pod):
-        facts.assume(GONE_IN_TIME, key)
+        facts.assume(ASSUME_TERMINATED, key)
         if pod.metadata.finalizers and owner.kind != "Job":
             facts.assume("somebody removes the finalizers, for which a drain waits, of", key)
         if owner.kind != "StatefulSet" or owner in facts.workloads:
@@ -184,26 +202,28 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
         pod = Pod(meta, evolve(pod.spec, node_name=""), PENDING_STATUS)
     elif node and node not in nodes:
         facts.assume("a pod on a node that is not there is gone, and its owner makes it anew", key)
-        if owner.kind in (*STAY, Pod.kind):
+        if owner.kind in (*NODE_BOUND_OWNERS, Pod.kind):
             return
         pod = Pod(pod.metadata, evolve(pod.spec, node_name=""), PENDING_STATUS)
     elif node and not status.ready and not _is_down(nodes[node]):
         if status.conditions or not all(each.ready for each in status.container_statuses):
-            facts.assume(STAYS_UNREADY, key)
+            facts.assume(ASSUME_STAYS_UNREADY, key)
             facts.unwell.add(key)
         else:
             facts.assume("a pod that has a node and tells no conditions is ready", key)
-            pod = Pod(pod.metadata, pod.spec, RUNS)
+            pod = Pod(pod.metadata, pod.spec, READY_STATUS)
     facts.enrol(pod, owner)
 
 
-def _owner_of(facts: Facts, pod: Pod) -> Owner:
+def _owner_of(facts: PodIndex, pod: Pod) -> Owner:
     """Return the pod's top-level owner. An orphan belongs to the workload that would adopt it."""
     meta, reference = pod.metadata, controller_of(pod)
     if MIRROR in meta.annotations:
         return Owner(Node.kind, meta.namespace, pod.spec.node_name)
     owner = (
-        _named(pod) if reference is None else Owner(reference.kind, meta.namespace, reference.name)
+        _as_owner(pod)
+        if reference is None
+        else Owner(reference.kind, meta.namespace, reference.name)
     )
     if owner.kind == "ReplicaSet" and owner in facts.workloads:
         above = controller_of(facts.workloads[owner])
@@ -227,22 +247,22 @@ def _owner_of(facts: Facts, pod: Pod) -> Owner:
     return owner
 
 
-def _missing(
-    facts: Facts, workloads: Sequence[Workload], nodes: Mapping[str, Node]
+def _create_missing_pods(
+    facts: PodIndex, workloads: Sequence[Workload], nodes: Mapping[str, Node]
 ) -> tuple[list[Pod], list[Pod]]:
     """Create the pods that workloads lack. Return those of DaemonSets, and the others."""
     daemons: list[Pod] = []
     replicas: list[Pod] = []
     for workload in facts.creator.in_creation_order(workloads):
         obj = workload.template_of
-        owner, before = _named(obj), len(facts.pods)
+        owner, before = _as_owner(obj), len(facts.pods)
         if is_deleting(obj) or (owner.kind == "Job" and obj.metadata.uid):
             continue
         if owner.kind == "DaemonSet":
-            daemons += missing_daemon_pods(facts, owner, nodes.values())
+            daemons += create_missing_daemon_pods(facts, owner, nodes.values())
         else:
             lacking = workload.active_replicas - len(facts.members.get(owner, ()))
-            replicas += more_pods(facts, owner, lacking)
+            replicas += create_replicas(facts, owner, lacking)
         if len(facts.pods) > before:
             facts.assume(
                 "pods that are not in the input run where the scheduler puts them", str(owner)
@@ -250,7 +270,7 @@ def _missing(
     return daemons, replicas
 
 
-def _selectors(facts: Facts) -> dict[tuple[str, str, str], LabelSelector | None]:
+def _default_spread_selectors(facts: PodIndex) -> dict[tuple[str, str, str], LabelSelector | None]:
     """Return selectors for default topology spreading, from pod labels if a ReplicaSet is
     unknown.
     """
@@ -265,17 +285,17 @@ def _selectors(facts: Facts) -> dict[tuple[str, str, str], LabelSelector | None]
     return found
 
 
-def _note_the_rest(cluster: Cluster) -> None:
+def _note_assumptions(cluster: PlannedCluster) -> None:
     facts = cluster.facts
     for owner, keys in facts.members.items():
-        if owner not in facts.workloads and owner.kind not in (*STAY, Pod.kind):
+        if owner not in facts.workloads and owner.kind not in (*NODE_BOUND_OWNERS, Pod.kind):
             facts.assume("an owner that is not in the input keeps the pods that it has", str(owner))
         name = facts.pods[keys[0]].spec.scheduler_name
         if name not in facts.profiles:
             facts.assume("other schedulers decide as the default one does", name)
         if any("ephemeral" in v for _, v in items_of(facts.pods[keys[0]].spec.rest, "volumes")):
             facts.assume("an ephemeral volume can be made on every node", str(owner))
-    for sentence, about in gaps(facts.objects[Node.kind], list(facts.pods.values())):
+    for sentence, about in find_assumptions(facts.objects[Node.kind], list(facts.pods.values())):
         facts.assume(sentence, about)
     for plugin in custom_plugins():
         if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
@@ -307,4 +327,6 @@ def _note_the_rest(cluster: Cluster) -> None:
                 "a budget allows what its pods say, not what its status does", key_of(budget)
             )
     if len(cluster.snapshot.nodes) > AT_LEAST:
-        facts.assume(f"in looking ahead, the scheduler takes the best of {SAMPLE} nodes that fit")
+        facts.assume(
+            f"in looking ahead, the scheduler takes the best of {SAMPLED_NODES} nodes that fit"
+        )

@@ -12,35 +12,39 @@ from wavetank.invariants.plurals import format_count
 from wavetank.inventory.pod_index import Owner
 from wavetank.model.scheduler.volumes import TOPOLOGY
 from wavetank.support.errors import BadInput
-from wavetank.whatif import events
-from wavetank.whatif.ahead import any_loss, beyond_feasibility, look_ahead
-from wavetank.whatif.answer import Step, some
-from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.inquiry import Inquiry, played
-from wavetank.whatif.problems import goes_well, stranded
+from wavetank.whatif import node_operations
+from wavetank.whatif.evaluation import Evaluation, apply_to_fork
+from wavetank.whatif.feasibility import (
+    check_placement_exists,
+    find_infeasible_loss,
+    find_nodes_beyond_solver,
+)
+from wavetank.whatif.planner import PlannedCluster
+from wavetank.whatif.problems import find_stranded_pods, has_succeeded
+from wavetank.whatif.result import ScheduleStep, abbreviate_names
 
-MOVES_MOST = 10_000
+MAX_MOVES_WITHOUT_SOLVER = 10_000
 """Up to this many pod moves over all cases, every case is planned without the solver."""
 
-FULLEST = 20
+CASES_BEFORE_SOLVER = 20
 """The number of cases that are planned before the solver is asked about all of them."""
 
-Case = tuple[str, Sequence[str]]
+LossCase = tuple[str, Sequence[str]]
 """A loss: its description and the names of its nodes."""
 
 
-def lose_these(inquiry: Inquiry, names: Sequence[str]) -> None:
+def evaluate_named_loss(inquiry: Evaluation, names: Sequence[str]) -> None:
     """Evaluate the simultaneous loss of these nodes."""
-    _each(inquiry, [(some(names), names)], 1)
+    _evaluate_cases(inquiry, [(abbreviate_names(names), names)], 1)
 
 
-def lose_any(inquiry: Inquiry, number: int) -> None:
+def evaluate_any_loss(inquiry: Evaluation, number: int) -> None:
     """Evaluate every loss of ``number`` nodes, the fullest first.
 
     Raises ``BadInput`` if the cluster has fewer nodes.
     """
     nodes = sorted(inquiry.base.snapshot.nodes, key=lambda info: -info.requested.get("cpu", 0))
-    unsure = beyond_feasibility(inquiry.base)
+    unsure = find_nodes_beyond_solver(inquiry.base)
     nodes.sort(key=lambda info: info.name not in unsure)
     if not 1 <= number <= len(nodes):
         raise BadInput(
@@ -51,16 +55,20 @@ def lose_any(inquiry: Inquiry, number: int) -> None:
 
     def cases() -> Iterator[Sequence[str]]:
         rest = combinations([info.name for info in nodes], number)
-        yield from islice(rest, FULLEST)
-        worst = any_loss(inquiry, number) if moves > MOVES_MOST and every > FULLEST else None
+        yield from islice(rest, CASES_BEFORE_SOLVER)
+        worst = (
+            find_infeasible_loss(inquiry, number)
+            if moves > MAX_MOVES_WITHOUT_SOLVER and every > CASES_BEFORE_SOLVER
+            else None
+        )
         if worst:
             yield worst
         yield from takewhile(lambda names: worst != () or names[0] in unsure, rest)
 
-    _each(inquiry, ((some(names), names) for names in cases()), every)
+    _evaluate_cases(inquiry, ((abbreviate_names(names), names) for names in cases()), every)
 
 
-def lose_a_domain(inquiry: Inquiry, label: str) -> None:
+def evaluate_domain_loss(inquiry: Evaluation, label: str) -> None:
     """Evaluate the loss of each set of nodes that share a value of the label.
 
     ``zone`` and ``region`` stand for the topology labels. Raises ``BadInput`` if no node has the
@@ -76,42 +84,48 @@ def lose_a_domain(inquiry: Inquiry, label: str) -> None:
         raise BadInput(f"lose {label}: no node has the label {keys[0]}")
     largest_first = sorted(domains.items(), key=lambda each: -len(each[1]))
     is_one_label = all(keys[0] in info.node.metadata.labels for info in inquiry.base.snapshot.nodes)
-    if is_one_label and len(inquiry.base.facts.pods) > MOVES_MOST:
-        worst = any_loss(inquiry, keys[0])
+    if is_one_label and len(inquiry.base.facts.pods) > MAX_MOVES_WITHOUT_SOLVER:
+        worst = find_infeasible_loss(inquiry, keys[0])
         largest_first.sort(key=lambda each: each[1][0] not in (worst or ()))
         if worst == ():
-            unsure = beyond_feasibility(inquiry.base)
+            unsure = find_nodes_beyond_solver(inquiry.base)
             largest_first[1:] = [each for each in largest_first[1:] if unsure & set(each[1])]
-    _each(inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains))
+    _evaluate_cases(
+        inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains)
+    )
 
 
-def _each(inquiry: Inquiry, cases: Iterable[Case], total: int) -> None:
+def _evaluate_cases(inquiry: Evaluation, cases: Iterable[LossCase], total: int) -> None:
     """Plan the losses one at a time, stopping at the first that fails."""
     base, answer = inquiry.base, inquiry.answer
-    steps: dict[tuple[str, str], Step] = {}
+    steps: dict[tuple[str, str], ScheduleStep] = {}
     outages: dict[Owner, None] = {}
     skewed: list[Owner] = []
     for number, (description, names) in enumerate(cases, 1):
-        event = partial(events.lose, names)
-        after = played(base, event)
-        if not goes_well(base, after) or (number <= FULLEST and not answer.warnings):
+        event = partial(node_operations.lose, names)
+        after = apply_to_fork(base, event)
+        if not has_succeeded(base, after) or (
+            number <= CASES_BEFORE_SOLVER and not answer.warnings
+        ):
             after = inquiry.play(event, f" without {description}", after)
-        if not goes_well(base, after):
+        if not has_succeeded(base, after):
             answer.figures = (
                 f"without {description}, {format_count(len(after.pending), 'pod')} pending"
             )
             inquiry.judge(base, after, event)
             inquiry.conclude(after.steps, after.outages)
-            look_ahead(inquiry, after)
+            check_placement_exists(inquiry, after)
             others = [info.name for info in after.snapshot.nodes if not info.node.spec.taints]
-            inquiry.with_more_nodes(after, event, names if description == some(names) else others)
+            inquiry.with_more_nodes(
+                after, event, names if description == abbreviate_names(names) else others
+            )
             if total > 1:
                 answer.remedies = [
                     f"{each}, for the loss of {description}" for each in answer.remedies
                 ]
             return
-        if number <= FULLEST:
-            skewed += _while_the_nodes_stay(base, after, names)
+        if number <= CASES_BEFORE_SOLVER:
+            skewed += _find_blocked_by_lost_nodes(base, after, names)
         steps.update({(each.verb, each.pod or each.node): each for each in after.steps})
         outages.update(dict.fromkeys(after.outages))
         of = f"{total:,}" if total < 10**12 else "very many"
@@ -121,16 +135,22 @@ def _each(inquiry: Inquiry, cases: Iterable[Case], total: int) -> None:
     if skewed:
         answer.warnings.append(
             "pending until the lost Node objects are deleted, for spread constraints count them "
-            f"(nodeTaintsPolicy Honor does not): {some(map(str, skewed))}"
+            f"(nodeTaintsPolicy Honor does not): {abbreviate_names(map(str, skewed))}"
         )
     inquiry.conclude(list(steps.values()), outages)
     if total > 1:
         answer.schedule = []
 
 
-def _while_the_nodes_stay(base: Cluster, after: Cluster, names: Sequence[str]) -> list[Owner]:
+def _find_blocked_by_lost_nodes(
+    base: PlannedCluster, after: PlannedCluster, names: Sequence[str]
+) -> list[Owner]:
     """Return the owners whose pods stay pending until the lost Node objects are deleted."""
     moved = {each.pod for each in after.steps if each.verb == "move"}
     spread = {key for key in moved if base.facts.pods[key].spec.topology_spread_constraints}
-    event = partial(events.black_out, names)
-    return list(stranded(base, played(base, event, after.order, spread))) if spread else []
+    event = partial(node_operations.make_unreachable, names)
+    return (
+        list(find_stranded_pods(base, apply_to_fork(base, event, after.order, spread)))
+        if spread
+        else []
+    )

@@ -8,7 +8,7 @@ from typing import Any
 
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.budgets import describe_limit
-from wavetank.inventory.pod_index import Facts, Owner
+from wavetank.inventory.pod_index import Owner, PodIndex
 from wavetank.inventory.quotas import format_quota_amount
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.carried import items_of
@@ -18,8 +18,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_amount
 from wavetank.model.cluster.taken_over import is_silent
 from wavetank.model.scheduler.snapshot import pod_requests
-from wavetank.whatif.answer import Problem, Step, some
-from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.planner import PlannedCluster
+from wavetank.whatif.result import Blocker, ScheduleStep, abbreviate_names
 
 WITHIN_LIMIT_RANGE = "set requests and limits that the LimitRange of the namespace allows"
 
@@ -45,7 +45,7 @@ ADVICE = (
 """The advice for a pending pod, by the first of these phrases that its reason contains."""
 
 
-def stranded(before: Cluster, after: Cluster) -> dict[Owner, list[str]]:
+def find_stranded_pods(before: PlannedCluster, after: PlannedCluster) -> dict[Owner, list[str]]:
     """Return the newly pending pods by owner, beyond the number that were pending before.
 
     StatefulSet members are not interchangeable, so one that starts does not offset another.
@@ -65,12 +65,12 @@ def stranded(before: Cluster, after: Cluster) -> dict[Owner, list[str]]:
     return {owner: keys for owner, keys in found.items() if keys}
 
 
-def goes_well(before: Cluster, after: Cluster) -> bool:
+def has_succeeded(before: PlannedCluster, after: PlannedCluster) -> bool:
     """Return whether every drain has completed and every displaced pod has a node."""
-    return not after.refused and not stranded(before, after)
+    return not after.refused and not find_stranded_pods(before, after)
 
 
-def problems(before: Cluster, after: Cluster) -> Iterator[Problem]:
+def find_problems(before: PlannedCluster, after: PlannedCluster) -> Iterator[Blocker]:
     """Yield a problem for each budget that blocks a drain and each workload that lacks pods.
 
     Their schedules contain only the final steps.
@@ -80,13 +80,13 @@ def problems(before: Cluster, after: Cluster) -> Iterator[Problem]:
         node = after.node(pod.spec.node_name).node
         held[() if is_silent(node) else after.facts.guards[key]].append(key)
     for budgets, keys in held.items():
-        yield _held(after, budgets, keys)
-    waiting = stranded(before, after).values()
+        yield _describe_blocked_drain(after, budgets, keys)
+    waiting = find_stranded_pods(before, after).values()
     reported = (k for keys in waiting for k in keys if after.facts.guards.get(k, ("",)) not in held)
-    yield from unschedulable(after, reported)
+    yield from describe_unschedulable(after, reported)
 
 
-def unschedulable(cluster: Cluster, pending: Iterable[str]) -> Iterator[Problem]:
+def describe_unschedulable(cluster: PlannedCluster, pending: Iterable[str]) -> Iterator[Blocker]:
     """Yield a problem for each owner's pending pods. Unmanaged pods are grouped by their needs."""
     groups: dict[Any, list[str]] = defaultdict(list)
     for key in pending:
@@ -100,10 +100,12 @@ def unschedulable(cluster: Cluster, pending: Iterable[str]) -> Iterator[Problem]
         relation = "like" if owner.kind == Pod.kind else "of"
         title = f"no node for {format_count(len(keys), 'pod')} {relation} {owner}"
         why = f"each requests {requested or 'nothing'}"
-        yield Problem("unschedulable", str(owner), title, why, _advice(last), tuple(keys), (last,))
+        yield Blocker(
+            "unschedulable", str(owner), title, why, _advice_for_step(last), tuple(keys), (last,)
+        )
 
 
-def _advice(last: Step) -> str:
+def _advice_for_step(last: ScheduleStep) -> str:
     return _advice_for(last.why)
 
 
@@ -111,14 +113,14 @@ def _advice_for(reason: str) -> str:
     return next(advice for word, advice in ADVICE if word in reason.lower())
 
 
-def rejected_pods(facts: Facts, owner: Owner, existing: int) -> Iterator[Problem]:
+def describe_rejected_pods(facts: PodIndex, owner: Owner, existing: int) -> Iterator[Blocker]:
     """Yield a problem for each reason why the owner cannot grow beyond its ``existing`` pods."""
     creation, quotas = facts.rejected[owner], facts.creator.quotas
     for rejection in creation.rejections:
         stops = f"stops {owner} at {format_count(existing + rejection.admitted, 'replica')}"
         why, advice = rejection.message, _advice_for(f"cannot be created: {rejection.message}")
         if rejection.quota is None:
-            yield Problem("admission", str(owner), f"admission {stops}", why, advice)
+            yield Blocker("admission", str(owner), f"admission {stops}", why, advice)
             continue
         quota, about = rejection.quota, f"ResourceQuota {key_of(rejection.quota)}"
         for name in rejection.exceeded[:1]:
@@ -129,18 +131,20 @@ def rejected_pods(facts: Facts, owner: Owner, existing: int) -> Iterator[Problem
             )
             why = "{} is limited to {}; {} is used, a pod takes {}".format(name, *amounts)
             advice = "raise the quota"
-        yield Problem("quota", about, f"{about} {stops}", why, advice)
+        yield Blocker("quota", about, f"{about} {stops}", why, advice)
 
 
-def _held(cluster: Cluster, budgets: Sequence[str], keys: Sequence[str]) -> Problem:
+def _describe_blocked_drain(
+    cluster: PlannedCluster, budgets: Sequence[str], keys: Sequence[str]
+) -> Blocker:
     nodes = [cluster.refused[key].spec.node_name for key in keys]
     if not budgets:
-        title = f"the drain of {some(nodes)} never ends"
+        title = f"the drain of {abbreviate_names(nodes)} never ends"
         why = "its kubelet is silent, so evicted pods stay Terminating"
         advice = "kubectl drain --skip-wait-for-delete-timeout, or delete the node (whatif lose)"
-        return Problem("unreachable", f"Node {nodes[0]}", title, why, advice, tuple(keys))
+        return Blocker("unreachable", f"Node {nodes[0]}", title, why, advice, tuple(keys))
     about = f"PodDisruptionBudget {' and '.join(budgets)}"
-    ending: list[Step] = []
+    ending: list[ScheduleStep] = []
     if len(budgets) > 1:
         response = "500, the pod has more than one PodDisruptionBudget"
         why = "the Eviction API refuses a pod that several budgets select, whatever they allow"
@@ -151,14 +155,16 @@ def _held(cluster: Cluster, budgets: Sequence[str], keys: Sequence[str]) -> Prob
         response += f" and has {status.current_healthy}"
         pending = [key for key in cluster.pending if budgets[0] in guards.get(key, ())]
         ending = [cluster.waiting(key) for key in pending[:1]]
-        why, advice = _for_ever(cluster, budgets[0], keys[0], ending)
-    ending.append(Step("refuse", nodes[0], keys[0], response))
+        why, advice = _explain_blocking_budget(cluster, budgets[0], keys[0], ending)
+    ending.append(ScheduleStep("refuse", nodes[0], keys[0], response))
     how_long = "until its Job ends" if cluster.facts.owners[keys[0]].kind == "Job" else "for ever"
-    title = f"the drain of {some(nodes)} is blocked {how_long} by {about}"
-    return Problem("budget", about, title, why, advice, tuple(keys), tuple(ending))
+    title = f"the drain of {abbreviate_names(nodes)} is blocked {how_long} by {about}"
+    return Blocker("budget", about, title, why, advice, tuple(keys), tuple(ending))
 
 
-def _for_ever(cluster: Cluster, name: str, key: str, waiting: Sequence[Step]) -> tuple[str, str]:
+def _explain_blocking_budget(
+    cluster: PlannedCluster, name: str, key: str, waiting: Sequence[ScheduleStep]
+) -> tuple[str, str]:
     """Return why the budget will never allow another disruption, and advice."""
     facts, budget = cluster.facts, cluster.budget(name)
     spec, status = budget.spec, budget.status
@@ -179,30 +185,36 @@ def _for_ever(cluster: Cluster, name: str, key: str, waiting: Sequence[Step]) ->
             "maxUnavailable 1" + (more if isinstance(spec.min_available, int) else ""),
         )
     if waiting:
-        return f"{rule} waits for a pod that finds no node", _advice(waiting[0])
+        return f"{rule} waits for a pod that finds no node", _advice_for_step(waiting[0])
     unwell = sorted(each for each in facts.unwell if name in facts.guards.get(each, ()))
     policy = (
         "" if cluster.refused[key].status.ready else ", or unhealthyPodEvictionPolicy AlwaysAllow"
     )
-    which = f"are not ready: {some(unwell)}" if unwell else "are gone, or on nodes that are down"
+    which = (
+        f"are not ready: {abbreviate_names(unwell)}"
+        if unwell
+        else "are gone, or on nodes that are down"
+    )
     return f"{rule} is used up by pods that {which}", f"mend those pods first{policy}"
 
 
-def unmanaged(facts: Facts, steps: Iterable[Step]) -> Iterator[Problem]:
+def find_unmanaged_evictions(facts: PodIndex, steps: Iterable[ScheduleStep]) -> Iterator[Blocker]:
     """Yield a problem if ``kubectl drain`` would refuse to evict pods without a controller."""
     bare = [s for s in steps if s.verb == "evict" and facts.owners[s.pod].kind == Pod.kind]
     if bare:
-        yield Problem(
+        yield Blocker(
             "unmanaged",
             f"Pod {bare[0].pod}",
-            f"kubectl refuses to drain {some(each.node for each in bare)}",
-            f"no controller would replace {some(each.pod for each in bare)}",
+            f"kubectl refuses to drain {abbreviate_names(each.node for each in bare)}",
+            f"no controller would replace {abbreviate_names(each.pod for each in bare)}",
             "--force, which deletes such pods for good",
             tuple(each.pod for each in bare),
         )
 
 
-def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> Iterator[str]:
+def find_warnings(
+    facts: PodIndex, steps: Sequence[ScheduleStep], outages: Iterable[Owner]
+) -> Iterator[str]:
     """Yield the side effects of an operation, which apply even if it works."""
     verbs = ("evict", "vanish", "preempt")
     gone = {s.pod: s for s in steps if s.verb in verbs and s.pod in facts.owners}
@@ -219,11 +231,11 @@ def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> I
             if each.verb == "vanish" and facts.owners[key].kind == "StatefulSet"
         ),
         "several pods share a ReadWriteOnce claim, and start on one node only (Multi-Attach)": (
-            _shared_claims(facts, steps)
+            _find_shared_claims(facts, steps)
         ),
         "interrupted": (str(facts.owners[key]) for key in gone if facts.owners[key].kind == "Job"),
         "fails for good, for a pod that is taken away counts against its backoffLimit": (
-            _failed_jobs(facts, gone)
+            _find_failing_jobs(facts, gone)
         ),
         "the data in an emptyDir is lost (kubectl drain --delete-emptydir-data)": (
             str(facts.owners[key])
@@ -235,17 +247,17 @@ def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> I
             for key, pod in evicted
             if pod.metadata.finalizers and facts.owners[key].kind != "Job"
         ),
-        "back on the drained node, whose cordon they tolerate": _come_back(steps),
+        "back on the drained node, whose cordon they tolerate": _find_returned_pods(steps),
         "pending until a drained node is back or gone": (
-            str(facts.owners[k]) for k in _late(steps)
+            str(facts.owners[k]) for k in _find_delayed_pods(steps)
         ),
     }
     for sentence, about in found.items():
-        if names := some(about):
+        if names := abbreviate_names(about):
             yield f"{sentence}: {names}"
 
 
-def _failed_jobs(facts: Facts, gone: Iterable[str]) -> Iterator[str]:
+def _find_failing_jobs(facts: PodIndex, gone: Iterable[str]) -> Iterator[str]:
     """Yield the disrupted Jobs with no retry left and no pod failure policy to ignore it."""
     for owner in dict.fromkeys(facts.owners[key] for key in gone):
         job = facts.workloads.get(owner) if owner.kind == "Job" else None
@@ -253,7 +265,7 @@ def _failed_jobs(facts: Facts, gone: Iterable[str]) -> Iterator[str]:
             yield str(owner)
 
 
-def _shared_claims(facts: Facts, steps: Iterable[Step]) -> Iterator[str]:
+def _find_shared_claims(facts: PodIndex, steps: Iterable[ScheduleStep]) -> Iterator[str]:
     """Yield the moved ReadWriteOnce claims that several pods use. The scheduler ignores this."""
     placed = (facts.pods[each.pod] for each in steps if each.verb in ("move", "bind"))
     if moved := {key for pod in placed for key in claims_of(pod)}:
@@ -263,7 +275,7 @@ def _shared_claims(facts: Facts, steps: Iterable[Step]) -> Iterator[str]:
                 yield key_of(claim)
 
 
-def _come_back(steps: Iterable[Step]) -> Iterator[str]:
+def _find_returned_pods(steps: Iterable[ScheduleStep]) -> Iterator[str]:
     cordoned: dict[str, bool] = {}
     for step in steps:
         if step.verb in ("cordon", "uncordon"):
@@ -272,7 +284,7 @@ def _come_back(steps: Iterable[Step]) -> Iterator[str]:
             yield step.pod
 
 
-def _late(steps: Iterable[Step]) -> Iterator[str]:
+def _find_delayed_pods(steps: Iterable[ScheduleStep]) -> Iterator[str]:
     finished, evicted_at = 0, dict[str, int]()
     for step in steps:
         finished += step.verb in ("uncordon", "remove")

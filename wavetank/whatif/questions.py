@@ -9,25 +9,25 @@ from functools import partial
 
 from attrs import frozen
 
-from wavetank.inventory.budgets import WITHOUT_SCALE
-from wavetank.inventory.new_pods import PODS_MOST
+from wavetank.inventory.budgets import KINDS_WITHOUT_SCALE
+from wavetank.inventory.new_pods import MAX_NEW_PODS
 from wavetank.inventory.pod_index import Owner
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.selecting import BadSelector, parse_labels
 from wavetank.model.controllers.scaling import resolve_int_or_percent
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.whatif import drains, losses, sizes
-from wavetank.whatif.answer import some
-from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.inquiry import Inquiry
+from wavetank.whatif import drains, losses, scaling
+from wavetank.whatif.evaluation import Evaluation
+from wavetank.whatif.planner import PlannedCluster
+from wavetank.whatif.result import abbreviate_names
 
 VERBS = ("drain", "upgrade", "lose", "scale", "add", "remove")
-SHORT = {"deploy": "deployment", "sts": "statefulset", "rs": "replicaset"}
-NODES_MOST = 5_000
+KIND_ABBREVIATIONS = {"deploy": "deployment", "sts": "statefulset", "rs": "replicaset"}
+MAX_NODES = 5_000
 
 
 @frozen
-class Question:
+class WhatIfQuestion:
     """A ``verb``, its arguments (``words``) and the command's options, which are "" if not
     given.
     """
@@ -42,11 +42,13 @@ class Question:
     replicas: str = ""
 
     def __str__(self) -> str:
-        said = (f"--{name} {getattr(self, name)}" for name in GOES_WITH if getattr(self, name))
+        said = (
+            f"--{name} {getattr(self, name)}" for name in VERBS_BY_OPTION if getattr(self, name)
+        )
         return " ".join((self.verb, *self.words[:8], *["..."] * (len(self.words) > 8), *said))
 
 
-GOES_WITH = {
+VERBS_BY_OPTION = {
     "selector": ("drain", "upgrade", "lose", "remove"),
     "wave": ("upgrade",),
     "surge": ("upgrade",),
@@ -56,7 +58,7 @@ GOES_WITH = {
 }
 
 
-def check(question: Question) -> None:
+def validate_question(question: WhatIfQuestion) -> None:
     """Raise ``BadInput`` for a question that is invalid for any cluster."""
     verb = question.verb
     if verb not in VERBS:
@@ -64,7 +66,7 @@ def check(question: Question) -> None:
             f"whatif {truncate_name(verb)!r}{did_you_mean(verb, VERBS)}; "
             f"expected {', '.join(VERBS)}"
         )
-    for option, verbs in GOES_WITH.items():
+    for option, verbs in VERBS_BY_OPTION.items():
         if getattr(question, option) and verb not in verbs:
             raise BadInput(f"--{option} goes with {', '.join(verbs)}, not with {verb}")
     if not (question.words or question.selector or verb in ("upgrade", "add")):
@@ -72,24 +74,26 @@ def check(question: Question) -> None:
         raise BadInput(f"{verb} what? expected {example}")
 
 
-def work_of(question: Question, cluster: Cluster) -> Callable[[Inquiry], None]:
+def resolve_question(
+    question: WhatIfQuestion, cluster: PlannedCluster
+) -> Callable[[Evaluation], None]:
     """Return the function that evaluates the question.
 
     Raises ``BadInput`` for a node or workload that the cluster lacks.
     """
     verb, words = question.verb, question.words
     if verb == "scale":
-        return partial(sizes.scale, wanted=_scales(question, cluster))
+        return partial(scaling.evaluate_scale, wanted=_parse_scale_targets(question, cluster))
     if verb == "add":
         numbers, likes = (
             [w for w in words if w.isdecimal()],
             [w for w in words if not w.isdecimal()],
         )
-        likes = _nodes(cluster, [*likes, question.like] if question.like else likes, "")
+        likes = _select_nodes(cluster, [*likes, question.like] if question.like else likes, "")
         if len(numbers) > 1:
             raise BadInput(f"add {' '.join(words)}: expected one number of nodes")
-        number = _number("add", numbers[0], NODES_MOST) if numbers else None
-        return partial(sizes.add, number=number, like=likes[0] if likes else "")
+        number = _parse_number("add", numbers[0], MAX_NODES) if numbers else None
+        return partial(scaling.evaluate_added_nodes, number=number, like=likes[0] if likes else "")
     if verb == "lose" and len(words) == 1 and cluster.snapshot.named(words[0]) is None:
         (word,) = words
         labels = (info.node.metadata.labels for info in cluster.snapshot.nodes)
@@ -99,34 +103,42 @@ def work_of(question: Question, cluster: Cluster) -> Callable[[Inquiry], None]:
                 f"lose {word} is about all nodes; --selector alone loses those it selects"
             )
         if word.isdecimal():
-            return partial(losses.lose_any, number=_number("lose", word, 10**6))
+            return partial(losses.evaluate_any_loss, number=_parse_number("lose", word, 10**6))
         if is_domain:
-            return partial(losses.lose_a_domain, label=word)
-    names = _nodes(cluster, words if words or question.selector else ("*",), question.selector)
+            return partial(losses.evaluate_domain_loss, label=word)
+    names = _select_nodes(
+        cluster, words if words or question.selector else ("*",), question.selector
+    )
     if verb == "lose":
-        return partial(losses.lose_these, names=names)
+        return partial(losses.evaluate_named_loss, names=names)
     if verb != "upgrade":
-        return partial(drains.drain, names=names, removes=verb == "remove")
-    surge = _share("--surge", question.surge or "0", len(names))
-    size = _share("--wave", question.wave, len(names)) if question.wave else max(1, surge)
+        return partial(drains.evaluate_drain, names=names, removes=verb == "remove")
+    surge = _parse_count_or_percent("--surge", question.surge or "0", len(names))
+    size = (
+        _parse_count_or_percent("--wave", question.wave, len(names))
+        if question.wave
+        else max(1, surge)
+    )
     if size < max(1, surge):
         raise BadInput(f"--wave {question.wave}: expected at least 1, and no less than --surge")
-    return partial(drains.upgrade, names=names, size=size, surge=surge)
+    return partial(drains.evaluate_upgrade, names=names, size=size, surge=surge)
 
 
-def _number(what: str, text: str, most: int) -> int:
+def _parse_number(what: str, text: str, most: int) -> int:
     if not re.fullmatch(r"[0-9]{1,9}", text) or int(text) > most:
         raise BadInput(f"{what} {truncate_name(text)}: expected a whole number from 0 to {most:,}")
     return int(text)
 
 
-def _share(option: str, text: str, nodes: int) -> int:
+def _parse_count_or_percent(option: str, text: str, nodes: int) -> int:
     if text.endswith("%"):
-        return resolve_int_or_percent(f"{_number(option, text[:-1], 100)}%", nodes, round_up=True)
-    return _number(option, text, NODES_MOST)
+        return resolve_int_or_percent(
+            f"{_parse_number(option, text[:-1], 100)}%", nodes, round_up=True
+        )
+    return _parse_number(option, text, MAX_NODES)
 
 
-def _nodes(cluster: Cluster, words: Sequence[str], selector: str) -> list[str]:
+def _select_nodes(cluster: PlannedCluster, words: Sequence[str], selector: str) -> list[str]:
     """Return the nodes that match the names or patterns, in that order, and also the label
     selector.
     """
@@ -139,7 +151,7 @@ def _nodes(cluster: Cluster, words: Sequence[str], selector: str) -> list[str]:
         if not found:
             raise BadInput(
                 f"no node {truncate_name(word)!r}{did_you_mean(word, all_names)}; "
-                f"there are: {some(all_names)}"
+                f"there are: {abbreviate_names(all_names)}"
             )
         names += found
     if selector:
@@ -153,13 +165,15 @@ def _nodes(cluster: Cluster, words: Sequence[str], selector: str) -> list[str]:
     return list(dict.fromkeys(names))
 
 
-def _scales(question: Question, cluster: Cluster) -> dict[Owner, int]:
+def _parse_scale_targets(question: WhatIfQuestion, cluster: PlannedCluster) -> dict[Owner, int]:
     """Parse ``web=10``, ``deployment/web 10`` or ``shop/web --replicas 10`` into replicas by
     owner.
     """
     facts, wanted = cluster.facts, {}
     known = [
-        o for o in {**facts.replicas, **facts.members} if o.kind not in (*WITHOUT_SCALE, "Pod")
+        o
+        for o in {**facts.replicas, **facts.members}
+        if o.kind not in (*KINDS_WITHOUT_SCALE, "Pod")
     ]
     for word in re.sub(r" (-?[0-9]+)(?= |$)", r"=\1", " ".join(question.words)).split():
         target, _, replicas = word.partition("=")
@@ -168,7 +182,9 @@ def _scales(question: Question, cluster: Cluster) -> dict[Owner, int]:
                 f"scale {truncate_name(word)}: to how many? expected {truncate_name(target)}=10"
             )
         *before, name = target.split("/")
-        parts = {SHORT.get(each, each).lower().removesuffix(".apps") for each in before}
+        parts = {
+            KIND_ABBREVIATIONS.get(each, each).lower().removesuffix(".apps") for each in before
+        }
         found = [
             each
             for each in known
@@ -177,8 +193,12 @@ def _scales(question: Question, cluster: Cluster) -> dict[Owner, int]:
             and parts <= {each.kind.lower(), f"{each.kind.lower()}s", each.namespace}
         ]
         if len(found) != 1:
-            names = some(f"{o.kind.lower()}/{o.namespace}/{o.name}" for o in found or known)
+            names = abbreviate_names(
+                f"{o.kind.lower()}/{o.namespace}/{o.name}" for o in found or known
+            )
             how = "several workloads" if found else "no workload"
             raise BadInput(f"scale: {how} {truncate_name(target)!r}; there are: {names or 'none'}")
-        wanted[found[0]] = _number(f"scale {target} to", replicas or question.replicas, PODS_MOST)
+        wanted[found[0]] = _parse_number(
+            f"scale {target} to", replicas or question.replicas, MAX_NEW_PODS
+        )
     return wanted

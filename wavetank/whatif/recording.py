@@ -19,35 +19,41 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import NodeInfo, only_with
 from wavetank.runs.run import Run
 from wavetank.traces.record import build_trace
-from wavetank.whatif import events
-from wavetank.whatif.answer import Answer, Problem
-from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.driver import KEPT
-from wavetank.whatif.problems import problems
-from wavetank.whatif.running import Running
+from wavetank.whatif import node_operations
+from wavetank.whatif.driver import MAX_TRACE_STEPS
+from wavetank.whatif.planner import PlannedCluster
+from wavetank.whatif.problems import find_problems
+from wavetank.whatif.result import Blocker, WhatIfResult
+from wavetank.whatif.simulation import SimulatedCluster
 
-WHOLE, MAX_TRACE_OBJECTS = 100, 1_000
+MAX_FULL_TRACE_OBJECTS, MAX_TRACE_OBJECTS = 100, 1_000
 """The nodes and pods up to which a trace has the whole cluster, and the most that any trace has."""
 
 
-def record(base: Cluster, after: Running, answer: Answer) -> None:
+def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfResult) -> None:
     """Add a trace to the result: the same steps, then fair rounds until an invariant is
     violated.
     """
-    if _size(base) > WHOLE or after.driver.count > KEPT or _lacks_pods(base, after):
+    if (
+        _count_objects(base) > MAX_FULL_TRACE_OBJECTS
+        or after.driver.count > MAX_TRACE_STEPS
+        or _lacks_pods(base, after)
+    ):
         problem = answer.problems[0]
-        base = _excerpt(base, problem)
-        if _size(base) > MAX_TRACE_OBJECTS:
+        base = _reduce_cluster(base, problem)
+        if _count_objects(base) > MAX_TRACE_OBJECTS:
             answer.remarks.append(
                 f"no trace: it would take over {MAX_TRACE_OBJECTS:,} nodes and pods"
             )
             return
-        after = Running(base, lambda cluster: None)
-        events.drain([each.node for each in problem.schedule if each.verb == "cordon"], after)
-        is_same = any(
-            (p.about, p.why) == (problem.about, problem.why) for p in problems(base, after)
+        after = SimulatedCluster(base, lambda cluster: None)
+        node_operations.drain(
+            [each.node for each in problem.schedule if each.verb == "cordon"], after
         )
-        if not is_same or after.driver.count > KEPT or _lacks_pods(base, after):
+        is_same = any(
+            (p.about, p.why) == (problem.about, problem.why) for p in find_problems(base, after)
+        )
+        if not is_same or after.driver.count > MAX_TRACE_STEPS or _lacks_pods(base, after):
             answer.remarks.append("no trace: a short drain of its own workloads does not show it")
             return
         answer.remarks.append(f"the trace has only what concerns {problem.about}")
@@ -65,16 +71,16 @@ def record(base: Cluster, after: Running, answer: Answer) -> None:
     answer.trace = build_trace(run, None, "whatif", None)
 
 
-def _size(cluster: Cluster) -> int:
+def _count_objects(cluster: PlannedCluster) -> int:
     return len(cluster.pending) + sum(1 + len(info.pods) for info in cluster.snapshot.nodes)
 
 
-def _lacks_pods(base: Cluster, after: Cluster) -> bool:
+def _lacks_pods(base: PlannedCluster, after: PlannedCluster) -> bool:
     """Return whether the invariant would be violated even without a drain."""
     return not after.refused and bool(base.pending or base.facts.unwell)
 
 
-def _excerpt(base: Cluster, problem: Problem) -> Cluster:
+def _reduce_cluster(base: PlannedCluster, problem: Blocker) -> PlannedCluster:
     """Keep only the pods of the problem's owners and of their budgets.
 
     Other pods are subtracted from their nodes' capacity. If no pod needs scheduling, unrelated
@@ -89,7 +95,7 @@ def _excerpt(base: Cluster, problem: Problem) -> Cluster:
     keys = {key for own in members.values() for key in own}
     moves = any(each.verb in ("move", "strand") for each in problem.schedule)
     cordoned = {each.node for each in problem.schedule}
-    thinned = (_with_only(info, keys) for info in base.snapshot.nodes)
+    thinned = (_keep_only_pods(info, keys) for info in base.snapshot.nodes)
     nodes = {info.name: info for info in thinned if moves or info.pods or info.name in cordoned}
     claims = {c: storage.claims[c] for key in sorted(keys) for c in claims_of(facts.pods[key])}
     volumes = {each.metadata.name: each for each in filter(None, map(storage.volume_of, claims))}
@@ -101,7 +107,7 @@ def _excerpt(base: Cluster, problem: Problem) -> Cluster:
     objects["LimitRange"] = [
         each for each in facts.objects["LimitRange"] if each.metadata.namespace in namespaces
     ]
-    found = Cluster(
+    found = PlannedCluster(
         evolve(
             facts, members=members, objects=defaultdict(list, objects), unwell=facts.unwell & keys
         ),
@@ -115,7 +121,7 @@ def _excerpt(base: Cluster, problem: Problem) -> Cluster:
     return found
 
 
-def _with_only(info: NodeInfo, keys: set[str]) -> NodeInfo:
+def _keep_only_pods(info: NodeInfo, keys: set[str]) -> NodeInfo:
     """Keep only these pods on the node, and reduce its capacity so that as much is free as
     before.
     """

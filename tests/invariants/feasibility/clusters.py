@@ -5,7 +5,7 @@ from random import Random
 from typing import Any
 
 from wavetank.invariants.feasibility import PlacementProblem
-from wavetank.inventory.demand import Wanted
+from wavetank.inventory.demand import PodDemand
 from wavetank.manifests import Manifests
 from wavetank.model.api.objects import decode_object
 from wavetank.model.api.pod import Pod
@@ -142,7 +142,7 @@ def spec_of(app: str, dice: Random, filters: Collection[str]) -> dict[str, Any]:
 
 def problem(objects: list[Any]) -> PlacementProblem:
     manifests = Manifests(tuple(objects))
-    return Wanted(manifests, manifests.of_kind("Node")).problem
+    return PodDemand(manifests, manifests.of_kind("Node")).problem
 
 
 def on(pod: Pod, node: str) -> Pod:

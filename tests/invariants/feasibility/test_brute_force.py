@@ -23,7 +23,7 @@ from tests.invariants.feasibility.clusters import (
     problem,
     reachable,
 )
-from wavetank.checks.placing.confirm import confirm
+from wavetank.checks.placing.confirm import confirm_placement
 from wavetank.invariants.feasibility import (
     DisruptionBudget,
     Feasible,
@@ -108,7 +108,7 @@ def test_a_placement_passes_the_scheduler_and_no_reason_can_be_left_out() -> Non
         asked = problem(objects)
         answer: Any = decide_feasibility(asked)
         if agrees(answer, can_be_placed(objects), seed):
-            assert confirm(asked, answer.steps, no_deadline) == len(answer.steps)
+            assert confirm_placement(asked, answer.steps, no_deadline) == len(answer.steps)
             continue
         assert answer.minimal
         assert answer.stay_out <= min(len(pods(each, "")) for each in reachable(objects)), seed
@@ -180,7 +180,7 @@ def test_drains_with_a_budget_of_one() -> None:
             asked, ["n0"], [DisruptionBudget("b", "default", LabelSelector(), 1)]
         ).answer
         seen.add(agrees(answer, truth, seed))
-        confirm(cordon_nodes(asked, ["n0"]), answer.steps if truth else (), no_deadline)
+        confirm_placement(cordon_nodes(asked, ["n0"]), answer.steps if truth else (), no_deadline)
     assert seen == {True, False}
 
 
@@ -216,7 +216,7 @@ def test_rollouts_to_another_template(surge: int, unavailable: int) -> None:
         rollout, asked = Rollout("a", APP_A, group, surge, unavailable), problem(objects)
         answer: Any = check_rollouts(asked, [rollout]).answer
         seen.add(truth := agrees(answer, rolls_out(objects, new, rollout), seed))
-        confirm(asked, answer.steps if truth else (), no_deadline)
+        confirm_placement(asked, answer.steps if truth else (), no_deadline)
     assert seen == {True, False}
 
 
@@ -250,7 +250,7 @@ def test_preemption() -> None:
         truth = as_it_is or any(not pods(each, "") for each in reachable(objects, preemptions))
         answer: Any = check_with_preemption(asked).answer
         if agrees(answer, truth, seed):
-            confirm(asked, answer.steps, no_deadline)
+            confirm_placement(asked, answer.steps, no_deadline)
             assert as_it_is == all(step.count > 0 for step in answer.steps)
         seen.add((as_it_is, truth))
     assert len(seen) == 3

@@ -21,7 +21,9 @@ from wavetank.model.scheduler.profile import CURRENT
 from wavetank.model.scheduler.snapshot import only_with, take_snapshot, with_node, with_pods
 
 
-def confirm(problem: PlacementProblem, steps: Sequence[PlacementStep], left: TimeLeft) -> int:
+def confirm_placement(
+    problem: PlacementProblem, steps: Sequence[PlacementStep], left: TimeLeft
+) -> int:
     """Return how many steps the scheduler's filters accepted before the deadline.
 
     Raises ``AssertionError`` if they reject one, which means that the solver or the scheduler has a
@@ -37,7 +39,9 @@ def confirm(problem: PlacementProblem, steps: Sequence[PlacementStep], left: Tim
         return Pod(meta, evolve(group.spec, node_name=node))
 
     running = [pod_of(pod.group, room.name) for room in problem.nodes for pod in room.running]
-    snapshot = take_snapshot([_as_assumed(room.node) for room in problem.nodes], running)
+    snapshot = take_snapshot(
+        [_with_default_allocatable(room.node) for room in problem.nodes], running
+    )
     infos = {info.name: info for info in snapshot.nodes}
     for taken, step in enumerate(steps):
         for _ in range(abs(step.count)):
@@ -56,7 +60,7 @@ def confirm(problem: PlacementProblem, steps: Sequence[PlacementStep], left: Tim
     return len(steps)
 
 
-def _as_assumed(node: Node) -> Node:
+def _with_default_allocatable(node: Node) -> Node:
     """Return the node with the allocatable resources that the solver assumes for it."""
     has = FrozenMap({"pods": DEFAULT_MAX_PODS, **(node.status.allocatable or node.status.capacity)})
     return evolve(node, status=evolve(node.status, allocatable=has))

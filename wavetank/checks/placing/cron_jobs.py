@@ -10,14 +10,14 @@ from copy import copy
 from attrs import evolve
 
 from wavetank.invariants.feasibility.problem import format_object_name
-from wavetank.inventory.demand import Wanted
-from wavetank.inventory.workloads import workloads
+from wavetank.inventory.demand import PodDemand
+from wavetank.inventory.workloads import workloads_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 
 
-def with_next_jobs(wanted: Wanted) -> Wanted:
+def with_next_jobs(wanted: PodDemand) -> PodDemand:
     """Return the demand with those Jobs' pods pending, or ``wanted`` itself if no CronJob is
     idle.
     """
@@ -26,7 +26,7 @@ def with_next_jobs(wanted: Wanted) -> Wanted:
         for each in wanted.manifests.of_kind(CronJob.kind)
         if not each.spec.suspend and not each.status.active
     )
-    runs = [job for job in workloads(Manifests(jobs)) if job.replicas]
+    runs = [job for job in workloads_of(Manifests(jobs)) if job.replicas]
     groups = [
         evolve(
             wanted.template(job, job.replicas, ""),

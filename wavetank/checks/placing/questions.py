@@ -30,15 +30,15 @@ from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.problem import topology_domain
 from wavetank.invariants.feasibility.transforms import without_terminating_pods
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.budgets import budgets
-from wavetank.inventory.demand import REVISIONS, Wanted
+from wavetank.inventory.budgets import build_disruption_budgets
+from wavetank.inventory.demand import REVISION_LABELS, PodDemand
 from wavetank.inventory.workloads import Workload
 from wavetank.model.api.causes import nearest
 from wavetank.model.controllers.daemon_set.placing import surge
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.support.errors import BadInput
 
-ALL = "all"
+ALL_WORKLOADS = "all"
 
 
 @frozen
@@ -66,11 +66,11 @@ class Question:
         """Whether the question is about an operation, and not about the present state."""
         return bool(self.lose or self.drain or self.rollout)
 
-    def problem(self, wanted: Wanted) -> PlacementProblem:
+    def problem(self, wanted: PodDemand) -> PlacementProblem:
         """Return the placement problem that the question starts from."""
         return without_terminating_pods(wanted.problem) if self.takes_time else wanted.problem
 
-    def lost(self, wanted: Wanted) -> int | str:
+    def lost(self, wanted: PodDemand) -> int | str:
         """Return the number of nodes to lose, or the label. Raises ``BadInput`` if no nodes
         match.
         """
@@ -90,7 +90,7 @@ class Question:
         )
 
 
-def ask(wanted: Wanted, question: Question, left: TimeLeft) -> ScenarioResult:
+def solve_question(wanted: PodDemand, question: Question, left: TimeLeft) -> ScenarioResult:
     """Decide whether the pods are admitted and can be placed.
 
     Raises ``BadInput`` for a question about a node or workload that is not in the input.
@@ -103,7 +103,7 @@ def ask(wanted: Wanted, question: Question, left: TimeLeft) -> ScenarioResult:
     return _find_rejected_change(wanted, question) or found
 
 
-def _find_rejected_change(wanted: Wanted, question: Question) -> ScenarioResult | None:
+def _find_rejected_change(wanted: PodDemand, question: Question) -> ScenarioResult | None:
     """Return the loss, drain or rollout in which the API server rejects a new pod, if any."""
 
     def infeasible(when: str, *reasons: str, nodes: Sequence[str] = ()) -> ScenarioResult:
@@ -125,13 +125,15 @@ def _find_rejected_change(wanted: Wanted, question: Question) -> ScenarioResult 
         if reason := find_rejected_replacement(wanted, pods):
             when = f"while draining {format_names(question.drain, 'more nodes')}"
             return infeasible(when, reason, nodes=question.drain)
-    for workload in rolled_out(wanted, question.rollout):
-        if reasons := list(find_rollout_rejections(wanted, workload, _rollout(wanted, workload))):
+    for workload in select_rollouts(wanted, question.rollout):
+        if reasons := list(
+            find_rollout_rejections(wanted, workload, _build_rollout(wanted, workload))
+        ):
             return infeasible(f"while rolling out {workload.title}", *reasons)
     return None
 
 
-def find_placement(wanted: Wanted, question: Question, left: TimeLeft) -> ScenarioResult:
+def find_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> ScenarioResult:
     """Decide whether the pods can be placed, assuming that all are admitted."""
     problem = question.problem(wanted)
     if question.lose is not None:
@@ -147,9 +149,11 @@ def find_placement(wanted: Wanted, question: Question, left: TimeLeft) -> Scenar
         names = [room.name for room in problem.nodes]
         for name in sorted(set(question.drain) - set(names)):
             raise BadInput(f"--drain {name}: there is no such node{nearest(name, names)}")
-        found = check_drain(problem, question.drain, list(budgets(wanted)), left)
+        found = check_drain(problem, question.drain, list(build_disruption_budgets(wanted)), left)
     elif question.rollout:
-        rollouts = [_rollout(wanted, each) for each in rolled_out(wanted, question.rollout)]
+        rollouts = [
+            _build_rollout(wanted, each) for each in select_rollouts(wanted, question.rollout)
+        ]
         found = check_rollouts(problem, rollouts, left)
     elif question.preempt:
         found = check_with_preemption(problem, left)
@@ -168,14 +172,14 @@ def _with_reasons(found: ScenarioResult, reasons: Sequence[str]) -> ScenarioResu
     return ScenarioResult(answer)
 
 
-def rolled_out(wanted: Wanted, names: Sequence[str]) -> list[Workload]:
+def select_rollouts(wanted: PodDemand, names: Sequence[str]) -> list[Workload]:
     """Return the workloads with these names. Raises ``BadInput`` for an unknown name."""
     known: dict[str, list[Workload]] = {}
     for each in (*wanted.workloads, *wanted.daemons):
-        if each.kind in REVISIONS:
+        if each.kind in REVISION_LABELS:
             for before in ("", f"{each.namespace}/", f"{each.kind.lower()}/"):
                 known.setdefault(before + each.name, []).append(each)
-            known.setdefault(ALL, []).append(each)
+            known.setdefault(ALL_WORKLOADS, []).append(each)
     for name in names:
         if name.lower() not in known:
             raise BadInput(
@@ -185,7 +189,7 @@ def rolled_out(wanted: Wanted, names: Sequence[str]) -> list[Workload]:
     return list({each.title: each for name in names for each in known[name.lower()]}.values())
 
 
-def _rollout(wanted: Wanted, workload: Workload) -> Rollout:
+def _build_rollout(wanted: PodDemand, workload: Workload) -> Rollout:
     spec: Any = workload.template_of.spec
     replicas = workload.replicas
     new = evolve(wanted.template(workload, replicas, "next"), name=f"the new {workload.title}")

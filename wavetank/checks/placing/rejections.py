@@ -14,7 +14,7 @@ from wavetank.invariants.feasibility import Rollout
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.creation import Creation, replica_set_of
-from wavetank.inventory.demand import Wanted
+from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.workloads import Workload
 from wavetank.model.api.pod import Pod
 
@@ -26,7 +26,7 @@ def describe_rejected(title: str, creation: Creation) -> str:
     return f"the API server rejects {what}: {creation.rejections[0].message}"
 
 
-def find_rejected_replacement(wanted: Wanted, pods: Sequence[Pod]) -> str:
+def find_rejected_replacement(wanted: PodDemand, pods: Sequence[Pod]) -> str:
     """Return why one of these pods is not replaced after all of them are gone, or ""."""
     quotas = wanted.creator.quotas
     change = Counter(quotas.total_of(map(wanted.as_admitted, pods), -1))
@@ -42,7 +42,7 @@ def find_rejected_replacement(wanted: Wanted, pods: Sequence[Pod]) -> str:
 
 
 def find_rejecting_loss(
-    wanted: Wanted, domain_of: Mapping[str, str], size: int
+    wanted: PodDemand, domain_of: Mapping[str, str], size: int
 ) -> tuple[tuple[str, ...], str] | None:
     """Return at most ``size`` domains whose loss leaves a pod without a replacement, and why.
 
@@ -67,7 +67,9 @@ def find_rejecting_loss(
     return None
 
 
-def find_rollout_rejections(wanted: Wanted, workload: Workload, rollout: Rollout) -> Iterator[str]:
+def find_rollout_rejections(
+    wanted: PodDemand, workload: Workload, rollout: Rollout
+) -> Iterator[str]:
     """Yield the reasons why admission stops the rollout, if it does.
 
     Old pods are deleted as early as ``maxUnavailable`` allows. Usage then changes linearly, so

@@ -8,7 +8,7 @@ from wavetank.cli import build_parser
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PlacementProblem
 from wavetank.invariants.feasibility.solve import first_fit
-from wavetank.inventory.demand import Wanted
+from wavetank.inventory.demand import PodDemand
 from wavetank.manifests.read import Manifests
 from wavetank.model.api.node import Node
 
@@ -46,7 +46,7 @@ def place_greedily(problem: PlacementProblem) -> Assignment | None:
 
 def manifest_problem(manifests: Manifests, nodes: Sequence[Node]) -> PlacementProblem:
     """Return the problem of placing the workloads of the manifests on ``nodes``."""
-    return Wanted(manifests, nodes).problem
+    return PodDemand(manifests, nodes).problem
 
 
 def skipped_words(manifests: Manifests) -> list[str]:

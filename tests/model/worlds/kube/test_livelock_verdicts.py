@@ -14,7 +14,7 @@ from tests.model.worlds.contract.worlds import random_worlds
 from tests.paths import ROOT
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
-from wavetank.inventory.configuration import config_of
+from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.meta import ObjectMeta
@@ -100,7 +100,7 @@ CONFIGS = {
         objects=(web_deployment(1), SETTINGS),
         edits=(evolve(SETTINGS, data=FrozenMap({"colour": "blue"})),),
     ),
-    "the tutorial's port": config_of(read_manifests([str(ROOT / "examples" / "port")]))[0],
+    "the tutorial's port": build_kube_config(read_manifests([str(ROOT / "examples" / "port")]))[0],
 }
 
 

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 
-from wavetank.checks.placing.questions import Question, rolled_out
+from wavetank.checks.placing.questions import Question, select_rollouts
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.grouping import DEFAULT_MAX_PODS, is_tied_to_node
 from wavetank.invariants.feasibility.messages import format_names
@@ -18,25 +18,25 @@ from wavetank.invariants.feasibility.problem import node_terms_of, spreads_of, t
 from wavetank.invariants.feasibility.transforms import needs_rescheduling
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.assumptions import (
-    GONE_IN_TIME,
-    MADE_BY_HAND,
-    STAYS_UNREADY,
-    gaps,
-    is_replaced_by_another,
+    ASSUME_STAYS_UNREADY,
+    ASSUME_TERMINATED,
+    ASSUME_UNMANAGED_MOVE,
+    find_assumptions,
+    has_stricter_replacement,
 )
 from wavetank.inventory.budgets import is_unready
-from wavetank.inventory.demand import Wanted
+from wavetank.inventory.demand import PodDemand
 from wavetank.model.api.container_validation import may_be_overcommitted
 from wavetank.model.api.pod import Pod, PodSpec, is_active
 from wavetank.model.api.pod_requests import requests_of
 
 
-def _lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
+def _format_lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
     listed = ((what, list(dict.fromkeys(names))) for what, names in about.items())
     return tuple(f"{what}: {format_names(names)}" for what, names in listed if names)
 
 
-def _displaced(wanted: Wanted, question: Question) -> list[PodGroup]:
+def _displaced_groups(wanted: PodDemand, question: Question) -> list[PodGroup]:
     rooms = (room for room in wanted.problem.nodes if question.lose or room.name in question.drain)
     return list(
         filter(
@@ -45,21 +45,21 @@ def _displaced(wanted: Wanted, question: Question) -> list[PodGroup]:
     )
 
 
-def _placed(wanted: Wanted, question: Question) -> Iterator[PodGroup]:
+def _groups_to_place(wanted: PodDemand, question: Question) -> Iterator[PodGroup]:
     """Yield all pod groups that the question has to place."""
     yield from wanted.problem.groups
     yield from dict.fromkeys(step.group for step in wanted.daemon_steps)
-    yield from _displaced(wanted, question)
-    yield from (wanted.template(each, 1, "") for each in rolled_out(wanted, question.rollout))
+    yield from _displaced_groups(wanted, question)
+    yield from (wanted.template(each, 1, "") for each in select_rollouts(wanted, question.rollout))
 
 
-def not_looked_at(wanted: Wanted, question: Question) -> tuple[str, ...]:
+def list_unevaluated(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     """Return a line for each rule that applies to these pods in a real cluster and is not
     evaluated.
     """
     about: dict[str, list[str]] = defaultdict(list)
     skipped = {kind.partition(".")[0] for kind in wanted.manifests.skipped}
-    for group in _placed(wanted, question):
+    for group in _groups_to_place(wanted, question):
         if group.spec.rest.get("resourceClaims"):
             about["resource claims (devices)"].append(group.name)
         if group.spec.scheduler_name != "default-scheduler":
@@ -74,31 +74,31 @@ def not_looked_at(wanted: Wanted, question: Question) -> tuple[str, ...]:
             ):
                 about["the capacity that is left for new volumes"].append(claim.key)
     about["pods that are made anew from a template that asks for more, or names a node"] = list(
-        _changed(wanted, question)
+        _changed_templates(wanted, question)
     )
     about["replacements that a LimitRange gives larger requests (see whatif)"] = [
-        title for title, old, new in _resized(wanted, question) if _exceeds(new, old)
+        title for title, old, new in _resized_replacements(wanted, question) if _exceeds(new, old)
     ]
     missing = wanted.admission.missing
     about["RuntimeClasses that are not among the manifests"] = sorted(missing["RuntimeClass"])
-    return _lines(about)
+    return _format_lines(about)
 
 
-def _leaving(wanted: Wanted, question: Question) -> Iterator[Pod]:
+def _displaced_pods(wanted: PodDemand, question: Question) -> Iterator[Pod]:
     for pod in wanted.pods if question.lose or question.drain else ():
         if pod.spec.node_name in question.drain or (question.lose and pod.spec.node_name):
             yield pod
 
 
-def _changed(wanted: Wanted, question: Question) -> Iterator[str]:
-    for pod in _leaving(wanted, question):
+def _changed_templates(wanted: PodDemand, question: Question) -> Iterator[str]:
+    for pod in _displaced_pods(wanted, question):
         workload = wanted.workload_of(pod)
-        if workload is not None and is_replaced_by_another(workload.template_of, pod):
+        if workload is not None and has_stricter_replacement(workload.template_of, pod):
             yield workload.title
 
 
-def _resized(
-    wanted: Wanted, question: Question
+def _resized_replacements(
+    wanted: PodDemand, question: Question
 ) -> Iterator[tuple[str, Mapping[str, int], Mapping[str, int]]]:
     """Yield (title, old requests, new requests) for displaced pods that admission would change."""
     seen = set()
@@ -121,20 +121,20 @@ def _exceeds(requests: Mapping[str, int], other: Mapping[str, int]) -> bool:
     return any(amount > other.get(name, 0) for name, amount in requests.items())
 
 
-def has_smaller_replacements(wanted: Wanted, question: Question) -> bool:
+def has_smaller_replacements(wanted: PodDemand, question: Question) -> bool:
     """Return whether a LimitRange now gives a displaced pod's replacement smaller requests."""
-    return any(_exceeds(old, new) for _, old, new in _resized(wanted, question))
+    return any(_exceeds(old, new) for _, old, new in _resized_replacements(wanted, question))
 
 
-def bound_elsewhere(wanted: Wanted, question: Question) -> set[str]:
+def find_retargeted_workloads(wanted: PodDemand, question: Question) -> set[str]:
     """Return the workloads whose template selects other nodes than their displaced pods do.
 
     Their replacements may fit even where the present pods do not.
     """
     found = set()
-    for pod in _leaving(wanted, question):
+    for pod in _displaced_pods(wanted, question):
         workload = wanted.workload_of(pod)
-        if workload is not None and is_replaced_by_another(workload.template_of, pod):
+        if workload is not None and has_stricter_replacement(workload.template_of, pod):
             new, old = workload.template_of.spec.template.spec, pod.spec
             keeps = old.node_selector.items() <= new.node_selector.items()
             if not keeps or node_terms_of(old) not in (None, node_terms_of(new)):
@@ -142,19 +142,19 @@ def bound_elsewhere(wanted: Wanted, question: Question) -> set[str]:
     return found
 
 
-def _is_bound(wanted: Wanted, key: str) -> bool:
+def _is_bound(wanted: PodDemand, key: str) -> bool:
     claim = wanted.storage.claims.get(key)
     return claim is not None and bool(claim.spec.rest.get("volumeName"))
 
 
-def assumptions(wanted: Wanted, question: Question) -> tuple[str, ...]:
+def list_assumptions(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     """Return a line for each assumption made where the manifests are incomplete."""
     about: dict[str, list[str]] = defaultdict(list)
     for what, name in chain(
-        _of_nodes(wanted, question),
-        _of_pods(wanted, question),
-        _of_changes(wanted, question),
-        gaps(wanted.nodes, wanted.pods),
+        _node_assumptions(wanted, question),
+        _pod_assumptions(wanted, question),
+        _operation_assumptions(wanted, question),
+        find_assumptions(wanted.nodes, wanted.pods),
     ):
         about[what].append(name)
     strays = format_count(len(wanted.strays), "pod")
@@ -168,10 +168,10 @@ def assumptions(wanted: Wanted, question: Question) -> tuple[str, ...]:
     if question.preempt:
         missing = sorted(wanted.admission.missing["PriorityClass"])
         about["PriorityClasses that are not among the manifests have the value 0"] = missing
-    return _lines(about)
+    return _format_lines(about)
 
 
-def _of_nodes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
+def _node_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[str, str]]:
     key = question.lost(wanted) if question.lose else None
     for room in wanted.problem.nodes:
         node, status = room.node, room.node.status
@@ -190,31 +190,31 @@ def _of_nodes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
         for pod in room.running:
             if pod.group.stopping:
                 now = "pods that are terminating keep their room"
-                yield GONE_IN_TIME if question.takes_time else now, pod.name
+                yield ASSUME_TERMINATED if question.takes_time else now, pod.name
         if isinstance(key, str) and topology_domain(node, key) is None:
             yield f"nodes without the label {key} are never lost", room.name
 
 
-def _of_changes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
+def _operation_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[str, str]]:
     lacking = {each.title: each for each, _ in wanted.lacking}
-    for each in (*lacking.values(), *rolled_out(wanted, question.rollout)):
-        known = _containers(each.template_of.spec.template.spec)
-        if any(_containers(pod.spec) > known for pod in wanted.pods_of(each)):
+    for each in (*lacking.values(), *select_rollouts(wanted, question.rollout)):
+        known = _count_containers(each.template_of.spec.template.spec)
+        if any(_count_containers(pod.spec) > known for pod in wanted.pods_of(each)):
             yield "new pods lack the containers that were injected into the others", each.title
     if question.drain and wanted.manifests.of_kind("PodDisruptionBudget"):
         for title in lacking:
             yield "pods that are not in the input need no eviction (see whatif drain)", title
-        for pod in filter(is_unready, _leaving(wanted, question)):
+        for pod in filter(is_unready, _displaced_pods(wanted, question)):
             if is_active(pod) and not is_tied_to_node(pod):
-                yield STAYS_UNREADY, pod.metadata.name
+                yield ASSUME_STAYS_UNREADY, pod.metadata.name
 
 
-def _containers(spec: PodSpec) -> int:
+def _count_containers(spec: PodSpec) -> int:
     return len(spec.containers) + len(spec.init_containers)
 
 
-def _of_pods(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
-    for group in _placed(wanted, question):
+def _pod_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[str, str]]:
+    for group in _groups_to_place(wanted, question):
         for container in group.spec.containers:
             for name in container.requests:
                 if name not in container.limits and not may_be_overcommitted(name):
@@ -228,10 +228,10 @@ def _of_pods(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
                 yield "claims that are not bound get a volume where their pod goes", claim.key
             if claim.driver and not wanted.storage.attachable:
                 yield "without CSINodes a node attaches any number of volumes", claim.driver
-    for group in _displaced(wanted, question):
+    for group in _displaced_groups(wanted, question):
         if group.name.startswith("Pod "):
             how = " (kubectl drain refuses them, and deletes them with --force)"
-            yield MADE_BY_HAND + how * bool(question.drain), group.name
+            yield ASSUME_UNMANAGED_MOVE + how * bool(question.drain), group.name
     if wanted.admission.selects_namespaces and not wanted.manifests.of_kind("Namespace"):
         for name in sorted(wanted.admission.namespaces):
             yield "namespaces have no labels but their names", name

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-MEASURED = 10.0
+MIN_MEASURED_SECONDS = 10.0
 """The seconds of work after which the measured rate is trusted."""
 
-MARGIN = 1.25
+ESTIMATE_MARGIN = 1.25
 """The factor by which the estimate may be off."""
 
 
@@ -15,7 +15,7 @@ class TooSlow(Exception):
     """The remaining time is not enough."""
 
 
-class Pace:
+class TimeEstimate:
     """An estimate for work that starts now. ``left()`` returns the seconds remaining."""
 
     def __init__(self, left: Callable[[], float]) -> None:
@@ -25,13 +25,13 @@ class Pace:
         """Return the extra seconds that the work needs, given that the fraction ``done`` (> 0) is
         complete.
         """
-        return MARGIN * (self._had - self._left()) / done - self._had
+        return ESTIMATE_MARGIN * (self._had - self._left()) / done - self._had
 
     def check(self, done: float) -> None:
         """Raise :class:`TooSlow` if the rest will clearly take longer than the time remaining."""
         taken = self._had - self._left()
-        if taken < MEASURED:
+        if taken < MIN_MEASURED_SECONDS:
             return
-        margin = MARGIN + MEASURED / taken  # the first waves are the slowest
+        margin = ESTIMATE_MARGIN + MIN_MEASURED_SECONDS / taken  # the first waves are the slowest
         if taken * (1 - done) > margin * self._left() * done:
             raise TooSlow

@@ -11,10 +11,17 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.experiment import Step, drain
-from wavetank.checks.plans import Kind, Plan
-from wavetank.checks.small import alone
-from wavetank.inventory.workloads import Workload, about, behind, scaler_of, with_at_most, workloads
+from wavetank.checks.experiment import ExperimentStep, drain_first_node
+from wavetank.checks.operations import OperationKind, RoutineOperation
+from wavetank.checks.small_cluster import isolate_objects
+from wavetank.inventory.workloads import (
+    Workload,
+    kind_and_key_of,
+    scaler_of,
+    selected_workloads,
+    with_replicas_at_most,
+    workloads_of,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
@@ -24,20 +31,20 @@ from wavetank.model.cluster.rare_wishes import loaded
 from wavetank.model.cluster.users import Apply
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 
-AT_REST = 4
+WARM_UP_ROUNDS = 4
 """The fair rounds before a manifest is reapplied, by which the autoscaler has reconciled."""
 
-MORE_MOST = 8
+MAX_EXTRA_REPLICAS = 8
 """The extra replicas that the simulated load requires, if the autoscaler allows that many."""
 
-MADE_ANEW = ("Deployment", "ReplicaSet", "StatefulSet")
+REPLACING_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
-DEADLINE_MAX = 60
+MAX_DEADLINE_SECONDS = 60
 """The cap on ``activeDeadlineSeconds``. A longer deadline would end the Job just the same."""
 
 
 @frozen
-class Trial:
+class IsolatedTrial:
     """A small cluster and the operation to simulate in it.
 
     ``others``: the equivalent objects that it also represents. ``step``: computes the operation's
@@ -45,33 +52,39 @@ class Trial:
     """
 
     config: KubeConfig
-    plan: Plan
+    plan: RoutineOperation
     others: tuple[str, ...] = ()
-    step: Step | None = None
+    step: ExperimentStep | None = None
 
 
-def trials(manifests: Manifests, config: KubeConfig) -> Iterator[Trial]:
+def plan_trials(manifests: Manifests, config: KubeConfig) -> Iterator[IsolatedTrial]:
     """Yield the trials worth running for single workloads of these manifests."""
     scaled = (
         ((each.template_of.spec.replicas, *_bounds(scaler_of(manifests, each))), each.title, each)
-        for each in workloads(manifests)
-        if each.scaled_by and about(each.template_of) in manifests.sized
+        for each in workloads_of(manifests)
+        if each.scaled_by and kind_and_key_of(each.template_of) in manifests.sized
     )
-    for workload, others in sorts(scaled):
-        for trial in _applied_again(manifests, config, workload):
+    for workload, others in group_similar(scaled):
+        for trial in _reapply_trials(manifests, config, workload):
             yield evolve(trial, others=others)
-    for (budget, workload), others in sorts(_guarded(manifests)):
-        yield evolve(_drained_while_failing(config, budget, workload), others=others)
+    for (budget, workload), others in group_similar(_budgets_with_workloads(manifests)):
+        yield evolve(_unready_drain_trial(config, budget, workload), others=others)
     runs = (
-        (_ends_by(obj), about(obj), obj)
+        (_termination_settings(obj), kind_and_key_of(obj), obj)
         for obj in (*manifests.of_kind(Job.kind), *manifests.of_kind(CronJob.kind))
         if controller_of(obj) is None and not obj.spec.suspend
     )
-    for obj, others in sorts(runs):
-        yield Trial(alone(config, (_hanging(obj),)), Plan(Kind.RUN), others)
+    for obj, others in group_similar(runs):
+        yield IsolatedTrial(
+            isolate_objects(config, (_as_hanging_job(obj),)),
+            RoutineOperation(OperationKind.RUN),
+            others,
+        )
 
 
-def sorts(some: Iterable[tuple[Hashable, str, Any]]) -> Iterator[tuple[Any, tuple[str, ...]]]:
+def group_similar(
+    some: Iterable[tuple[Hashable, str, Any]],
+) -> Iterator[tuple[Any, tuple[str, ...]]]:
     """Group (key, name, item) triples by key. Yield each group's first item and the other names."""
     alike: dict[Hashable, list[tuple[str, Any]]] = {}
     for sort, name, thing in some:
@@ -84,34 +97,48 @@ def _bounds(scaler: HorizontalPodAutoscaler) -> tuple[Hashable, ...]:
     return scaler.spec.min_replicas, scaler.spec.max_replicas, scaler.spec.metrics
 
 
-def _ends_by(obj: Any) -> Hashable:
+def _termination_settings(obj: Any) -> Hashable:
     """Return the settings that can end a run of a Job or CronJob."""
     job = obj.spec.job_template.spec if isinstance(obj, CronJob) else obj.spec
     return getattr(obj.spec, "concurrency_policy", ""), job.active_deadline_seconds is None
 
 
-def _guarded(manifests: Manifests) -> Iterator[tuple[Hashable, str, Any]]:
+def _budgets_with_workloads(manifests: Manifests) -> Iterator[tuple[Hashable, str, Any]]:
     for budget in manifests.of_kind("PodDisruptionBudget"):
-        guarded = [w for w in behind(manifests, budget) if w.kind in MADE_ANEW and w.replicas]
+        guarded = [
+            w
+            for w in selected_workloads(manifests, budget)
+            if w.kind in REPLACING_KINDS and w.replicas
+        ]
         if guarded and budget.spec.rest.get("unhealthyPodEvictionPolicy") != "AlwaysAllow":
             sort = evolve(budget.spec, selector=None), guarded[0].replicas
-            yield sort, about(budget), (budget, guarded[0])
+            yield sort, kind_and_key_of(budget), (budget, guarded[0])
 
 
-def _drained_while_failing(config: KubeConfig, budget: Any, workload: Workload) -> Trial:
+def _unready_drain_trial(config: KubeConfig, budget: Any, workload: Workload) -> IsolatedTrial:
     """Return a trial that drains a node while the budget's pods never become ready."""
-    small = alone(config, (with_at_most(workload.as_scaled, MORE_MOST), budget), MORE_MOST)
+    small = isolate_objects(
+        config,
+        (with_replicas_at_most(workload.as_scaled, MAX_EXTRA_REPLICAS), budget),
+        MAX_EXTRA_REPLICAS,
+    )
     images = {container.image for container in workload.spec.containers}
-    small = evolve(small, bad_images=tuple(sorted(images)), warm_up=AT_REST)
-    description = f"a node is drained while the pods of {about(workload.template_of)} fail"
-    return Trial(small, Plan(Kind.FAILING, said=description), step=drain)
+    small = evolve(small, bad_images=tuple(sorted(images)), warm_up=WARM_UP_ROUNDS)
+    description = (
+        f"a node is drained while the pods of {kind_and_key_of(workload.template_of)} fail"
+    )
+    return IsolatedTrial(
+        small, RoutineOperation(OperationKind.FAILING, said=description), step=drain_first_node
+    )
 
 
-def _applied_again(manifests: Manifests, config: KubeConfig, workload: Workload) -> Iterator[Trial]:
+def _reapply_trials(
+    manifests: Manifests, config: KubeConfig, workload: Workload
+) -> Iterator[IsolatedTrial]:
     """Yield a trial that reapplies the manifest while load keeps the workload scaled up."""
     wanted = workload.template_of
     scaler = scaler_of(manifests, workload)
-    most = min(scaler.spec.max_replicas, workload.replicas + MORE_MOST)
+    most = min(scaler.spec.max_replicas, workload.replicas + MAX_EXTRA_REPLICAS)
     busy = loaded(wanted, scaler, most)
     if busy is None:  # its metrics are not modelled, so only minReplicas is certain
         busy, pods = wanted, scaler.spec.min_replicas
@@ -120,27 +147,29 @@ def _applied_again(manifests: Manifests, config: KubeConfig, workload: Workload)
     if wanted.spec.replicas >= pods:
         return
     scaled = evolve(busy, spec=evolve(busy.spec, replicas=pods))
-    small = alone(config, (scaled, scaler))
-    name = about(wanted)
-    yield Trial(
-        evolve(small, edits=(busy,), warm_up=AT_REST),
-        Plan(Kind.APPLY, (Apply(f"{name}#2"),), "somebody applies its manifest again"),
+    small = isolate_objects(config, (scaled, scaler))
+    name = kind_and_key_of(wanted)
+    yield IsolatedTrial(
+        evolve(small, edits=(busy,), warm_up=WARM_UP_ROUNDS),
+        RoutineOperation(
+            OperationKind.APPLY, (Apply(f"{name}#2"),), "somebody applies its manifest again"
+        ),
     )
 
 
-def _hanging(obj: Any) -> Any:
+def _as_hanging_job(obj: Any) -> Any:
     """Return the Job, or the CronJob scheduled every minute, with containers that never exit."""
     if isinstance(obj, CronJob):
         inner = obj.spec.job_template
-        template = evolve(inner, spec=_never_ending(inner.spec))
+        template = evolve(inner, spec=_never_finishing(inner.spec))
         spec = evolve(obj.spec, schedule="* * * * *", time_zone=None, job_template=template)
         return evolve(obj, spec=spec)
-    return evolve(obj, spec=_never_ending(obj.spec))
+    return evolve(obj, spec=_never_finishing(obj.spec))
 
 
-def _never_ending(spec: Any) -> Any:
+def _never_finishing(spec: Any) -> Any:
     template, limit = spec.template, spec.active_deadline_seconds
     annotations = template.annotations.set(EXIT_CODES, HANGS)
     template = evolve(template, metadata=evolve(template.metadata, annotations=annotations))
-    deadline = None if limit is None else min(limit, DEADLINE_MAX)
+    deadline = None if limit is None else min(limit, MAX_DEADLINE_SECONDS)
     return evolve(spec, template=template, active_deadline_seconds=deadline)

@@ -13,9 +13,9 @@ from copy import copy
 from itertools import chain, islice
 from typing import Any, Self
 
-from wavetank.inventory.new_pods import review_successor
-from wavetank.inventory.pod_index import Facts, Owner
-from wavetank.inventory.volumes import bound
+from wavetank.inventory.new_pods import review_replacement
+from wavetank.inventory.pod_index import Owner, PodIndex
+from wavetank.inventory.volumes import bind_claim
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.node import Node
@@ -40,34 +40,34 @@ from wavetank.model.scheduler.snapshot import (
     without_pod,
 )
 from wavetank.model.scheduler.tally import Nodes, changed
-from wavetank.whatif.answer import Step
+from wavetank.whatif.result import ScheduleStep
 
-RUNS, UNREADY_STATUS, PENDING_STATUS = (
+READY_STATUS, UNREADY_STATUS, PENDING_STATUS = (
     PodStatus("Running", (Condition(READY),)),
     PodStatus("Running"),
     PodStatus(),
 )
 
-SAMPLE = 12
+SAMPLED_NODES = 12
 """The number of feasible nodes that are scored, in clusters where kube-scheduler samples too."""
 
 
-def _size(pod: Pod) -> tuple[int, ...]:
+def _difficulty(pod: Pod) -> tuple[int, ...]:
     """Rank how hard a pod is to place: by node constraints, number of resources, CPU and memory."""
     spec, wanted = pod.spec, pod_requests(pod)
     is_particular = bool(spec.node_selector or spec.affinity or any(claims_of(pod)))
     return is_particular, len(wanted), wanted.get("cpu", 0), wanted.get("memory", 0)
 
 
-ORDERS: Mapping[str, Callable[[Pod], Any]] = {
-    "the most demanding first": lambda pod: [-each for each in _size(pod)],
-    "the least demanding first": _size,
+POD_ORDERS: Mapping[str, Callable[[Pod], Any]] = {
+    "the most demanding first": lambda pod: [-each for each in _difficulty(pod)],
+    "the least demanding first": _difficulty,
     "by name": key_of,
 }
 """The orders in which pods of equal priority may reach the scheduler, by description."""
 
 
-class Cluster:
+class PlannedCluster:
     """The state of a plan. Pods are identified by key.
 
     - ``snapshot``: the nodes and their pods.
@@ -82,10 +82,10 @@ class Cluster:
     - ``only``: the pods that events apply to, or None for all.
     """
 
-    def __init__(self, facts: Facts, snapshot: Snapshot) -> None:
+    def __init__(self, facts: PodIndex, snapshot: Snapshot) -> None:
         self.facts, self.snapshot = facts, snapshot
         self.pending: dict[str, Pod] = {}
-        self.steps: list[Step] = []
+        self.steps: list[ScheduleStep] = []
         self.healthy: Counter[str] = Counter()
         self.ready: Counter[Owner] = Counter()
         self.refused: dict[str, Pod] = {}
@@ -94,7 +94,7 @@ class Cluster:
         self.rejected: dict[str, str] = {}
         self.quota_change: Counter[tuple[str, str]] = Counter()
         self.only: Collection[str] | None = None
-        self.order = next(iter(ORDERS))
+        self.order = next(iter(POD_ORDERS))
         self.fresh: deque[str] = deque()
         self._next_node = 0
         self._failed_on: dict[str, Nodes] = {}
@@ -111,11 +111,11 @@ class Cluster:
         other.steps, other.outages, other.refused = [], [], {}
         return other
 
-    def plan(self) -> Cluster:
+    def plan(self) -> PlannedCluster:
         """Return the present state as a planning cluster, to be forked."""
         return self
 
-    def do(self, step: Step) -> None:
+    def do(self, step: ScheduleStep) -> None:
         """Record a user's operation on a node."""
         self.steps.append(step)
 
@@ -183,9 +183,9 @@ class Cluster:
         if key in self.facts.written_off:
             return
         if verb:
-            self.steps.append(Step(verb, node, key, why))
+            self.steps.append(ScheduleStep(verb, node, key, why))
         if anew and key in self.facts.owners:
-            spec, rejection = review_successor(self.facts, pod)
+            spec, rejection = review_replacement(self.facts, pod)
             self.pending[key] = Pod(pod.metadata, spec, PENDING_STATUS)
             if rejection:
                 self.rejected[key] = rejection
@@ -205,7 +205,7 @@ class Cluster:
 
     def settle(self) -> None:
         """Schedule pending pods until no more fit. Pods that were already pending go first."""
-        size, owners = ORDERS[self.order], self.facts.owners
+        size, owners = POD_ORDERS[self.order], self.facts.owners
         while self.pending:
             before, last = len(self.steps), None
             queue = sorted(
@@ -280,10 +280,10 @@ class Cluster:
         nodes = self.snapshot.nodes
         if len(nodes) <= AT_LEAST:
             return nodes, None
-        self.fresh.rotate(SAMPLE // 2)
-        fresh = filter(None, map(self.snapshot.named, islice(self.fresh, SAMPLE // 2)))
+        self.fresh.rotate(SAMPLED_NODES // 2)
+        fresh = filter(None, map(self.snapshot.named, islice(self.fresh, SAMPLED_NODES // 2)))
         first = self._next_node % len(nodes)
-        return chain(fresh, map(nodes.__getitem__, range(first - len(nodes), first))), SAMPLE
+        return chain(fresh, map(nodes.__getitem__, range(first - len(nodes), first))), SAMPLED_NODES
 
     def _make_room(self, pod: Pod, seen: Snapshot) -> str:
         profile = self.facts.profile_of(pod)
@@ -305,7 +305,7 @@ class Cluster:
 
     def bind(self, key: str, pod: Pod, node: str) -> None:
         """Bind a pending pod to the node and start it."""
-        info, status = self.node(node), RUNS
+        info, status = self.node(node), READY_STATUS
         if key in self.facts.unwell:
             status = (
                 PENDING_STATUS if self.facts.pods[key].status.phase == "Pending" else UNREADY_STATUS
@@ -315,20 +315,20 @@ class Cluster:
         for claim in claims_of(pod):
             assert self.snapshot.storage is not None
             self.snapshot = evolve(
-                self.snapshot, storage=bound(self.snapshot.storage, claim, info.node)
+                self.snapshot, storage=bind_claim(self.snapshot.storage, claim, info.node)
             )
         del self.pending[key]
         self._count(pod, 1)
         if key in self.replaced and (usage := self.facts.creator.quotas.usage_of(pod)):
             self.quota_change.update(usage)
-        self.steps.append(Step("move" if key in self.replaced else "bind", node, key))
+        self.steps.append(ScheduleStep("move" if key in self.replaced else "bind", node, key))
         self.replaced.discard(key)
 
-    def waiting(self, key: str) -> Step:
+    def waiting(self, key: str) -> ScheduleStep:
         """Return the step that says why a pod stays pending, in the words of
         ``kubectl describe pod``.
         """
         pod = self.pending[key]
         profile = self.facts.profile_of(pod)
         why = self.held_back(pod) or explain(decide(pod, self.snapshot, (), profile).refusals)
-        return Step("strand" if key in self.replaced else "wait", "", key, why)
+        return ScheduleStep("strand" if key in self.replaced else "wait", "", key, why)

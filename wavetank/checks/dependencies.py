@@ -13,12 +13,16 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.experiment import Experiment, rounds
+from wavetank.checks.experiment import Experiment, fair_rounds
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.operations.object_intent import pods_are_let_in, what_is_asked_for_runs
-from wavetank.inventory.installation import HOOK
-from wavetank.inventory.placeholders import ANY_CLASS, class_references, configuration_of
-from wavetank.inventory.workloads import Workload, about, with_pods
+from wavetank.inventory.installation import HELM_HOOK
+from wavetank.inventory.placeholders import (
+    DEFAULT_STORAGE_CLASS,
+    class_references,
+    config_references,
+)
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.meta import ObjectMeta
@@ -27,14 +31,14 @@ from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.kubelet.references import Reference, in_volumes
 from wavetank.support.errors import did_you_mean
 
-NOT_THERE = "a pod needs what is not there"
-NO_KEY = "a pod needs a key that is not there"
+MISSING_DEPENDENCY = "a pod needs what is not there"
+MISSING_KEY = "a pod needs a key that is not there"
 
 
-def _needed(workload: Workload) -> Iterator[Reference]:
+def _dependencies_of(workload: Workload) -> Iterator[Reference]:
     space = workload.namespace
     pod = Pod(ObjectMeta(workload.name, space), workload.spec)
-    yield from (each for each in configuration_of(pod) if not each.optional)
+    yield from (each for each in config_references(pod) if not each.optional)
     yield from class_references(pod)
     account = pod.spec.rest.get("serviceAccountName") or "default"
     if account != "default":
@@ -47,17 +51,17 @@ def _needed(workload: Workload) -> Iterator[Reference]:
             yield Reference(PersistentVolumeClaim.kind, f"{space}/{claim['claimName']}")
 
 
-def need_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for pods that cannot start with these manifests alone."""
-    present = {about(obj): obj for obj in manifests.objects}
-    created = _told_to_make(manifests)
-    for workload in with_pods(manifests):
+    present = {kind_and_key_of(obj): obj for obj in manifests.objects}
+    created = _names_created_at_runtime(manifests)
+    for workload in all_pod_sources(manifests):
         status, is_dumped = workload.template_of.status, bool(workload.template_of.metadata.uid)
         if any(getattr(status, name, 0) for name in ("ready_replicas", "number_ready", "ready")):
             continue  # its pods have started, and a dump is rarely complete
         reported = set()
-        is_awaited = workload.kind in ("Job", "Pod") and _comes_first(workload.template_of)
-        for each in dict.fromkeys(_needed(workload)):
+        is_awaited = workload.kind in ("Job", "Pod") and _is_pre_install_hook(workload.template_of)
+        for each in dict.fromkeys(_dependencies_of(workload)):
             is_created_later = (
                 each.kind in ("Secret", "ConfigMap") and each.key.partition("/")[2] in created
             )
@@ -69,30 +73,30 @@ def need_causes(manifests: Manifests) -> Iterator[Cause]:
                 continue
             if each.name not in present:
                 reported.add(each.name)
-                yield _not_there(workload, each)
-            elif is_awaited and not _comes_first(present[each.name]):
+                yield _report_missing(workload, each)
+            elif is_awaited and not _is_pre_install_hook(present[each.name]):
                 reported.add(each.name)
-                yield _not_there_yet(workload, each)
+                yield _report_hook_dependency(workload, each)
             elif each.entries:
-                yield from _without_keys(workload, each, present[each.name])
+                yield from _check_keys(workload, each, present[each.name])
 
 
-def _told_to_make(manifests: Manifests) -> set[str]:
+def _names_created_at_runtime(manifests: Manifests) -> set[str]:
     """Return the names of Secrets and ConfigMaps that Jobs or operators are configured to
     create.
     """
     found = set(manifests.promised)
-    for workload in with_pods(manifests):
+    for workload in all_pod_sources(manifests):
         containers = (*workload.spec.init_containers, *workload.spec.containers)
         for container in containers if workload.kind in ("Job", "CronJob") else ():
             fields = container.rest
             words = [*(fields.get("command") or ()), *(fields.get("args") or ())]
             words += [f"{each['name']}={each.get('value', '')}" for each in fields.get("env") or ()]
-            found.update(_NAMED_AS_MADE.findall(" ".join(words)))
+            found.update(_CREATED_NAME.findall(" ".join(words)))
     return found
 
 
-_NAMED_AS_MADE = re.compile(
+_CREATED_NAME = re.compile(
     r"(?:secret|configmap)(?:[-_]?name)?[= ]+"
     r"(?:generic |tls |docker-registry )?[\"']?([a-z0-9.-]+)",
     re.IGNORECASE,
@@ -100,70 +104,70 @@ _NAMED_AS_MADE = re.compile(
 """Matches ``--secret-name=x``, ``kubectl create secret generic x`` and ``SECRET_NAME=x``."""
 
 
-def _not_there(workload: Workload, needed: Reference) -> Cause:
+def _report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
     kind, name, owner = needed.kind, needed.key.rpartition("/")[2], workload.template_of
     pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
     is_data = kind in ("ConfigMap", "Secret")
     if is_data:
         experiment = Experiment(what_is_asked_for_runs, (owner,), says=name, without=needed.name)
     elif kind == PersistentVolumeClaim.kind:
-        experiment = Experiment(what_is_asked_for_runs, (ANY_CLASS, owner), says=name)
+        experiment = Experiment(what_is_asked_for_runs, (DEFAULT_STORAGE_CLASS, owner), says=name)
     else:
         usual = ServiceAccount(ObjectMeta("default", workload.namespace))
         own = workload.spec.rest.get("serviceAccountName") or "default"
         accounts = dict.fromkeys((usual, ServiceAccount(ObjectMeta(own, workload.namespace))))
         experiment = Experiment(
-            pods_are_let_in, (*accounts, owner), rounds(2), name, {"warm_up": 0}, needed.name
+            pods_are_let_in, (*accounts, owner), fair_rounds(2), name, {"warm_up": 0}, needed.name
         )
-    return Cause(
-        NOT_THERE,
+    return ManifestFinding(
+        MISSING_DEPENDENCY,
         (
             f"the pods of {workload.title} need {kind} {name}, which is not among the "
             "manifests: without it they do not start",
         ),
         f"add the {kind}" + (", or mark the reference optional" if is_data else ""),
-        Weight.WARNING,
-        about=about(owner),
+        Severity.WARNING,
+        about=kind_and_key_of(owner),
         blames=("env",) if is_data and needed not in in_volumes(pod) else (kind,),
         experiment=experiment,
     )
 
 
-def _comes_first(obj: Any) -> bool:
+def _is_pre_install_hook(obj: Any) -> bool:
     """Return whether Helm creates the object before the rest of its chart. False for a live
     object.
     """
-    return "pre-install" in obj.metadata.annotations.get(HOOK, "") and not obj.metadata.uid
+    return "pre-install" in obj.metadata.annotations.get(HELM_HOOK, "") and not obj.metadata.uid
 
 
-def _not_there_yet(workload: Workload, needed: Reference) -> Cause:
+def _report_hook_dependency(workload: Workload, needed: Reference) -> ManifestFinding:
     return evolve(
-        _not_there(workload, needed),
+        _report_missing(workload, needed),
         name="an installation waits for its own hook",
         story=(
             f"{workload.title} is a pre-install hook and needs {needed.name}, which Helm makes "
             "only when the hook is through",
         ),
         suggestion=f"make the {needed.kind} a pre-install hook too, with a lower hook-weight",
-        weight=Weight.WRONG,
+        weight=Severity.WRONG,
     )
 
 
-def _without_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[Cause]:
+def _check_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[ManifestFinding]:
     """Report missing keys. An object with no keys is only a warning: it may be filled in later."""
     keys = [*obj.data, *(obj.rest.get("binaryData") or ()), *(obj.rest.get("stringData") or ())]
     for key in needed.entries:
         if key not in keys:
-            yield Cause(
-                NO_KEY,
+            yield ManifestFinding(
+                MISSING_KEY,
                 (
                     f"the pods of {workload.title} do not start without the key {key!r} of "
                     f"{obj.kind} {obj.metadata.name}, "
                     f"which has no such key{did_you_mean(key, keys)}",
                 ),
                 "add the key, name one that is there, or mark the reference optional",
-                Weight.WRONG if keys else Weight.WARNING,
-                about=about(workload.template_of),
+                Severity.WRONG if keys else Severity.WARNING,
+                about=kind_and_key_of(workload.template_of),
                 experiment=Experiment(
                     what_is_asked_for_runs, (obj, workload.template_of), says="find key"
                 ),

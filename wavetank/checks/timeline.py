@@ -29,18 +29,18 @@ from wavetank.model.services.outcome import ANSWERED, Requested
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
 
-SCALED = ("Deployment", "ReplicaSet", "StatefulSet")
+SCALED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
-ROUNDS_TOLD = 4
+SUMMARIZED_ROUNDS = 4
 
-LINES_MAX = 5
+FINAL_LINES = 5
 """The number of final events that are always listed. Earlier ones are collapsed."""
 
 
-ASKED = (Drain, RollOut, Apply, SwitchOff, Scale, Cordon, DeleteObject, DeletePod)
+USER_ACTIONS = (Drain, RollOut, Apply, SwitchOff, Scale, Cordon, DeleteObject, DeletePod)
 
 
-def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
+def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
     """Return the user operations of a failed run, and the changes to pods, nodes and replica
     counts.
 
@@ -49,20 +49,20 @@ def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
     lines: list[tuple[str, bool]] = []
     world = run.layer.start(run.config)
     evidence = run.findings[0].evidence
-    named = set() if with_evidence else set(map(_workload, _KEY.findall(" ".join(evidence))))
+    named = set() if with_evidence else set(map(_workload_key, _KEY.findall(" ".join(evidence))))
     for action in (*run.actions, *_first_rounds(run)):
         moved = run.layer.step(world, action)
         world = moved.world
-        if isinstance(action, ASKED):
+        if isinstance(action, USER_ACTIONS):
             lines.append((action.sentence(), True))
-        lines += [(line, False) for line in _told(moved.observed, named)]
+        lines += [(line, False) for line in _describe_observations(moved.observed, named)]
     summary = [] if lines and lines[0][1] else ["the manifests are applied"]
-    for is_user_action, group in groupby(lines[:-LINES_MAX], key=itemgetter(1)):
+    for is_user_action, group in groupby(lines[:-FINAL_LINES], key=itemgetter(1)):
         texts = [line for line, _ in group]
         summary += (
             texts if is_user_action or len(texts) == 1 else [f"... {len(texts):,} things later"]
         )
-    summary += [line for line, _ in lines[-LINES_MAX:]]
+    summary += [line for line, _ in lines[-FINAL_LINES:]]
     if run.calm is not None:
         first, *rest = evidence[1:4] or evidence
         minutes = format_count(run.calm.rounds * SECONDS_PER_ROUND // 60, "minute")
@@ -75,7 +75,7 @@ def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
 _KEY = re.compile(r"[\w-]+/[\w.-]+")
 
 
-def _workload(key: str) -> str:
+def _workload_key(key: str) -> str:
     """Return ``default/web`` for its ReplicaSet ``default/web-1``, or for one of that set's
     pods.
     """
@@ -86,26 +86,26 @@ def _first_rounds(run: Run[Any]) -> tuple[Action, ...]:
     """Return the first rounds of the calm phase, if the finding is a liveness violation."""
     if run.calm is None:
         return ()
-    return run.calm.actions[: max(run.calm.round_ends[:ROUNDS_TOLD], default=0)]
+    return run.calm.actions[: max(run.calm.round_ends[:SUMMARIZED_ROUNDS], default=0)]
 
 
-def _told(observed: tuple[Any, ...], named: set[str]) -> Iterator[str]:
+def _describe_observations(observed: tuple[Any, ...], named: set[str]) -> Iterator[str]:
     """Describe node changes, failed requests and the workloads in ``named`` (all, if it is
     empty).
     """
     for seen in observed:
-        if isinstance(seen, ApiEvent) and (text := _sentence(seen)):
-            if not named or seen.kind == "Node" or _workload(seen.key) in named:
+        if isinstance(seen, ApiEvent) and (text := _describe_event(seen)):
+            if not named or seen.kind == "Node" or _workload_key(seen.key) in named:
                 yield text
         elif isinstance(seen, Requested) and seen.outcome.fate != ANSWERED:
             yield seen.sentence()
 
 
-def _sentence(seen: ApiEvent) -> str:
+def _describe_event(seen: ApiEvent) -> str:
     """Describe an API event in a few words, or return "" for one of little interest."""
     was, now = seen.before, seen.obj
     if seen.kind == "Pod":
-        return f"pod {seen.key} {change}" if (change := _of_pod(seen)) else ""
+        return f"pod {seen.key} {change}" if (change := _describe_pod_change(seen)) else ""
     if (
         seen.kind == "Node"
         and was is not None
@@ -113,12 +113,12 @@ def _sentence(seen: ApiEvent) -> str:
         and now.spec.unschedulable > was.spec.unschedulable
     ):
         return f"node {seen.key} takes no more pods"
-    if seen.kind in SCALED and was is not None and now.spec.replicas != was.spec.replicas:
+    if seen.kind in SCALED_KINDS and was is not None and now.spec.replicas != was.spec.replicas:
         return f"{seen.kind} {seen.key} goes from {was.spec.replicas} to {now.spec.replicas} pods"
     return ""
 
 
-def _of_pod(seen: ApiEvent) -> str:
+def _describe_pod_change(seen: ApiEvent) -> str:
     was, now = seen.before, seen.obj
     if seen.verb == "deleted":
         return "is gone"

@@ -6,8 +6,8 @@ from collections.abc import Container, Mapping, Sequence
 from functools import partial
 
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.budgets import Owned, blocks_drains, describe_limit
-from wavetank.inventory.new_pods import missing_daemon_pods, more_pods
+from wavetank.inventory.budgets import OwnedPods, blocks_drains, describe_limit
+from wavetank.inventory.new_pods import create_missing_daemon_pods, create_replicas
 from wavetank.inventory.pod_index import Owner
 from wavetank.inventory.volumes import with_claims_of
 from wavetank.model.api.meta import key_of
@@ -15,27 +15,29 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.controllers.deletion_ranking import ranked
 from wavetank.model.controllers.stateful_set.members import ordinal_of
 from wavetank.model.scheduler.snapshot import NodeInfo, with_node
-from wavetank.whatif import events
-from wavetank.whatif.ahead import look_ahead
-from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.inquiry import Inquiry, fewest, played
-from wavetank.whatif.problems import rejected_pods, unschedulable
+from wavetank.whatif import node_operations
+from wavetank.whatif.evaluation import Evaluation, apply_to_fork, find_minimum
+from wavetank.whatif.feasibility import check_placement_exists
+from wavetank.whatif.planner import PlannedCluster
+from wavetank.whatif.problems import describe_rejected_pods, describe_unschedulable
 
 
-def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
+def evaluate_scale(inquiry: Evaluation, wanted: Mapping[Owner, int]) -> None:
     """Scale each of these workloads to its number of replicas."""
     base, answer, facts = inquiry.base, inquiry.answer, inquiry.base.facts
     new: list[Pod] = []
     surplus: list[Pod] = []
     for owner, replicas in wanted.items():
-        surplus += _first_to_go(base, owner)[: max(0, len(facts.members.get(owner, ())) - replicas)]
+        surplus += _deletion_order(base, owner)[
+            : max(0, len(facts.members.get(owner, ())) - replicas)
+        ]
     facts.creator.quotas.charge(surplus, -1)
     for owner, replicas in wanted.items():
         existing = len(facts.members.get(owner, ()))
-        new += more_pods(facts, owner, replicas - existing)
+        new += create_replicas(facts, owner, replicas - existing)
         if owner in facts.rejected:
-            answer.problems += rejected_pods(facts, owner, existing)
-        answer.warnings += _what_follows(base, owner, replicas)
+            answer.problems += describe_rejected_pods(facts, owner, existing)
+        answer.warnings += _find_scale_warnings(base, owner, replicas)
     retried = _retry_rejected(base, wanted) if surplus else []
     base.pending.update({key_of(pod): pod for pod in retried})
     # The event releases the quota of each running pod that it deletes.
@@ -45,7 +47,7 @@ def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
     waiting = [base.pending.pop(key) for key in list(base.pending) if facts.owners[key] in wanted]
     going = set(map(key_of, surplus))
     new = [pod for pod in (*waiting, *new) if key_of(pod) not in going]
-    event = partial(_scaled, new, [pod for pod in surplus if pod not in waiting])
+    event = partial(_apply_scale, new, [pod for pod in surplus if pod not in waiting])
     after = inquiry.play(event)
     answer.figures = ", ".join(
         f"{after.ready[o]:,} of {n:,} replicas ready" for o, n in wanted.items()
@@ -54,29 +56,31 @@ def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
     inquiry.conclude(after.steps, ())
     late = [pod for key, pod in after.pending.items() if key not in base.pending]
     if late:
-        look_ahead(inquiry, after)
-        inquiry.with_more_nodes(after, event, [_like_for(after, late)])
+        check_placement_exists(inquiry, after)
+        inquiry.with_more_nodes(after, event, [_choose_node_to_copy(after, late)])
 
 
-def _retry_rejected(cluster: Cluster, scaled: Container[Owner]) -> list[Pod]:
+def _retry_rejected(cluster: PlannedCluster, scaled: Container[Owner]) -> list[Pod]:
     """Create the pods of other workloads that fit into the quota which a scale-down has freed."""
     facts, pods = cluster.facts, []
     for owner, creation in list(facts.rejected.items()):
         if owner.kind == "DaemonSet":
-            pods += missing_daemon_pods(facts, owner, (i.node for i in cluster.snapshot.nodes))
+            pods += create_missing_daemon_pods(
+                facts, owner, (i.node for i in cluster.snapshot.nodes)
+            )
         elif owner not in scaled and owner.kind != Pod.kind:
-            pods += more_pods(facts, owner, creation.wanted - creation.admitted)
+            pods += create_replicas(facts, owner, creation.wanted - creation.admitted)
     return pods
 
 
-def _scaled(new: Sequence[Pod], surplus: Sequence[Pod], cluster: Cluster) -> None:
+def _apply_scale(new: Sequence[Pod], surplus: Sequence[Pod], cluster: PlannedCluster) -> None:
     for pod in surplus:
         cluster.take_away(pod, "delete", anew=False)
     cluster.pending.update({key_of(pod): pod for pod in new if cluster.plays(key_of(pod))})
     cluster.settle()
 
 
-def _first_to_go(cluster: Cluster, owner: Owner) -> list[Pod]:
+def _deletion_order(cluster: PlannedCluster, owner: Owner) -> list[Pod]:
     every = (*cluster.pending.values(), *(p for info in cluster.snapshot.nodes for p in info.pods))
     pods = [pod for pod in every if cluster.facts.owners[key_of(pod)] == owner]
     if owner.kind == "StatefulSet":
@@ -86,7 +90,7 @@ def _first_to_go(cluster: Cluster, owner: Owner) -> list[Pod]:
     return ranked(pods, pods, max(times, default=0))
 
 
-def _what_follows(cluster: Cluster, owner: Owner, replicas: int) -> list[str]:
+def _find_scale_warnings(cluster: PlannedCluster, owner: Owner, replicas: int) -> list[str]:
     """Warn if an autoscaler would undo this replica count, or a budget would then block drains."""
     facts, found = cluster.facts, []
     for scaler in facts.objects["HorizontalPodAutoscaler"]:
@@ -99,35 +103,35 @@ def _what_follows(cluster: Cluster, owner: Owner, replicas: int) -> list[str]:
     for name in facts.guards[keys[0]] if keys and replicas else ():
         budget = facts.budgets[name]
         pods = max(0, budget.status.expected_pods - len(keys) + replicas)
-        if blocks_drains(budget, [Owned(owner.kind, pods, pods)]):
+        if blocks_drains(budget, [OwnedPods(owner.kind, pods, pods)]):
             found.append(
                 f"PodDisruptionBudget {name} ({describe_limit(budget)}) then blocks drains"
             )
     return found
 
 
-def _like_for(cluster: Cluster, pods: Sequence[Pod]) -> str:
+def _choose_node_to_copy(cluster: PlannedCluster, pods: Sequence[Pod]) -> str:
     """Return the largest node whose empty copy fits one of these pods, or else the largest node."""
     nodes = sorted(cluster.snapshot.nodes, key=lambda i: -i.node.status.allocatable.get("cpu", 0))
     for pod in {cluster.facts.owners[key_of(each)]: each for each in pods[:20]}.values():
         for info in nodes:
-            empty = NodeInfo(events.new_node(info.node, f"{info.name}-new"))
+            empty = NodeInfo(node_operations.clone_node(info.node, f"{info.name}-new"))
             profile, seen = cluster.facts.profile_of(pod), with_node(cluster.snapshot, empty)
             if profile.refuses(pod, empty, seen) is None:
                 return info.name
     return nodes[0].name
 
 
-def add(inquiry: Inquiry, number: int | None, like: str = "") -> None:
+def evaluate_added_nodes(inquiry: Evaluation, number: int | None, like: str = "") -> None:
     """Add ``number`` nodes, or for None as few as schedule the most pending pods.
 
     ``like`` is the node to copy, or "" to choose one.
     """
     base, answer = inquiry.base, inquiry.answer
-    like = like or _like_for(base, list(base.pending.values()))
+    like = like or _choose_node_to_copy(base, list(base.pending.values()))
 
-    def with_more(nodes: int) -> Cluster:
-        return played(base, partial(events.add, [like] * nodes))
+    def with_more(nodes: int) -> PlannedCluster:
+        return apply_to_fork(base, partial(node_operations.add, [like] * nodes))
 
     def needed() -> tuple[int, int]:
         """Return the number of nodes beyond which more do not help, and the pods still pending
@@ -135,7 +139,9 @@ def add(inquiry: Inquiry, number: int | None, like: str = "") -> None:
         """
         most = len(base.pending)
         left = len(with_more(most).pending)
-        enough = fewest(lambda n: len(with_more(n).pending) <= left, most) if left < most else 0
+        enough = (
+            find_minimum(lambda n: len(with_more(n).pending) <= left, most) if left < most else 0
+        )
         return enough or 0, left
 
     added = needed()[0] if number is None else number
@@ -144,7 +150,7 @@ def add(inquiry: Inquiry, number: int | None, like: str = "") -> None:
         f"{format_count(added, 'node')} like {like}, "
         f"{format_count(len(after.pending), 'pod')} pending, {len(base.pending):,} before"
     )
-    answer.problems += unschedulable(after, after.pending)
+    answer.problems += describe_unschedulable(after, after.pending)
     inquiry.conclude(after.steps, ())
     if after.pending and number is not None:
         enough, left = needed()

@@ -16,20 +16,22 @@ from wavetank.invariants.feasibility import (
     check_node_loss,
     decide_feasibility,
 )
-from wavetank.inventory.assumptions import is_replaced_by_another
+from wavetank.inventory.assumptions import has_stricter_replacement
 from wavetank.model.api.meta import key_of
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.spread import HARD
-from wavetank.whatif.answer import some
-from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.inquiry import Inquiry
+from wavetank.whatif.evaluation import Evaluation
+from wavetank.whatif.planner import PlannedCluster
+from wavetank.whatif.result import abbreviate_names
 from wavetank.worlds import custom_plugins
 
-SECONDS_MOST = 10.0
+MAX_SOLVER_SECONDS = 10.0
 """The time limit for a solver call that only explains a verdict."""
 
 
-def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> PlacementProblem:
+def _build_problem(
+    base: PlannedCluster, cluster: PlannedCluster, loose: Collection[str]
+) -> PlacementProblem:
     """Build the problem of placing the ``loose`` pods. Pods that are pending in ``base`` are
     omitted.
     """
@@ -51,7 +53,7 @@ def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Placeme
     )
 
 
-def _has_other_filters(cluster: Cluster) -> bool:
+def _has_other_filters(cluster: PlannedCluster) -> bool:
     """Return whether a plugin or profile filters nodes differently from the solver."""
     configs = cluster.facts.config.profiles
     return any(p.filter or p.pre_enqueue for p in custom_plugins()) or any(
@@ -63,7 +65,7 @@ def _has_other_filters(cluster: Cluster) -> bool:
     )
 
 
-def beyond_feasibility(cluster: Cluster) -> set[str]:
+def find_nodes_beyond_solver(cluster: PlannedCluster) -> set[str]:
     """Return the nodes with a pod whose replacement needs more than a place for an equal pod.
 
     Such a replacement depends on resource claims, admission, StatefulSet order or a changed
@@ -78,13 +80,13 @@ def beyond_feasibility(cluster: Cluster) -> set[str]:
                 pod.spec.rest.get("resourceClaims")
                 or not facts.creator.is_replaced_unchanged(pod, workload)
                 or (owner.kind == "StatefulSet" and cluster.held_back(pod))
-                or (workload is not None and is_replaced_by_another(workload, pod))
+                or (workload is not None and has_stricter_replacement(workload, pod))
             ):
                 found.add(info.name)
     return found
 
 
-def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
+def check_placement_exists(inquiry: Evaluation, after: PlannedCluster) -> bool:
     """Add a remark on whether all displaced pods can be placed. Return False if they provably
     cannot.
     """
@@ -95,13 +97,15 @@ def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
         return True
     inquiry.tell("looking for any placement")
     loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
-    problem = _problem(inquiry.base, after, loose)
-    found = decide_feasibility(problem, int(1000 * min(SECONDS_MOST, inquiry.left() / 2)))
+    problem = _build_problem(inquiry.base, after, loose)
+    found = decide_feasibility(problem, int(1000 * min(MAX_SOLVER_SECONDS, inquiry.left() / 2)))
     if isinstance(found, Infeasible):
         reasons = "".join(f"\n  - {reason}" for reason in found.reasons)
         remark = f"no placement exists, because together:{reasons}"
     elif isinstance(found, Feasible):
-        where = some((f"{e.count} of {e.group.name} on {e.node}" for e in found.steps), 8)
+        where = abbreviate_names(
+            (f"{e.count} of {e.group.name} on {e.node}" for e in found.steps), 8
+        )
         remark = f"a placement exists, but the pods do not come to it by themselves: {where}"
     else:
         remark = f"whether any placement exists is open: {found.why}"
@@ -110,7 +114,7 @@ def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
     return not isinstance(found, Infeasible)
 
 
-def any_loss(inquiry: Inquiry, lose: int | str) -> tuple[str, ...] | None:
+def find_infeasible_loss(inquiry: Evaluation, lose: int | str) -> tuple[str, ...] | None:
     """Return a set of nodes whose loss leaves no placement.
 
     ``lose`` is a number of nodes, or a label whose values define the sets. Return () if there is no
@@ -119,7 +123,7 @@ def any_loss(inquiry: Inquiry, lose: int | str) -> tuple[str, ...] | None:
     if _has_other_filters(inquiry.base):
         return None
     inquiry.tell("looking for a placement after each loss")
-    problem, end = _problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
+    problem, end = _build_problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
     found = check_node_loss(problem, lose, lambda: end - monotonic())
     if not isinstance(found.answer, Feasible):
         return found.nodes or None

@@ -7,13 +7,19 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.absences import absences
-from wavetank.checks.causes import Cause, Weight, the_same_of
-from wavetank.checks.containers import container_suspicions
-from wavetank.checks.experiment import Experiment, doing, rollout_of, rounds, waiting
-from wavetank.checks.outcomes import CHURN
-from wavetank.checks.rollouts import surging_daemons
-from wavetank.checks.trials import sorts
+from wavetank.checks.containers import suspect_containers
+from wavetank.checks.experiment import (
+    Experiment,
+    fair_rounds,
+    fixed_actions,
+    rollout_action,
+    wait_seconds,
+)
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.isolated_trials import group_similar
+from wavetank.checks.missing_pods import suspect_missing_pods
+from wavetank.checks.operation_findings import CHURN
+from wavetank.checks.rollouts import suspect_daemon_surge
 from wavetank.invariants.operations.object_intent import (
     a_deletion_ends,
     pods_are_let_in,
@@ -24,7 +30,14 @@ from wavetank.invariants.operations.workload_lifecycle import (
     MAX_CONSECUTIVE_LOSSES,
     pods_are_not_replaced_without_end,
 )
-from wavetank.inventory.workloads import Workload, about, behind, scaler_of, with_pods, workloads
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    scaler_of,
+    selected_workloads,
+    workloads_of,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
@@ -41,78 +54,84 @@ from wavetank.model.controllers.endpoints import ENDPOINTS
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
-OF_KUBERNETES = re.compile(r"(^|\.)(kubernetes|k8s)\.io/|^(kubernetes|orphan|foregroundDeletion)$")
+BUILT_IN_FINALIZER = re.compile(
+    r"(^|\.)(kubernetes|k8s)\.io/|^(kubernetes|orphan|foregroundDeletion)$"
+)
 """Matches the finalizers that Kubernetes itself removes."""
 
-OPERATOR = re.compile("operator|controller|manager")
+OPERATOR_NAME = re.compile("operator|controller|manager")
 """Matches the usual names of workloads that manage other objects."""
 
-JUST_BELOW = 89
+USAGE_PERCENT = 89
 """A pod's usage in percent of its target, just outside the autoscaler's tolerance."""
 
 
-def suspicions(manifests: Manifests) -> Iterator[Cause]:
+def suspect_misconfigurations(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the suspected findings, each with its experiment."""
-    yield from container_suspicions(manifests)
-    yield from absences(manifests)
-    yield from surging_daemons(manifests)
-    yield from _deletions(manifests)
-    yield from _webhooks(manifests)
+    yield from suspect_containers(manifests)
+    yield from suspect_missing_pods(manifests)
+    yield from suspect_daemon_surge(manifests)
+    yield from _suspect_finalizers(manifests)
+    yield from _suspect_webhook_deadlock(manifests)
     in_order = (
         ((spec.update_strategy, spec.replicas), each.title, each)
-        for each in workloads(manifests)
+        for each in workloads_of(manifests)
         if getattr(spec := each.template_of.spec, "pod_management_policy", "") == "OrderedReady"
     )
-    for first, others in sorts(in_order):
-        yield from _rollback(first, others)
-    for workload in with_pods(manifests):
-        yield from _churn(manifests, workload)
+    for first, others in group_similar(in_order):
+        yield from _suspect_stuck_rollback(first, others)
+    for workload in all_pod_sources(manifests):
+        yield from _suspect_eviction_loop(manifests, workload)
         if workload.kind == "Deployment" and workload.scaled_by:
-            yield from _surge(workload, scaler_of(manifests, workload))
+            yield from _suspect_autoscaler_surge(workload, scaler_of(manifests, workload))
 
 
-def _deletions(manifests: Manifests) -> Iterator[Cause]:
+def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect finalizers that block a deletion, as when their operator is deleted with the
     namespace.
     """
     spaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
     for obj in manifests.objects:
         space = obj.metadata.namespace
-        foreign = [each for each in obj.metadata.finalizers if not OF_KUBERNETES.search(each)]
+        foreign = [each for each in obj.metadata.finalizers if not BUILT_IN_FINALIZER.search(each)]
         if not foreign or is_deleting(obj) or controller_of(obj) is not None:
             continue
         beside = [
-            w for w in workloads(manifests) if w.namespace == space and OPERATOR.search(w.name)
+            w
+            for w in workloads_of(manifests)
+            if w.namespace == space and OPERATOR_NAME.search(w.name)
         ]
-        stays = f"{about(obj)} stays until somebody takes its finalizer {foreign[0]} off"
+        stays = f"{kind_and_key_of(obj)} stays until somebody takes its finalizer {foreign[0]} off"
         if beside and space in spaces:
             deleted, operator = spaces[space], beside[0]
-            yield Cause(
+            yield ManifestFinding(
                 "a namespace is never gone",
                 (
                     f"{stays}; if that is {operator.title}, nobody does once namespace {space} is "
                     "deleted, for its pods go first",
                 ),
                 "run the operator in another namespace, or delete what it looks after first",
-                about=about(obj),
+                about=kind_and_key_of(obj),
                 experiment=Experiment(
                     a_deletion_ends,
                     (deleted, obj, operator.template_of),
-                    (doing(DeleteObject(about(deleted))), *rounds(6)),
+                    (fixed_actions(DeleteObject(kind_and_key_of(deleted))), *fair_rounds(6)),
                 ),
             )
         elif not obj.metadata.uid:  # in a dump, a running controller has added it
-            yield Cause(
+            yield ManifestFinding(
                 "a deletion does not end",
                 (f"{stays}, and nothing that is run here does",),
                 "see that its controller runs when it is deleted, or leave the finalizer out",
-                Weight.WARNING,
-                about=about(obj),
-                experiment=Experiment(a_deletion_ends, (obj,), (doing(DeleteObject(about(obj))),)),
+                Severity.WARNING,
+                about=kind_and_key_of(obj),
+                experiment=Experiment(
+                    a_deletion_ends, (obj,), (fixed_actions(DeleteObject(kind_and_key_of(obj))),)
+                ),
             )
 
 
-def _webhooks(manifests: Manifests) -> Iterator[Cause]:
+def _suspect_webhook_deadlock(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect a webhook that must admit its own pods, and so cannot recover once all are lost."""
 
     def all_are_lost(plane: ControlPlane) -> list[Action]:
@@ -130,13 +149,15 @@ def _webhooks(manifests: Manifests) -> Iterator[Cause]:
                 annotations = FrozenMap({f"{ANNOTATION}{hook['name']}": "in-cluster"})
                 guard = evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
                 for workload in (
-                    behind(manifests, service) if resources & {"pods", "*", "*/*"} else ()
+                    selected_workloads(manifests, service)
+                    if resources & {"pods", "*", "*/*"}
+                    else ()
                 ):
                     space = workload.namespace
                     known = (n for n in manifests.of_kind("Namespace") if n.metadata.name == space)
                     labels = FrozenMap({"kubernetes.io/metadata.name": space})
                     around = next(known, Namespace(ObjectMeta(space, "", labels=labels)))
-                    yield Cause(
+                    yield ManifestFinding(
                         "a webhook keeps its own pods out",
                         (
                             f"webhook {hook['name']} has to answer before a pod of "
@@ -144,18 +165,22 @@ def _webhooks(manifests: Manifests) -> Iterator[Cause]:
                             "they are lost together none comes back",
                         ),
                         "leave its own namespace out with a namespaceSelector",
-                        about=about(obj),
+                        about=kind_and_key_of(obj),
                         experiment=Experiment(
                             pods_are_let_in,
                             (around, workload.template_of, service),
-                            (doing(Apply(about(guard))), all_are_lost, *rounds(3)),
+                            (
+                                fixed_actions(Apply(kind_and_key_of(guard))),
+                                all_are_lost,
+                                *fair_rounds(3),
+                            ),
                             hook["name"],
                             {"edits": (guard,)},
                         ),
                     )
 
 
-def _churn(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
+def _suspect_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
     """Suspect that a pod with ``tolerationSeconds`` is repeatedly scheduled to a node and
     evicted.
     """
@@ -166,7 +191,7 @@ def _churn(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
             continue
         taints = (taint for node in manifests.of_kind("Node") for taint in node.spec.taints)
         if any(each.effect == "NoExecute" and each.key == toleration.key for each in taints):
-            yield Cause(
+            yield ManifestFinding(
                 CHURN,
                 (
                     f"the pods of {workload.title} are let onto nodes with the taint "
@@ -174,42 +199,49 @@ def _churn(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
                     f"and evicted from there after {toleration.toleration_seconds:,} seconds",
                 ),
                 "leave tolerationSeconds out, or give the nodes the same taint with NoSchedule too",
-                about=about(workload.template_of),
+                about=kind_and_key_of(workload.template_of),
                 experiment=Experiment(
                     pods_are_not_replaced_without_end,
                     (workload.template_of,),
-                    waiting(max(toleration.toleration_seconds, 1)) * (MAX_CONSECUTIVE_LOSSES + 2),
+                    wait_seconds(max(toleration.toleration_seconds, 1))
+                    * (MAX_CONSECUTIVE_LOSSES + 2),
                 ),
             )
 
 
-def _rollback(workload: Workload, others: Sequence[str]) -> Iterator[Cause]:
+def _suspect_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterator[ManifestFinding]:
     """Suspect that a rollback from a never-ready version gets stuck
     (kubernetes/kubernetes#67250).
     """
     owner, good = workload.template_of, workload.spec.containers[0].image
     bad = f"{good}-bad"
-    yield Cause(
+    yield ManifestFinding(
         "a bad version cannot be rolled back",
         (
             f"{workload.title} waits for a pod that never gets ready before it replaces any, that "
             "one included: after a bad version no good one arrives",
-            *the_same_of(others),
+            *describe_similar(others),
         ),
         "delete that pod by hand after the rollback, or podManagementPolicy Parallel",
-        Weight.WARNING,
-        about=about(owner),
+        Severity.WARNING,
+        about=kind_and_key_of(owner),
         experiment=Experiment(
             what_is_asked_for_runs,
             (owner,),
-            (doing(rollout_of(owner, bad)), *rounds(3), doing(rollout_of(owner, good))),
+            (
+                fixed_actions(rollout_action(owner, bad)),
+                *fair_rounds(3),
+                fixed_actions(rollout_action(owner, good)),
+            ),
             "was started and is not ready",
             {"bad_images": (bad,)},
         ),
     )
 
 
-def _surge(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[Cause]:
+def _suspect_autoscaler_surge(
+    workload: Workload, scaler: HorizontalPodAutoscaler
+) -> Iterator[ManifestFinding]:
     """Suspect that an autoscaler scales up while old and new pods of a rollout are both ready.
 
     CPU is exempt, because the load that new pods take is immediately taken from the others.
@@ -218,7 +250,7 @@ def _surge(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[Caus
     def before_old_pods_go(plane: ControlPlane) -> list[Action]:
         return [each for each in calm_round(plane) if each != CatchUp(DEPLOYMENT.name)]
 
-    use = dict(_usual_use(workload, scaler))
+    use = dict(_steady_usage(workload, scaler))
     steady = [name for name in use if name != "cpu"]
     if not steady:
         return
@@ -226,21 +258,22 @@ def _surge(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[Caus
     notes = {f"{USAGE}{name}": f"{use[name] if name in steady else 0}m" for name in use}
     template = evolve(template, metadata=evolve(template.metadata, annotations=FrozenMap(notes)))
     owner = evolve(owner, spec=evolve(owner.spec, template=template, replicas=workload.replicas))
-    yield Cause(
+    yield ManifestFinding(
         "an autoscaler fights a rollout",
         (
             f"HorizontalPodAutoscaler {scaler.metadata.name} counts the extra pods of a rollout of "
-            f"{workload.title} too: if each stays at {JUST_BELOW} % of the target for {steady[0]}, "
+            f"{workload.title} too: if each stays at {USAGE_PERCENT} "
+            f"% of the target for {steady[0]}, "
             "as memory and averages over minutes do, it adds pods that nobody needs",
         ),
         "behavior.scaleUp.stabilizationWindowSeconds longer than a rollout, or a smaller maxSurge",
-        Weight.WARNING,
-        about=about(scaler),
+        Severity.WARNING,
+        about=kind_and_key_of(scaler),
         experiment=Experiment(
             the_same_load_needs_no_more_pods,
             (owner, scaler),
             (
-                doing(rollout_of(owner), *(CatchUp(DEPLOYMENT.name),) * 4),
+                fixed_actions(rollout_action(owner), *(CatchUp(DEPLOYMENT.name),) * 4),
                 *(before_old_pods_go,) * 3,
             ),
             whole=True,
@@ -248,7 +281,7 @@ def _surge(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[Caus
     )
 
 
-def _usual_use(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[tuple[str, int]]:
+def _steady_usage(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[tuple[str, int]]:
     """Yield (metric, usage in thousandths) for a pod that is just below its target."""
     for metric in scaler.spec.metrics:
         source = metric.get("resource") or metric.get("pods")
@@ -256,7 +289,7 @@ def _usual_use(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[
             continue
         name, target = source.get("name") or source["metric"]["name"], source["target"]
         if target.get("averageValue"):
-            yield name, parse_quantity(str(target["averageValue"]), 1000) * JUST_BELOW // 100
+            yield name, parse_quantity(str(target["averageValue"]), 1000) * USAGE_PERCENT // 100
         elif target.get("averageUtilization"):
             requested = sum(each.requests.get(name, 0) for each in workload.spec.containers)
-            yield name, requested * target["averageUtilization"] * JUST_BELOW // 10
+            yield name, requested * target["averageUtilization"] * USAGE_PERCENT // 10

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.experiment import Experiment, rounds
-from wavetank.checks.outcomes import NOT_LET_IN, WITHIN_LIMITS
-from wavetank.checks.ports import asked_at
+from wavetank.checks.experiment import Experiment, fair_rounds
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.operation_findings import PODS_REJECTED, WITHIN_LIMITS
+from wavetank.checks.ports import service_request_experiment
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.invariants.operations.object_intent import (
     a_daemon_runs_somewhere,
@@ -21,9 +21,9 @@ from wavetank.invariants.operations.object_intent import (
 )
 from wavetank.inventory.workloads import (
     Workload,
-    about,
-    behind,
-    with_pods,
+    all_pod_sources,
+    kind_and_key_of,
+    selected_workloads,
 )
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta, key_of
@@ -34,19 +34,19 @@ from wavetank.model.cluster.traffic import Ask
 from wavetank.model.world import Action
 
 
-def absences(manifests: Manifests) -> Iterator[Cause]:
+def suspect_missing_pods(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the suspected findings, each with its experiment."""
-    for workload in with_pods(manifests):
+    for workload in all_pod_sources(manifests):
         if workload.kind in ("Job", "CronJob") and not workload.template_of.spec.suspend:
-            yield from _refused(manifests, workload)
+            yield from _suspect_rejected_job(manifests, workload)
         if workload.kind in ("DaemonSet", "CronJob"):
-            yield from _nowhere(manifests, workload)
+            yield from _suspect_no_eligible_node(manifests, workload)
     for service in manifests.of_kind("Service"):
-        if service.spec.ports and (serving := behind(manifests, service)):
-            yield from _unanswered(service, serving)
+        if service.spec.ports and (serving := selected_workloads(manifests, service)):
+            yield from _suspect_unserved_service(service, serving)
 
 
-def _refused(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
+def _suspect_rejected_job(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
     """Suspect that a Job's pods are rejected. Routine simulations wait for neither Jobs nor
     CronJobs.
     """
@@ -55,37 +55,41 @@ def _refused(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
     governing = [obj for obj in policies if obj.metadata.namespace == workload.namespace]
     if governing:
         owner = workload.template_of
-        yield Cause(
-            NOT_LET_IN,
+        yield ManifestFinding(
+            PODS_REJECTED,
             (f"{workload.title} never runs: the API server refuses its pods",),
             WITHIN_LIMITS,
-            about=about(owner),
+            about=kind_and_key_of(owner),
             experiment=Experiment(
-                pods_are_let_in, (*governing, owner), rounds(2), settings={"warm_up": 0}
+                pods_are_let_in, (*governing, owner), fair_rounds(2), settings={"warm_up": 0}
             ),
         )
 
 
-def _nowhere(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
+def _suspect_no_eligible_node(
+    manifests: Manifests, workload: Workload
+) -> Iterator[ManifestFinding]:
     """Suspect that no node accepts the workload's pods, even when empty."""
     owner, nodes = workload.template_of, {key_of(each): each for each in manifests.of_kind("Node")}
     pod = Pod(ObjectMeta(workload.name, workload.namespace, labels=workload.labels), workload.spec)
     if not nodes or not all(find_unfit_reason(pod, node, nodes, ()) for node in nodes.values()):
         return
     is_daemon = workload.kind == "DaemonSet"
-    yield Cause(
+    yield ManifestFinding(
         "no node is for these pods",
         (f"none of the nodes takes a pod of {workload.title}, so it runs nowhere",),
         "look at its nodeSelector, affinity, tolerations and requests, or add a node that suits it",
-        Weight.WARNING if is_daemon else Weight.WRONG,
-        about=about(owner),
+        Severity.WARNING if is_daemon else Severity.WRONG,
+        about=kind_and_key_of(owner),
         experiment=Experiment(a_daemon_runs_somewhere, (owner,))
         if is_daemon
         else Experiment(what_is_asked_for_runs, (owner,), says="without a node"),
     )
 
 
-def _unanswered(service: Service, serving: Sequence[Workload]) -> Iterator[Cause]:
+def _suspect_unserved_service(
+    service: Service, serving: Sequence[Workload]
+) -> Iterator[ManifestFinding]:
     if any(each.kind == "DaemonSet" for each in serving):
         return
     meta, port = service.metadata, service.spec.ports[0]
@@ -94,22 +98,30 @@ def _unanswered(service: Service, serving: Sequence[Workload]) -> Iterator[Cause
         return [Ask(node, f"{meta.name}.{meta.namespace}:{port.port}") for node in plane.nodes]
 
     if not any(each.replicas for each in serving):
-        yield Cause(
+        yield ManifestFinding(
             "a service has no pods",
-            (f"{about(service)} sends its requests to {serving[0].title}, which has 0 replicas",),
+            (
+                f"{kind_and_key_of(service)} sends its requests to "
+                f"{serving[0].title}, which has 0 replicas",
+            ),
             "scale it up, unless something does that on demand; an autoscaler does not",
-            Weight.WARNING,
-            about=about(service),
-            experiment=asked_at(service, port, *serving),
+            Severity.WARNING,
+            about=kind_and_key_of(service),
+            experiment=service_request_experiment(service, port, *serving),
         )
     elif service.spec.rest.get("internalTrafficPolicy") == "Local":
-        yield Cause(
+        yield ManifestFinding(
             "requests from some nodes are dropped",
-            (f"{about(service)} answers only on nodes that have a pod of {serving[0].title}",),
+            (
+                f"{kind_and_key_of(service)} answers only on nodes "
+                f"that have a pod of {serving[0].title}",
+            ),
             "internalTrafficPolicy Cluster, or a DaemonSet",
-            Weight.WARNING,
-            about=about(service),
+            Severity.WARNING,
+            about=kind_and_key_of(service),
             experiment=evolve(
-                asked_at(service, port, *serving), steps=(from_each_node,), settings={}
+                service_request_experiment(service, port, *serving),
+                steps=(from_each_node,),
+                settings={},
             ),
         )

@@ -8,8 +8,8 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.checks.experiment import rollout_of
-from wavetank.inventory.workloads import about
+from wavetank.checks.experiment import rollout_action
+from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
@@ -25,17 +25,17 @@ from wavetank.model.cluster.users import Drain, Scale
 from wavetank.model.sorts import NodeName
 from wavetank.model.world import Action
 
-ZONE = "topology.kubernetes.io/zone"
+ZONE_KEY = "topology.kubernetes.io/zone"
 
-NODES_MAX = 40
+MAX_NODES_PER_OPERATION = 40
 """The most nodes that are removed in one run."""
 
 
-PEAK_MOST = 30
+MAX_PEAK_REPLICAS = 30
 """The most replicas of a workload at peak load, whatever its autoscaler allows."""
 
 
-class Kind(Enum):
+class OperationKind(Enum):
     """The type of an operation, with its singular and plural name."""
 
     REST = "start", "starts"
@@ -52,12 +52,12 @@ class Kind(Enum):
 
 
 @frozen
-class Plan:
+class RoutineOperation:
     """One operation. ``actions``: taken in order without a pause. ``said``: its description, or
     "".
     """
 
-    kind: Kind
+    kind: OperationKind
     actions: tuple[Action, ...] = ()
     said: str = ""
 
@@ -66,14 +66,14 @@ class Plan:
         return self.said or " and ".join(action.sentence() for action in self.actions)
 
 
-def plans(plane: ControlPlane) -> Iterator[Plan]:
+def plan_operations(plane: ControlPlane) -> Iterator[RoutineOperation]:
     """Yield the operations worth simulating in this cluster, the most common first."""
     on = _pods_by_node(plane)
-    yield from _drains(on)
-    yield from _rollouts(plane)
-    yield from _zones(plane, on)
-    yield from _of_services(plane)
-    yield from _scalings(plane)
+    yield from _plan_drains(on)
+    yield from _plan_rollouts(plane)
+    yield from _plan_zone_losses(plane, on)
+    yield from _plan_service_disruptions(plane)
+    yield from _plan_scaling(plane)
 
 
 def _pods_by_node(plane: ControlPlane) -> dict[NodeName, tuple[str, ...]]:
@@ -86,22 +86,22 @@ def _pods_by_node(plane: ControlPlane) -> dict[NodeName, tuple[str, ...]]:
     return {node: tuple(sorted(owners)) for node, owners in found.items()}
 
 
-def _drains(on: dict[NodeName, tuple[str, ...]]) -> Iterator[Plan]:
+def _plan_drains(on: dict[NodeName, tuple[str, ...]]) -> Iterator[RoutineOperation]:
     """Yield one drain for each set of nodes whose pods have the same owners."""
     seen = set()
     for node, alike in on.items():
         if alike and alike not in seen:
             seen.add(alike)
-            yield Plan(Kind.DRAIN, (Drain(node),))
+            yield RoutineOperation(OperationKind.DRAIN, (Drain(node),))
 
 
-def _rollouts(plane: ControlPlane) -> Iterator[Plan]:
+def _plan_rollouts(plane: ControlPlane) -> Iterator[RoutineOperation]:
     for kind in WORKLOADS:
         for owner in plane.objects(kind.kind):
-            yield Plan(Kind.ROLLOUT, (rollout_of(owner),))
+            yield RoutineOperation(OperationKind.ROLLOUT, (rollout_action(owner),))
 
 
-def _scalings(plane: ControlPlane) -> Iterator[Plan]:
+def _plan_scaling(plane: ControlPlane) -> Iterator[RoutineOperation]:
     """Yield a scale-up of each autoscaled workload to its maximum, and one scale-down of the
     others.
     """
@@ -112,39 +112,45 @@ def _scalings(plane: ControlPlane) -> Iterator[Plan]:
     }
     fewer = []
     for owner in (*plane.objects(Deployment.kind), *plane.objects(StatefulSet.kind)):
-        name, replicas = rollout_of(owner).deployment, owner.spec.replicas
-        peak = min(max_replicas.get(about(owner), 0), PEAK_MOST)
+        name, replicas = rollout_action(owner).deployment, owner.spec.replicas
+        peak = min(max_replicas.get(kind_and_key_of(owner), 0), MAX_PEAK_REPLICAS)
         if peak > replicas:
             description = f"its autoscaler asks for {peak} pods"
-            yield Plan(Kind.PEAK, (Scale(name, peak),), description)
+            yield RoutineOperation(OperationKind.PEAK, (Scale(name, peak),), description)
         elif replicas > 1 and not peak:
             fewer.append(Scale(name, replicas - 1))
     if fewer:
-        yield Plan(Kind.SCALE, tuple(fewer[:NODES_MAX]), "each workload is scaled down by one pod")
+        yield RoutineOperation(
+            OperationKind.SCALE,
+            tuple(fewer[:MAX_NODES_PER_OPERATION]),
+            "each workload is scaled down by one pod",
+        )
 
 
-def _zones(plane: ControlPlane, on: dict[NodeName, tuple[str, ...]]) -> Iterator[Plan]:
+def _plan_zone_losses(
+    plane: ControlPlane, on: dict[NodeName, tuple[str, ...]]
+) -> Iterator[RoutineOperation]:
     """Yield the loss of each distinct zone, if there are several zones."""
     zones: dict[str, list[NodeName]] = {}
     for node in plane.objects(Node.kind):
-        if ZONE in node.metadata.labels:
-            zones.setdefault(node.metadata.labels[ZONE], []).append(node.metadata.name)
+        if ZONE_KEY in node.metadata.labels:
+            zones.setdefault(node.metadata.labels[ZONE_KEY], []).append(node.metadata.name)
     seen = set()
     for zone, nodes in zones.items() if len(zones) > 1 else ():
         alike = tuple(sorted(on.get(node, ()) for node in nodes))
-        if len(nodes) <= NODES_MAX and any(alike) and alike not in seen:
+        if len(nodes) <= MAX_NODES_PER_OPERATION and any(alike) and alike not in seen:
             seen.add(alike)
             names = ", ".join(nodes[:3]) + (" and others" if len(nodes) > 3 else "")
             description = f"zone {zone} is lost for good, with {names}"
-            yield Plan(Kind.ZONE, tuple(map(SwitchOff, nodes)), description)
+            yield RoutineOperation(OperationKind.ZONE, tuple(map(SwitchOff, nodes)), description)
 
 
-def _of_services(plane: ControlPlane) -> Iterator[Plan]:
+def _plan_service_disruptions(plane: ControlPlane) -> Iterator[RoutineOperation]:
     """For a Service whose pods share one node, yield its loss. For two nodes, yield both drains."""
     seen: set[tuple[NodeName, ...]] = set()
     pods = [pod for pod in plane.objects(Pod.kind) if pod.status.ready and not is_terminal(pod)]
     for service in plane.objects(Service.kind):
-        serving = _serving(service, pods)
+        serving = _selected_pods(service, pods)
         nodes = tuple(sorted({NodeName(pod.spec.node_name) for pod in serving}))
         # Draining every node at once is not realistic.
         if len(serving) < 2 or not 0 < len(nodes) < min(3, len(plane.nodes)) or nodes in seen:
@@ -152,18 +158,22 @@ def _of_services(plane: ControlPlane) -> Iterator[Plan]:
         seen.add(nodes)
         if len(nodes) == 2:
             description = f"users drain {nodes[0]} and {nodes[1]} at once"
-            yield Plan(Kind.DRAINS, tuple(map(Drain, nodes)), description)
+            yield RoutineOperation(OperationKind.DRAINS, tuple(map(Drain, nodes)), description)
         else:
-            yield Plan(Kind.NODE, (SwitchOff(nodes[0]),))
+            yield RoutineOperation(OperationKind.NODE, (SwitchOff(nodes[0]),))
 
 
-def lone_services(plane: ControlPlane) -> set[str]:
+def find_single_pod_services(plane: ControlPlane) -> set[str]:
     """Return the kind and key of each Service that has exactly one pod."""
     pods = plane.objects(Pod.kind)
-    return {about(each) for each in plane.objects(Service.kind) if len(_serving(each, pods)) == 1}
+    return {
+        kind_and_key_of(each)
+        for each in plane.objects(Service.kind)
+        if len(_selected_pods(each, pods)) == 1
+    }
 
 
-def _serving(service: Any, pods: Sequence[Pod]) -> list[Pod]:
+def _selected_pods(service: Any, pods: Sequence[Pod]) -> list[Pod]:
     selector = LabelSelector(service.spec.selector) if service.spec.selector else None
     return [
         pod

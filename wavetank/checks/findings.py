@@ -12,7 +12,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.traces.trace import Trace
 
 
-class Weight(Enum):
+class Severity(Enum):
     """The severity of a finding: a definite problem, undecided, or possibly intended."""
 
     WRONG = "wrong"
@@ -21,7 +21,7 @@ class Weight(Enum):
 
 
 @frozen
-class Cause:
+class ManifestFinding:
     """One finding.
 
     - ``name``: the headline, which is the same for all findings of its type.
@@ -38,7 +38,7 @@ class Cause:
     name: str
     story: tuple[str, ...]
     suggestion: str
-    weight: Weight = Weight.WRONG
+    weight: Severity = Severity.WRONG
     about_nodes: bool = False
     about: str = ""
     shown: Trace | None = None
@@ -49,10 +49,10 @@ class Cause:
     @property
     def undecided(self) -> bool:
         """Whether the check could not reach a verdict."""
-        return self.weight is Weight.UNDECIDED
+        return self.weight is Severity.UNDECIDED
 
 
-def the_same_of(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
+def describe_similar(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     """Return a line that names other objects with the same finding, or () if there are none."""
     more = f" and {format_count(len(others) - most, 'other')}" if len(others) > most else ""
     return (f"the same of {', '.join(others[:most])}{more}",) if others else ()

@@ -20,12 +20,12 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import NodeInfo, with_node, with_nodes, with_pods
 from wavetank.model.scheduler.spread import HOSTNAME
-from wavetank.whatif.answer import Step
-from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.planner import PlannedCluster
+from wavetank.whatif.result import ScheduleStep
 
 UNREACHABLE = Taint("node.kubernetes.io/unreachable")
 
-PASSING = (
+TRANSIENT_TAINT_PREFIXES = (
     "node.kubernetes.io/",
     "node.cloudprovider.kubernetes.io/",
     "ToBeDeletedByClusterAutoscaler",
@@ -37,36 +37,36 @@ PASSING = (
 """Key prefixes of taints that describe one machine's state, and not its node pool."""
 
 
-def cordon(cluster: Cluster, name: str, *, is_on: bool = True) -> None:
+def cordon(cluster: PlannedCluster, name: str, *, is_on: bool = True) -> None:
     """Cordon or uncordon the node, including the corresponding taint."""
     node = cluster.node(name).node
     cluster.set_node(with_cordon_taint(evolve(node, spec=evolve(node.spec, unschedulable=is_on))))
-    cluster.do(Step("cordon" if is_on else "uncordon", name))
+    cluster.do(ScheduleStep("cordon" if is_on else "uncordon", name))
 
 
-def _begin(cluster: Cluster, name: str) -> None:
+def _begin_drain(cluster: PlannedCluster, name: str) -> None:
     """Start a drain. Pods are listed once, so one that tolerates the cordon and returns is
     ignored.
     """
-    cluster.do(Step("drain", name))
+    cluster.do(ScheduleStep("drain", name))
     cluster.refused.update({key_of(pod): pod for pod in cluster.movable(name)})
 
 
-def stuck(cluster: Cluster) -> set[str]:
+def find_blocked_nodes(cluster: PlannedCluster) -> set[str]:
     """Return the nodes whose drain has not completed."""
     return {pod.spec.node_name for pod in cluster.refused.values()}
 
 
-def drain(names: Sequence[str], cluster: Cluster) -> None:
+def drain(names: Sequence[str], cluster: PlannedCluster) -> None:
     """Cordon all the nodes, then drain them one at a time."""
     for name in names:
         cordon(cluster, name)
     for name in names:
-        _begin(cluster, name)
+        _begin_drain(cluster, name)
         cluster.evict()
 
 
-def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: Cluster) -> None:
+def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: PlannedCluster) -> None:
     """Cordon the nodes and evict these pods one at a time, each after the last is replaced."""
     for name in names:
         cordon(cluster, name)
@@ -76,13 +76,13 @@ def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: Cluster) -
         cluster.evict()
 
 
-def remove(names: Sequence[str], cluster: Cluster) -> None:
+def remove(names: Sequence[str], cluster: PlannedCluster) -> None:
     """Drain the nodes, and delete each once it is empty."""
     drain(names, cluster)
-    _finish(cluster, names, names)
+    _finish_drained_nodes(cluster, names, names)
 
 
-def wave(names: Sequence[str], surge: int, cluster: Cluster) -> None:
+def upgrade_wave(names: Sequence[str], surge: int, cluster: PlannedCluster) -> None:
     """Drain the nodes concurrently and independently.
 
     The first ``surge`` nodes get a new node beforehand and are deleted. The others are uncordoned.
@@ -91,19 +91,21 @@ def wave(names: Sequence[str], surge: int, cluster: Cluster) -> None:
     for name in names:
         cordon(cluster, name)
     for name in names:
-        _begin(cluster, name)
+        _begin_drain(cluster, name)
     cluster.evict()
-    _finish(cluster, names, names[:surge])
+    _finish_drained_nodes(cluster, names, names[:surge])
 
 
-def _finish(cluster: Cluster, names: Sequence[str], removed: Sequence[str]) -> None:
+def _finish_drained_nodes(
+    cluster: PlannedCluster, names: Sequence[str], removed: Sequence[str]
+) -> None:
     left = set(names)
-    while empty := sorted(left - stuck(cluster)):
+    while empty := sorted(left - find_blocked_nodes(cluster)):
         left.difference_update(empty)
         for name in empty:
             if name in removed:
-                cluster.do(Step("remove", name))
-                _delete(cluster, name)
+                cluster.do(ScheduleStep("remove", name))
+                _delete_node(cluster, name)
             else:
                 cordon(cluster, name, is_on=False)
         cluster.fresh = deque(empty)
@@ -111,15 +113,15 @@ def _finish(cluster: Cluster, names: Sequence[str], removed: Sequence[str]) -> N
         cluster.evict()
 
 
-def lose(names: Sequence[str], cluster: Cluster) -> None:
+def lose(names: Sequence[str], cluster: PlannedCluster) -> None:
     """Delete the nodes with their pods, ignoring disruption budgets."""
-    cluster.steps += [Step("lose", name) for name in names]
+    cluster.steps += [ScheduleStep("lose", name) for name in names]
     for name in names:
-        _delete(cluster, name)
+        _delete_node(cluster, name)
     cluster.settle()
 
 
-def black_out(names: Sequence[str], cluster: Cluster) -> None:
+def make_unreachable(names: Sequence[str], cluster: PlannedCluster) -> None:
     """Lose the nodes but keep their Node objects, tainted, so that spread constraints count
     them.
     """
@@ -127,22 +129,22 @@ def black_out(names: Sequence[str], cluster: Cluster) -> None:
         node = evolve(
             cluster.node(name).node, spec=NodeSpec(taints=(UNREACHABLE,)), status=NodeStatus()
         )
-        _delete(cluster, name)
+        _delete_node(cluster, name)
         cluster.snapshot = with_node(cluster.snapshot, NodeInfo(node))
     cluster.settle()
 
 
-def _delete(cluster: Cluster, name: str) -> None:
+def _delete_node(cluster: PlannedCluster, name: str) -> None:
     for pod in cluster.movable(name):
         cluster.take_away(pod, "vanish")
     for pod in cluster.node(name).pods:
         cluster.take_away(pod, "", anew=False)
-    for pod in _waiting_for(cluster, name):
+    for pod in _pending_daemon_pods(cluster, name):
         del cluster.pending[key_of(pod)]
     cluster.snapshot = with_nodes(cluster.snapshot, {name: None})
 
 
-def _waiting_for(cluster: Cluster, name: str) -> list[Pod]:
+def _pending_daemon_pods(cluster: PlannedCluster, name: str) -> list[Pod]:
     """Return the DaemonSet pods that do not fit on the node. On a new node they are placed
     first.
     """
@@ -151,7 +153,7 @@ def _waiting_for(cluster: Cluster, name: str) -> list[Pod]:
     ]
 
 
-def new_node(like: Node, name: str) -> Node:
+def clone_node(like: Node, name: str) -> Node:
     """Return a new node of the same pool and zone, without transient taints and conditions."""
     old_names = (like.metadata.name, like.metadata.labels.get(HOSTNAME))
     host = name[-63:].lstrip("-.")  # the maximum length of a label value
@@ -161,7 +163,7 @@ def new_node(like: Node, name: str) -> Node:
         else value
         for key, value in like.metadata.labels.items()
     }
-    taints = tuple(t for t in like.spec.taints if not t.key.startswith(PASSING))
+    taints = tuple(t for t in like.spec.taints if not t.key.startswith(TRANSIENT_TAINT_PREFIXES))
     return Node(
         evolve(like.metadata, name=name, labels=FrozenMap(labels)),
         NodeSpec(taints=taints),
@@ -169,13 +171,13 @@ def new_node(like: Node, name: str) -> Node:
     )
 
 
-def add(likes: Sequence[str], cluster: Cluster) -> None:
+def add(likes: Sequence[str], cluster: PlannedCluster) -> None:
     """Add a copy of each of these nodes, with the same DaemonSet pods and volume attach limits."""
     for like in likes:
         names = (f"{like}-new" + (f"-{number}" if number > 1 else "") for number in count(1))
         name = next(each for each in names if cluster.snapshot.named(each) is None)
         model, storage = cluster.node(like), cluster.snapshot.storage
-        candidates = (*model.pods, *_waiting_for(cluster, like))
+        candidates = (*model.pods, *_pending_daemon_pods(cluster, like))
         copied = [pod for pod in candidates if cluster.facts.stays(key_of(pod))]
         daemons = [
             evolve(
@@ -188,12 +190,12 @@ def add(likes: Sequence[str], cluster: Cluster) -> None:
         for pod in copied:
             if pod.status.ready:
                 cluster.healthy.update(cluster.facts.guards.get(key_of(pod), ()))
-        info = with_pods(NodeInfo(new_node(model.node, name)), daemons)
+        info = with_pods(NodeInfo(clone_node(model.node, name)), daemons)
         if storage is not None and like in storage.limits:
             limits = FrozenMap(storage.limits).set(name, storage.limits[like])
             storage = evolve(storage, limits=limits)
         cluster.snapshot = evolve(with_node(cluster.snapshot, info), storage=storage)
-        cluster.do(Step("add", name, why=like))
+        cluster.do(ScheduleStep("add", name, why=like))
         cluster.fresh.append(name)
     if likes:
         cluster.settle()

@@ -6,13 +6,13 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause
-from wavetank.checks.experiment import WHOLE_MOST, Experiment
-from wavetank.checks.small import NODES_MOST, alone, pods_in
-from wavetank.checks.stories import happened
+from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment
+from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.small_cluster import MAX_SMALL_CLUSTER_NODES, estimate_pods, isolate_objects
+from wavetank.checks.timeline import summarize_run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
-from wavetank.inventory.workloads import about, with_at_most
+from wavetank.inventory.workloads import kind_and_key_of, with_replicas_at_most
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet
@@ -21,21 +21,21 @@ from wavetank.runs.run import Run
 from wavetank.traces.record import build_trace
 from wavetank.worlds import layer_named
 
-PODS_MOST = 4
+MAX_REPLICAS = 4
 """The most replicas of each workload, in experiments where the number does not matter."""
 
 
-WARM_UP = 4
+WARM_UP_ROUNDS = 4
 """The fair rounds that such a small cluster needs to converge."""
 
 
-def shown(cause: Cause, config: KubeConfig) -> Cause:
+def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFinding:
     """Return the finding with its trace, or unchanged if the experiment does not reproduce it."""
     experiment = cause.experiment
     if experiment is None or cause.shown is not None:
         return cause
-    small = _cluster(experiment, config)
-    if pods_in(small) > WHOLE_MOST:
+    small = _build_experiment_config(experiment, config)
+    if estimate_pods(small) > MAX_EXPERIMENT_PODS:
         return cause
     invariant = next(
         each for each in declared_invariants() if each.name == experiment.invariant.__name__
@@ -52,28 +52,30 @@ def shown(cause: Cause, config: KubeConfig) -> Cause:
     if not any(experiment.says in line for line in run.findings[0].evidence):
         return cause
     trace = build_trace(run, None, "experiment", None)
-    return evolve(cause, shown=trace, happened=happened(run, with_evidence=True))
+    return evolve(cause, shown=trace, happened=summarize_run(run, with_evidence=True))
 
 
-def _cluster(experiment: Experiment, config: KubeConfig) -> KubeConfig:
-    objects = [_at_once(obj) for obj in experiment.objects]
+def _build_experiment_config(experiment: Experiment, config: KubeConfig) -> KubeConfig:
+    objects = [_without_delays(obj) for obj in experiment.objects]
     if experiment.whole:
-        wanted = pods_in(evolve(config, objects=tuple(objects)))
-        small = alone(config, objects, max(NODES_MOST, wanted + 2))
+        wanted = estimate_pods(evolve(config, objects=tuple(objects)))
+        small = isolate_objects(config, objects, max(MAX_SMALL_CLUSTER_NODES, wanted + 2))
     else:
-        small = alone(config, [with_at_most(obj, PODS_MOST) for obj in objects])
+        small = isolate_objects(
+            config, [with_replicas_at_most(obj, MAX_REPLICAS) for obj in objects]
+        )
     in_turn = [obj.spec.replicas for obj in small.objects if isinstance(obj, StatefulSet)]
     small = evolve(
         small,
-        objects=tuple(obj for obj in small.objects if about(obj) != experiment.without),
+        objects=tuple(obj for obj in small.objects if kind_and_key_of(obj) != experiment.without),
         granted=tuple(name for name in small.granted if name != experiment.without),
-        wishes=WHOLE_MOST,
-        warm_up=WARM_UP + max(in_turn, default=0),
+        wishes=MAX_EXPERIMENT_PODS,
+        warm_up=WARM_UP_ROUNDS + max(in_turn, default=0),
     )
     return evolve(small, **experiment.settings)
 
 
-def _at_once(obj: Any) -> Any:
+def _without_delays(obj: Any) -> Any:
     """Remove waiting: replace a CronJob by one of its Jobs, and clear a StatefulSet's
     minReadySeconds.
     """

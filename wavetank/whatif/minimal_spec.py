@@ -24,12 +24,14 @@ from wavetank.model.scheduler.snapshot import host_ports
 from wavetank.model.scheduler.storage import MIGRATED
 from wavetank.model.scheduler.volumes import DISKS
 
-IMAGE = "app:1"
-KEPT = ("priorityClassName", "preemptionPolicy", "schedulingGates", "activeDeadlineSeconds")
-SOURCES = frozenset({"persistentVolumeClaim", *(each[0] for each in (*DISKS, *MIGRATED))})
+DEFAULT_IMAGE = "app:1"
+KEPT_FIELDS = ("priorityClassName", "preemptionPolicy", "schedulingGates", "activeDeadlineSeconds")
+DISK_VOLUME_SOURCES = frozenset(
+    {"persistentVolumeClaim", *(each[0] for each in (*DISKS, *MIGRATED))}
+)
 
 
-def lean(pod: Pod, scheduler: str) -> PodSpec:
+def minimal_spec_of(pod: Pod, scheduler: str) -> PodSpec:
     """Return the minimal spec, unbound and assigned to this scheduler.
 
     If init containers, sidecars, overhead or pod-level resources add to the totals, the first
@@ -46,15 +48,22 @@ def lean(pod: Pod, scheduler: str) -> PodSpec:
         for p in host_ports(pod)
     )
     containers = tuple(
-        Container(c.name, c.image or IMAGE, _resources(c.requests, c.limits), () if at else ports)
+        Container(
+            c.name,
+            c.image or DEFAULT_IMAGE,
+            _build_resources(c.requests, c.limits),
+            () if at else ports,
+        )
         for at, c in enumerate(spec.containers)
     )
-    containers, totals = containers or (Container("app", IMAGE),), (requests_of, limits_of)
+    containers, totals = containers or (Container("app", DEFAULT_IMAGE),), (requests_of, limits_of)
     has_more = spec.init_containers or spec.overhead or spec.resources
     if has_more and any(of(spec) != of(PodSpec(containers)) for of in totals):
         containers = _with_totals(containers, spec)
-    rest = {name: spec.rest[name] for name in KEPT if spec.rest.get(name)}
-    if volumes := tuple(v for _, v in items_of(spec.rest, "volumes") if SOURCES & v.keys()):
+    rest = {name: spec.rest[name] for name in KEPT_FIELDS if spec.rest.get(name)}
+    if volumes := tuple(
+        v for _, v in items_of(spec.rest, "volumes") if DISK_VOLUME_SOURCES & v.keys()
+    ):
         rest["volumes"] = volumes
     return PodSpec(
         containers,
@@ -73,12 +82,12 @@ def with_all_resources(lean_spec: PodSpec, spec: PodSpec) -> PodSpec:
 
     LimitRanges and quotas check each container, so merged totals would get a different verdict.
     """
-    resources = [_resources(each.requests, each.limits) for each in spec.containers]
+    resources = [_build_resources(each.requests, each.limits) for each in spec.containers]
     init_containers = tuple(
         Container(
             each.name,
-            each.image or IMAGE,
-            _resources(each.requests, each.limits),
+            each.image or DEFAULT_IMAGE,
+            _build_resources(each.requests, each.limits),
             restart_policy=each.restart_policy,
         )
         for each in spec.init_containers
@@ -96,17 +105,19 @@ def _with_totals(containers: tuple[Container, ...], spec: PodSpec) -> tuple[Cont
     """Give the first container the totals. The others state 0, since quotas require a value."""
     requests = {**dict.fromkeys(limits_of(spec), 0), **requests_of(spec)}
     limits = {name: max(most, requests[name]) for name, most in limits_of(spec).items()}
-    totals = _resources(requests, limits)
-    zeros = _resources(dict.fromkeys(requests, 0), dict.fromkeys(limits, 0))
+    totals = _build_resources(requests, limits)
+    zeros = _build_resources(dict.fromkeys(requests, 0), dict.fromkeys(limits, 0))
     return tuple(evolve(c, resources=zeros if at else totals) for at, c in enumerate(containers))
 
 
-def _resources(requests: Mapping[str, int], limits: Mapping[str, int]) -> ResourceRequirements:
+def _build_resources(
+    requests: Mapping[str, int], limits: Mapping[str, int]
+) -> ResourceRequirements:
     exact = {name: n for name, n in requests.items() if not may_be_overcommitted(name)}
     return ResourceRequirements(FrozenMap(requests), FrozenMap({**limits, **exact}))
 
 
-def pinned(spec: PodSpec, node: str) -> PodSpec:
+def pin_to_node(spec: PodSpec, node: str) -> PodSpec:
     """Restrict the spec to this node by node affinity. An empty name changes nothing."""
     if not node:
         return spec

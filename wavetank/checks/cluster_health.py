@@ -8,28 +8,32 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.checks.causes import Cause, Weight
+from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.failing_containers import HELP, FailingContainer, find_failing_containers
-from wavetank.inventory.workloads import about
+from wavetank.inventory.failing_containers import (
+    ADVICE_BY_REASON,
+    FailingContainer,
+    find_failing_containers,
+)
+from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 
-OUT_OF_MEMORY = "raise the memory limit, or find what uses so much"
+OUT_OF_MEMORY_ADVICE = "raise the memory limit, or find what uses so much"
 
 
-def trouble_causes(manifests: Manifests) -> Iterator[Cause]:
+def check_cluster_health(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for what is failing in the dumped cluster."""
-    yield from _containers(manifests)
-    yield from _nodes(manifests)
-    yield from _deletions(manifests)
+    yield from _check_containers(manifests)
+    yield from _check_nodes(manifests)
+    yield from _check_deletions(manifests)
 
 
-DO_NOT_RUN = "containers do not run"
+CONTAINERS_FAILING = "containers do not run"
 
 
-def _containers(manifests: Manifests) -> Iterator[Cause]:
+def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
     groups: dict[tuple[str, str, str], list[FailingContainer]] = {}
     for each in find_failing_containers(manifests):
         workload = _workload_of(manifests, each.pod)
@@ -39,12 +43,12 @@ def _containers(manifests: Manifests) -> Iterator[Cause]:
         again = f", started {worst.restarts:,} times again" if worst.restarts else ""
         last = f", last ended with {worst.last}" if worst.last else ""
         pods = format_count(len(alike), "pod")
-        of = f"{pods} of {workload}" if workload != about(worst.pod) else workload
-        yield Cause(
-            DO_NOT_RUN,
+        of = f"{pods} of {workload}" if workload != kind_and_key_of(worst.pod) else workload
+        yield ManifestFinding(
+            CONTAINERS_FAILING,
             (f"container {name} of {of}: {why}{again}{last}",),
-            OUT_OF_MEMORY if worst.last == "OOMKilled" else HELP[why],
-            about=about(worst.pod),
+            OUT_OF_MEMORY_ADVICE if worst.last == "OOMKilled" else ADVICE_BY_REASON[why],
+            about=kind_and_key_of(worst.pod),
         )
 
 
@@ -52,14 +56,14 @@ def _workload_of(manifests: Manifests, pod: Pod) -> str:
     """Return the kind and key of the pod's workload: the Deployment, if its ReplicaSet is known."""
     owner = controller_of(pod)
     if owner is None:
-        return about(pod)
+        return kind_and_key_of(pod)
     for rs in manifests.of_kind("ReplicaSet") if owner.kind == "ReplicaSet" else ():
         if rs.metadata.uid == owner.uid:
             owner = controller_of(rs) or owner
     return f"{owner.kind} {pod.metadata.namespace}/{owner.name}"
 
 
-def _nodes(manifests: Manifests) -> Iterator[Cause]:
+def _check_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
     for node in manifests.of_kind("Node"):
         for condition in node.status.conditions:
             is_bad = (
@@ -70,26 +74,27 @@ def _nodes(manifests: Manifests) -> Iterator[Cause]:
             if is_bad:
                 what = "is not ready" if condition.type == "Ready" else f"has {condition.type}"
                 message = condition.message
-                yield Cause(
+                yield ManifestFinding(
                     "a node is not well",
                     (f"Node {node.metadata.name} {what}" + (f": {message}" if message else ""),),
                     "kubectl describe node tells since when; in the runs here it works",
-                    Weight.WARNING,
-                    about=about(node),
+                    Severity.WARNING,
+                    about=kind_and_key_of(node),
                 )
 
 
-def _deletions(manifests: Manifests) -> Iterator[Cause]:
+def _check_deletions(manifests: Manifests) -> Iterator[ManifestFinding]:
     for obj in manifests.objects:
         if is_deleting(obj) and obj.metadata.finalizers:
             names = " and ".join(obj.metadata.finalizers)
-            yield Cause(
+            yield ManifestFinding(
                 "a deletion does not end",
                 (
-                    f"{about(obj)} was deleted, and stays until somebody has done the work of its "
+                    f"{kind_and_key_of(obj)} was deleted, "
+                    "and stays until somebody has done the work of its "
                     f"{'finalizers' if len(obj.metadata.finalizers) > 1 else 'finalizer'} {names}",
                 ),
                 "look whether the controller that owns the finalizer runs, and what it says",
-                Weight.WARNING,
-                about=about(obj),
+                Severity.WARNING,
+                about=kind_and_key_of(obj),
             )

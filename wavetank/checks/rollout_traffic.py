@@ -13,14 +13,20 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, the_same_of
-from wavetank.checks.days import ordinary_checker
-from wavetank.checks.experiment import rollout_of
+from wavetank.checks.experiment import rollout_action
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.checks.rollouts import services_of
-from wavetank.checks.small import alone
-from wavetank.checks.stories import happened
-from wavetank.inventory.placeholders import next_of
-from wavetank.inventory.workloads import Workload, about, daemons, with_at_most, workloads
+from wavetank.checks.routine_operations import build_operations_checker
+from wavetank.checks.small_cluster import isolate_objects
+from wavetank.checks.timeline import summarize_run
+from wavetank.inventory.placeholders import next_image
+from wavetank.inventory.workloads import (
+    Workload,
+    daemon_sets_of,
+    kind_and_key_of,
+    with_replicas_at_most,
+    workloads_of,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.pod import Container, PodSpec, Probe
 from wavetank.model.api.service import Service
@@ -32,51 +38,57 @@ from wavetank.runs.run import Run
 from wavetank.traces.record import build_trace
 from wavetank.worlds import layer_named
 
-ROLLED_OUT = ("Deployment", "StatefulSet", "DaemonSet")
+ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 """The kinds that replace their pods gradually."""
 
-PODS_MOST = 3
+MAX_TRAFFIC_REPLICAS = 3
 """The most replicas simulated: enough for other pods to serve while one is replaced."""
 
-WARM_UP = 8
+WARM_UP_ROUNDS = 8
 """The fair rounds that such a small cluster needs to converge."""
 
-USUAL = Behaviour(opens_after=3, hook_takes=10)
+DEFAULT_BEHAVIOUR = Behaviour(opens_after=3, hook_takes=10)
 """The assumed container: it listens after a few seconds and exits immediately on termination.
 
 A preStop hook that runs a command is assumed to wait long enough.
 """
 
-SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
+PRE_STOP_SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
 """A ``lifecycle`` that keeps a container serving until all nodes have removed its endpoint."""
 
-PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
-"""A probe for whether a container listens. With :data:`USUAL`, all ports open together."""
+TCP_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
+"""A probe for whether a container listens. With :data:`DEFAULT_BEHAVIOUR`, all ports open
+together.
+"""
 
-NAME = "requests fail during a rollout"
+REQUESTS_FAIL = "requests fail during a rollout"
 
 
-def request_causes(
+def check_rollout_traffic(
     manifests: Manifests, config: KubeConfig, down: Collection[str] = ()
-) -> Iterator[Cause]:
+) -> Iterator[ManifestFinding]:
     """Yield findings for workloads whose rollout makes requests fail.
 
     Headless Services are skipped, since their clients choose a pod without kube-proxy. So are the
     Services in ``down``, by kind and key, which are already known to have an outage.
     """
     alike: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
-    for workload in (*workloads(manifests), *daemons(manifests)):
+    for workload in (*workloads_of(manifests), *daemon_sets_of(manifests)):
         serving = services_of(manifests, workload)
         reached = tuple(s for s in serving if s.spec.ports and s.spec.cluster_ip != "None")
-        if workload.kind in ROLLED_OUT and reached and not any(about(s) in down for s in serving):
-            alike.setdefault(_manner(workload), []).append((workload, reached))
+        if (
+            workload.kind in ROLLING_KINDS
+            and reached
+            and not any(kind_and_key_of(s) in down for s in serving)
+        ):
+            alike.setdefault(_lifecycle_signature(workload), []).append((workload, reached))
     for group in alike.values():
-        run = _tried(config, *group[0])
+        run = _find_failing_run(config, *group[0])
         if run is not None:
-            yield _cause(run, [workload for workload, _ in group], group[0][1][0])
+            yield _report_failed_requests(run, [workload for workload, _ in group], group[0][1][0])
 
 
-def _manner(workload: Workload) -> Hashable:
+def _lifecycle_signature(workload: Workload) -> Hashable:
     """Return how the workload's pods become ready and stop, and in which order they are
     replaced.
     """
@@ -90,36 +102,38 @@ def _manner(workload: Workload) -> Hashable:
     return workload.kind, order, workload.replicas > 1, frozenset(containers), grace
 
 
-def _tried(whole: KubeConfig, workload: Workload, serving: Sequence[Service]) -> Run[Any] | None:
+def _find_failing_run(
+    whole: KubeConfig, workload: Workload, serving: Sequence[Service]
+) -> Run[Any] | None:
     """Return a run with a failed request that a readiness probe and preStop hook would prevent, or
     None.
     """
-    owner = with_at_most(workload.as_scaled, PODS_MOST)
+    owner = with_replicas_at_most(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
     images = {each.image for each in owner.spec.template.spec.containers}
     config = evolve(
-        alone(whole, (*serving, owner)),
-        warm_up=WARM_UP,
+        isolate_objects(whole, (*serving, owner)),
+        warm_up=WARM_UP_ROUNDS,
         wishes=1,
-        behaviours=FrozenMap(dict.fromkeys((*images, *map(next_of, images)), USUAL)),
+        behaviours=FrozenMap(dict.fromkeys((*images, *map(next_image, images)), DEFAULT_BEHAVIOUR)),
     )
-    run = _rolled_out(config, owner)
+    run = _simulate_rollout(config, owner)
     if not _loses_requests(run):
         return None
     template = owner.spec.template
-    template = evolve(template, spec=with_care(template.spec))
+    template = evolve(template, spec=with_graceful_lifecycle(template.spec))
     careful = evolve(owner, spec=evolve(owner.spec, template=template))
     if _loses_requests(
-        _rolled_out(evolve(config, objects=(*config.objects[:-1], careful)), careful)
+        _simulate_rollout(evolve(config, objects=(*config.objects[:-1], careful)), careful)
     ):
         return None
     return _without_idle_steps(run)
 
 
-def _rolled_out(config: KubeConfig, owner: Any) -> Run[Any]:
+def _simulate_rollout(config: KubeConfig, owner: Any) -> Run[Any]:
     """Roll the workload out to another image, until convergence or a violation."""
     layer = layer_named("traffic")
-    run = Run(layer, config, ordinary_checker(layer))
-    if not run.findings and run.try_step(rollout_of(owner)):
+    run = Run(layer, config, build_operations_checker(layer))
+    if not run.findings and run.try_step(rollout_action(owner)):
         run.settle()
     return run
 
@@ -131,16 +145,18 @@ def _loses_requests(run: Run[Any]) -> bool:
     return bool(run.findings) and run.findings[0].invariant.name == "no_request_fails"
 
 
-def with_care(spec: PodSpec) -> PodSpec:
+def with_graceful_lifecycle(spec: PodSpec) -> PodSpec:
     """Return the spec with a readiness probe, a preStop sleep and a sufficient grace period."""
     grace = max(spec.termination_grace_period_seconds, 30)
-    containers = tuple(map(_with_care, spec.containers))
+    containers = tuple(map(_with_probe_and_sleep, spec.containers))
     return evolve(spec, containers=containers, termination_grace_period_seconds=grace)
 
 
-def _with_care(container: Container) -> Container:
-    probe = container.readiness_probe or PROBE
-    return evolve(container, readiness_probe=probe, rest=container.rest.set("lifecycle", SLEEP))
+def _with_probe_and_sleep(container: Container) -> Container:
+    probe = container.readiness_probe or TCP_PROBE
+    return evolve(
+        container, readiness_probe=probe, rest=container.rest.set("lifecycle", PRE_STOP_SLEEP)
+    )
 
 
 def _without_idle_steps(run: Run[Any]) -> Run[Any]:
@@ -158,38 +174,40 @@ def _without_idle_steps(run: Run[Any]) -> Run[Any]:
     return again if again.findings else run
 
 
-def _cause(run: Run[Any], alike: Sequence[Workload], service: Service) -> Cause:
+def _report_failed_requests(
+    run: Run[Any], alike: Sequence[Workload], service: Service
+) -> ManifestFinding:
     """Turn the run into a finding about these workloads."""
     trace = build_trace(run, None, "ordinary day", None)
     is_early = "does not listen" in trace.evidence[1]
-    why, suggestion = TOO_EARLY if is_early else TOO_SOON
+    why, suggestion = READY_TOO_EARLY if is_early else STOPS_TOO_SOON
     hooks = (each.rest.get("lifecycle") or () for each in alike[0].spec.containers)
     if is_early and not any("preStop" in each for each in hooks):
-        suggestion += f"; and when a pod stops, {TOO_SOON[1]}"
+        suggestion += f"; and when a pod stops, {STOPS_TOO_SOON[1]}"
     story = [
         f"{alike[0].title}: while it is rolled out, some requests to Service "
         f"{service.metadata.name} fail, though other pods could answer: {why}",
     ]
-    story += the_same_of([each.title for each in alike[1:]])
-    return Cause(
-        NAME,
+    story += describe_similar([each.title for each in alike[1:]])
+    return ManifestFinding(
+        REQUESTS_FAIL,
         tuple(story),
         suggestion,
-        Weight.WARNING,
-        about=about(service),
+        Severity.WARNING,
+        about=kind_and_key_of(service),
         shown=trace,
-        happened=happened(run, with_evidence=True)[:-1],
+        happened=summarize_run(run, with_evidence=True)[:-1],
         blames=("readinessProbe",) if is_early else (),
     )
 
 
-TOO_SOON = (
+STOPS_TOO_SOON = (
     "a pod that is told to stop has stopped before all nodes have taken its address out of their "
     "rules",
     "let it answer for some seconds more, in each container: "
     "lifecycle: {preStop: {sleep: {seconds: 10}}}, within terminationGracePeriodSeconds",
 )
-TOO_EARLY = (
+READY_TOO_EARLY = (
     "a new pod counts as ready as soon as it runs, and is sent requests before it listens",
     "a readinessProbe that asks the port to which the Service sends",
 )

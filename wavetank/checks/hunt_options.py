@@ -14,12 +14,12 @@ from wavetank.support.errors import BadInput, did_you_mean
 
 NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
 
-WARM_UP_MOST = 100
-WISHES_MOST = 1_000
+MAX_WARM_UP = 100
+MAX_USER_OPERATIONS = 1_000
 
 
 @frozen
-class Conditions:
+class HuntOptions:
     """Overrides of the hunt's configuration. None keeps the default.
 
     - ``faults``: the maximum occurrences of each fault in a run, by name.
@@ -33,8 +33,8 @@ class Conditions:
 
     def __attrs_post_init__(self) -> None:
         for name, value, most in (
-            ("wishes", self.wishes, WISHES_MOST),
-            ("warm-up", self.warm_up, WARM_UP_MOST),
+            ("wishes", self.wishes, MAX_USER_OPERATIONS),
+            ("warm-up", self.warm_up, MAX_WARM_UP),
         ):
             if value is not None and not 0 <= value <= most:
                 raise BadInput(f"--{name} {value}: expected a number from 0 to {most:,}")
@@ -49,7 +49,7 @@ class Conditions:
         )
 
 
-USUAL = Conditions()
+DEFAULT_HUNT_OPTIONS = HuntOptions()
 
 
 def parse_faults(text: str) -> FrozenMap[str, int]:

@@ -10,7 +10,7 @@ from attrs import define, field, frozen
 from wavetank.invariants.plurals import format_count
 from wavetank.traces.trace import Trace
 
-SENTENCES = {
+STEP_TEMPLATES = {
     "cordon": "{node} is cordoned",
     "drain": "the drain of {node} begins",
     "uncordon": "{node} is back, upgraded",
@@ -30,10 +30,10 @@ SENTENCES = {
 }
 
 
-class Step(NamedTuple):
+class ScheduleStep(NamedTuple):
     """One event of an operation.
 
-    - ``verb``: a key of :data:`SENTENCES`.
+    - ``verb``: a key of :data:`STEP_TEMPLATES`.
     - ``node``, ``pod``: the node's name and the pod's key. A replacement keeps the original's key.
     - ``why``: further detail for the message.
     """
@@ -44,11 +44,11 @@ class Step(NamedTuple):
     why: str = ""
 
     def __str__(self) -> str:
-        return SENTENCES[self.verb].format(**self._asdict())
+        return STEP_TEMPLATES[self.verb].format(**self._asdict())
 
 
 @frozen
-class Problem:
+class Blocker:
     """One reason why an operation fails.
 
     - ``kind``: budget, unschedulable, unmanaged, unreachable, quota or admission.
@@ -64,11 +64,11 @@ class Problem:
     why: str
     advice: str = ""
     pods: tuple[str, ...] = ()
-    schedule: tuple[Step, ...] = ()
+    schedule: tuple[ScheduleStep, ...] = ()
 
 
 @frozen
-class Ran:
+class SimulationProgress:
     """The progress of a simulation: model ``steps``, ``evictions``, and pods still
     ``unreplaced``.
     """
@@ -88,7 +88,7 @@ class Ran:
 
 
 @define
-class Answer:
+class WhatIfResult:
     """The result of a question. It is filled in during the work, so an interrupt loses nothing.
 
     - ``question``, ``figures``: the question and the summary, as text.
@@ -109,14 +109,14 @@ class Answer:
 
     question: str
     figures: str = ""
-    problems: list[Problem] = field(factory=list)
+    problems: list[Blocker] = field(factory=list)
     warnings: list[str] = field(factory=list)
-    schedule: list[Step] = field(factory=list)
+    schedule: list[ScheduleStep] = field(factory=list)
     waves: list[list[str]] = field(factory=list)
     remarks: list[str] = field(factory=list)
     remedies: list[str] = field(factory=list)
     placement_exists: bool | None = None
-    run: Ran | None = None
+    run: SimulationProgress | None = None
     plan: str = ""
     provisional: str = ""
     seconds_lacking: int = 0
@@ -129,7 +129,7 @@ class Answer:
         return "fails" if self.problems else "undecided" if self.undecided else "works"
 
 
-def some(names: Iterable[str], most: int = 4) -> str:
+def abbreviate_names(names: Iterable[str], most: int = 4) -> str:
     """Join distinct names, as in ``a, b, c, d and 7 more``."""
     distinct = list(dict.fromkeys(names))
     more = f" and {len(distinct) - most:,} more" if len(distinct) > most else ""

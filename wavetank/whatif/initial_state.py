@@ -13,8 +13,8 @@ from collections.abc import Hashable, Iterator, Sequence
 from itertools import count
 from typing import Any
 
-from wavetank.inventory.new_pods import review_successor, successor
-from wavetank.inventory.pod_index import STAY, Owner
+from wavetank.inventory.new_pods import replacement_spec_of, review_replacement
+from wavetank.inventory.pod_index import NODE_BOUND_OWNERS, Owner
 from wavetank.model.api.batch import Job, JobSpec
 from wavetank.model.api.claims import class_of, with_claim
 from wavetank.model.api.kinds import owner_of
@@ -48,26 +48,30 @@ from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.machines.machine import Machine
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.sorts import Uid
-from wavetank.whatif.cluster import PENDING_STATUS, RUNS, UNREADY_STATUS, Cluster
-from wavetank.whatif.lean import lean, pinned, with_all_resources
+from wavetank.whatif.minimal_spec import minimal_spec_of, pin_to_node, with_all_resources
+from wavetank.whatif.planner import PENDING_STATUS, READY_STATUS, UNREADY_STATUS, PlannedCluster
 from wavetank.worlds import custom_plugins
 
-GROUP = "wavetank.example/workload"
+WORKLOAD_LABEL = "wavetank.example/workload"
 """The label by which a generated workload selects exactly its own pods."""
 
-UNWELL = "never-ready:1"
-PROBE = Probe(rest=freeze({"tcpSocket": {"port": 8080}}))
-RETRIES = 10_000
+UNREADY_IMAGE = "never-ready:1"
+READINESS_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 8080}}))
+JOB_BACKOFF_LIMIT = 10_000
 
-COUNTED_ANEW = ("PodDisruptionBudget", "ResourceQuota")
-AS_GIVEN = ("Service", "Namespace", "CSINode")
-NEEDED_FOR = {Job.kind: JOB, StatefulSet.kind: STATEFUL_SET, "ResourceQuota": RESOURCE_QUOTA}
+KINDS_WITH_RECOMPUTED_STATUS = ("PodDisruptionBudget", "ResourceQuota")
+KINDS_COPIED_UNCHANGED = ("Service", "Namespace", "CSINode")
+CONTROLLERS_BY_KIND = {
+    Job.kind: JOB,
+    StatefulSet.kind: STATEFUL_SET,
+    "ResourceQuota": RESOURCE_QUOTA,
+}
 
 
-class Seeding:
+class InitialStateBuilder:
     """Builds the initial objects for the cluster ``base``. Pods keep their names."""
 
-    def __init__(self, base: Cluster) -> None:
+    def __init__(self, base: PlannedCluster) -> None:
         self.base, self.facts = base, base.facts
         self._uids, self._numbers = count(1), count(1)
         self._classes: dict[str, PriorityClass] = {}
@@ -85,11 +89,13 @@ class Seeding:
         facts, found = self.facts, set()
         for owner, keys in facts.members.items():
             if owner.namespace in facts.admission.restricted and owner.kind not in (
-                *STAY,
+                *NODE_BOUND_OWNERS,
                 Pod.kind,
             ):
                 pods = {id(pod.spec.containers): pod for pod in map(facts.pods.__getitem__, keys)}
-                if any(review_successor(facts, p, is_made=False).rejection for p in pods.values()):
+                if any(
+                    review_replacement(facts, p, is_made=False).rejection for p in pods.values()
+                ):
                     found.add(owner.namespace)
         return found
 
@@ -106,15 +112,17 @@ class Seeding:
             for owner, keys in facts.members.items()
             for obj in self._of_owner(owner, {k: pods[k] for k in keys if k in pods}, scales[owner])
         ]
-        objects += (self._stored(obj) for kind in AS_GIVEN for obj in facts.objects[kind])
-        for obj in (obj for kind in COUNTED_ANEW for obj in facts.objects[kind]):
+        objects += (
+            self._stored(obj) for kind in KINDS_COPIED_UNCHANGED for obj in facts.objects[kind]
+        )
+        for obj in (obj for kind in KINDS_WITH_RECOMPUTED_STATUS for obj in facts.objects[kind]):
             objects.append(type(obj)(self._stored(obj).metadata, obj.spec))
         ranges = (o for o in facts.objects["LimitRange"] if o.metadata.namespace in self._rejecting)
         objects += map(self._stored, ranges)
         objects += (*self._storage(), *self._classes.values(), *self._runtimes.values())
         kinds = {obj.kind for obj in objects}
         playing = [CORDON_TAINT, DISRUPTION, REPLICA_SET, SCHEDULER]
-        playing += [each for kind, each in NEEDED_FOR.items() if kind in kinds]
+        playing += [each for kind, each in CONTROLLERS_BY_KIND.items() if kind in kinds]
         if any(claim.status.phase != BOUND for claim in storage.claims.values()):
             playing.append(BINDER)
         return KubeConfig(
@@ -123,7 +131,7 @@ class Seeding:
             running=tuple(objects),
             controllers=tuple(each.name for each in playing),
             schedulers=(facts.config,),
-            bad_images=(UNWELL,),
+            bad_images=(UNREADY_IMAGE,),
             faults=FrozenMap(),
         )
 
@@ -177,10 +185,10 @@ class Seeding:
         return {**scales, **dict.fromkeys(facts.uncountable.values())}
 
     def _of_owner(self, owner: Owner, pods: dict[str, Pod], scale: int | None) -> Iterator[Any]:
-        if owner.kind in (*STAY, Pod.kind):
+        if owner.kind in (*NODE_BOUND_OWNERS, Pod.kind):
             yield from self._unmanaged(owner, pods)
             return
-        own = LabelSelector(FrozenMap({GROUP: f"w{next(self._numbers)}"}))
+        own = LabelSelector(FrozenMap({WORKLOAD_LABEL: f"w{next(self._numbers)}"}))
         groups: dict[PodTemplate, list[tuple[PodSpec, list[Pod]]]] = defaultdict(list)
         for alike in self._alike(pods):
             groups[self._template(alike[0], own)].append((self.spec_of(alike[0]), alike))
@@ -199,7 +207,9 @@ class Seeding:
             number = sum(len(alike) for _, alike in shapes)
             workload: Any = ReplicaSet(meta, ReplicaSetSpec(number, own, template))
             if is_job:
-                workload = Job(meta, JobSpec(number, None, RETRIES, own, _at_work(template)))
+                workload = Job(
+                    meta, JobSpec(number, None, JOB_BACKOFF_LIMIT, own, _never_finishing(template))
+                )
             yield workload
             for spec, alike in shapes:
                 yield from self._pods(alike, spec, template.labels, (owner_of(workload),))
@@ -224,7 +234,7 @@ class Seeding:
         """Return the pod's minimal spec. If admission is active, name a class with the pod's
         priority.
         """
-        spec = lean(pod, self.facts.profile_of(pod).config.scheduler_name)
+        spec = minimal_spec_of(pod, self.facts.profile_of(pod).config.scheduler_name)
         if not self._governed:
             return spec
         policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
@@ -243,13 +253,13 @@ class Seeding:
 
     def _template(self, pod: Pod, own: LabelSelector, *, is_well: bool = False) -> PodTemplate:
         """Return the template of the pod's replacement."""
-        meta, wanted = pod.metadata, successor(self.facts, pod, is_made=False)
+        meta, wanted = pod.metadata, replacement_spec_of(self.facts, pod, is_made=False)
         spec = self.spec_of(Pod(meta, wanted))
         if self._needs_all_resources(Pod(meta, wanted)):
             spec = self._with_runtime_class(with_all_resources(spec, wanted))
-        spec = pinned(spec, wanted.node_name)
+        spec = pin_to_node(spec, wanted.node_name)
         if key_of(pod) in self.facts.unwell and not is_well:
-            spec = _with_first(spec, image=UNWELL, readiness_probe=PROBE)
+            spec = _with_first_container(spec, image=UNREADY_IMAGE, readiness_probe=READINESS_PROBE)
         labels = meta.labels.update(own.match_labels)
         notes = meta.annotations if custom_plugins() else FrozenMap[str, str]()
         return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=notes), spec)
@@ -278,14 +288,14 @@ class Seeding:
         labels: FrozenMap[str, str],
         owners: tuple[OwnerReference, ...],
     ) -> Iterator[Pod]:
-        pending, first = self.base.pending, Pod(ObjectMeta(uid=Uid("uid-0")), spec, RUNS)
+        pending, first = self.base.pending, Pod(ObjectMeta(uid=Uid("uid-0")), spec, READY_STATUS)
         spec = as_stored(first).spec  # else defaulting on update would change the spec
         runs = reported_status(first, sandbox_of(Machine(Node(ObjectMeta())), first, 0))
         for pod in alike:
             was, node, status = pod.metadata, pod.spec.node_name, pod.status
             meta = self._meta(was.name, was.namespace, labels=labels, owner_references=owners)
             if pending and key_of(pod) in pending:
-                yield Pod(meta, pinned(spec, node), PENDING_STATUS)
+                yield Pod(meta, pin_to_node(spec, node), PENDING_STATUS)
             else:
                 status = (
                     runs
@@ -297,7 +307,7 @@ class Seeding:
                 yield Pod(meta, evolve(spec, node_name=node), status)
 
     def _unmanaged(self, owner: Owner, pods: dict[str, Pod]) -> Iterator[Pod]:
-        owners = () if owner.kind == Pod.kind else (daemon_set(owner.name),)
+        owners = () if owner.kind == Pod.kind else (daemon_set_reference(owner.name),)
         for alike in self._alike(pods):
             yield from self._pods(alike, self.spec_of(alike[0]), alike[0].metadata.labels, owners)
 
@@ -335,7 +345,9 @@ class Seeding:
             return []
         (template,) = templates
         if not self.facts.unwell.isdisjoint(pods):  # the simulation decides which pods pass it
-            template = evolve(template, spec=_with_first(template.spec, readiness_probe=PROBE))
+            template = evolve(
+                template, spec=_with_first_container(template.spec, readiness_probe=READINESS_PROBE)
+            )
         spec = StatefulSetSpec(
             given_spec.replicas,
             own,
@@ -363,17 +375,17 @@ class Seeding:
         return evolve(revision, metadata=self._meta(name, was.namespace, **more))
 
 
-def daemon_set(name: str) -> OwnerReference:
+def daemon_set_reference(name: str) -> OwnerReference:
     """Return a DaemonSet owner reference, which makes a drain skip the pod."""
     return OwnerReference("DaemonSet", name, Uid(f"of-{name}"), api_version="apps/v1")
 
 
-def _with_first(spec: PodSpec, **changes: Any) -> PodSpec:
+def _with_first_container(spec: PodSpec, **changes: Any) -> PodSpec:
     first, *others = spec.containers
     return evolve(spec, containers=(evolve(first, **changes), *others))
 
 
-def _at_work(template: PodTemplate) -> PodTemplate:
+def _never_finishing(template: PodTemplate) -> PodTemplate:
     """Return the template for a Job whose pods do not finish during the simulation."""
     meta = evolve(template.metadata, annotations=template.annotations.set(EXIT_CODES, HANGS))
     return PodTemplate(meta, evolve(template.spec, restart_policy="Never"))

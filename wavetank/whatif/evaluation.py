@@ -9,30 +9,42 @@ from typing import TypeAlias
 from attrs import define, evolve, field
 
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.assumptions import MADE_BY_HAND
+from wavetank.inventory.assumptions import ASSUME_UNMANAGED_MOVE
 from wavetank.inventory.pod_index import Owner
-from wavetank.whatif import events
-from wavetank.whatif.answer import Answer, Problem, Ran, Step, some
-from wavetank.whatif.cluster import ORDERS, Cluster
-from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged, warnings
-from wavetank.whatif.recording import record
-from wavetank.whatif.running import Running
+from wavetank.whatif import node_operations
+from wavetank.whatif.planner import POD_ORDERS, PlannedCluster
+from wavetank.whatif.problems import (
+    find_problems,
+    find_stranded_pods,
+    find_unmanaged_evictions,
+    find_warnings,
+    has_succeeded,
+)
+from wavetank.whatif.recording import record_trace
+from wavetank.whatif.result import (
+    Blocker,
+    ScheduleStep,
+    SimulationProgress,
+    WhatIfResult,
+    abbreviate_names,
+)
+from wavetank.whatif.simulation import SimulatedCluster
 
-Event: TypeAlias = Callable[[Cluster], None]
+NodeOperation: TypeAlias = Callable[[PlannedCluster], None]
 
-AGAIN_MOST = 3_000
+MAX_STEPS_TO_RETRY = 3_000
 """The number of steps up to which an operation is retried in other orders and with more nodes."""
 
-LONG = 300
+SLOW_RUN_PODS = 300
 """The number of moved pods from which a simulation takes seconds."""
 
-SHORTENED, MAX_PODS_TO_SHRINK = 10, 60
+MAX_SHRUNK_PROBLEMS, MAX_PODS_TO_SHRINK = 10, 60
 """How many problems are shrunk, and up to how many pods each pod is tried for removal."""
 
 
-def played(
-    base: Cluster, event: Event, order: str = "", only: Collection[str] | None = None
-) -> Cluster:
+def apply_to_fork(
+    base: PlannedCluster, event: NodeOperation, order: str = "", only: Collection[str] | None = None
+) -> PlannedCluster:
     """Return a fork of the cluster after the operation."""
     cluster = base.fork()
     cluster.order, cluster.only = order or base.order, only
@@ -41,7 +53,7 @@ def played(
 
 
 @define
-class Inquiry:
+class Evaluation:
     """The evaluation of one question.
 
     - ``base``: the converged cluster before the operation.
@@ -54,135 +66,153 @@ class Inquiry:
     - ``announce(words)``: reports a provisional result when the verdict will take long.
     """
 
-    base: Cluster
-    answer: Answer
+    base: PlannedCluster
+    answer: WhatIfResult
     force: bool = False
     left: Callable[[], float] = lambda: 60.0
     tell: Callable[[str], None] = lambda words: None
     runs: bool = True
     records: bool = False
     announce: Callable[[str], None] = lambda words: None
-    _running: Running | None = field(default=None, init=False)
+    _running: SimulatedCluster | None = field(default=None, init=False)
 
-    def running(self) -> Cluster:
+    def running(self) -> PlannedCluster:
         """Return the initial simulated cluster, or ``base`` if only planning. Raises
         ``CannotRun``.
         """
         if self.runs and self._running is None:
             self.tell("taking the cluster over")
-            self._running = Running(self.base, self._has_come)
+            self._running = SimulatedCluster(self.base, self._has_come)
         return self._running or self.base
 
-    def _has_come(self, cluster: Running) -> None:
+    def _has_come(self, cluster: SimulatedCluster) -> None:
         """Record the simulation's progress in the result, until there is a verdict."""
         answer = self.answer
         if answer.verdict == "undecided":
-            answer.run = Ran(cluster.driver.count, cluster.evictions, len(cluster.replaced))
+            answer.run = SimulationProgress(
+                cluster.driver.count, cluster.evictions, len(cluster.replaced)
+            )
             if not len(cluster.steps) % 32:
                 self.tell(": ".join(filter(None, (answer.figures, str(answer.run)))))
 
-    def run(self, event: Event, planned: Cluster) -> Cluster:
+    def run(self, event: NodeOperation, planned: PlannedCluster) -> PlannedCluster:
         """Simulate the operation, with pods in the ``planned`` order, and return the resulting
         cluster.
         """
         if not self.runs:
             return planned
-        self.answer.plan = "works" if goes_well(self.base, planned) else "fails"
-        if sum(each.verb == "evict" for each in planned.steps) > LONG:
+        self.answer.plan = "works" if has_succeeded(self.base, planned) else "fails"
+        if sum(each.verb == "evict" for each in planned.steps) > SLOW_RUN_PODS:
             self.expect("looking ahead", planned)
-        return played(self.running(), event, planned.order)
+        return apply_to_fork(self.running(), event, planned.order)
 
-    def expect(self, grounds: str, after: Cluster) -> None:
+    def expect(self, grounds: str, after: PlannedCluster) -> None:
         """Announce a provisional result: the cluster's first problem, if it has one."""
-        found = next(problems(self.base, after), None)
+        found = next(find_problems(self.base, after), None)
         if found is None and not self.force:
-            found = next(unmanaged(self.base.facts, after.steps), None)
+            found = next(find_unmanaged_evictions(self.base.facts, after.steps), None)
         outcome = "works" if found is None else f"fails: {found.title} ({found.why})"
         self.answer.provisional = f"{grounds}, it {outcome}"
         self.announce(self.answer.provisional)
 
-    def works(self, event: Event) -> bool:
+    def works(self, event: NodeOperation) -> bool:
         """Return whether the operation succeeds both as planned and when simulated."""
         base = self.base
-        return goes_well(base, played(base, event)) and (
-            not self.runs or goes_well(base, played(self.running(), event))
+        return has_succeeded(base, apply_to_fork(base, event)) and (
+            not self.runs or has_succeeded(base, apply_to_fork(self.running(), event))
         )
 
-    def has_run(self, after: Cluster) -> None:
+    def has_run(self, after: PlannedCluster) -> None:
         """Record the simulation that gave the verdict, and warn if the plan disagrees."""
         answer = self.answer
-        if isinstance(after, Running):
-            answer.run = Ran(after.driver.count, after.evictions, len(after.replaced))
-            if answer.plan == ("fails" if goes_well(self.base, after) else "works"):
+        if isinstance(after, SimulatedCluster):
+            answer.run = SimulationProgress(
+                after.driver.count, after.evictions, len(after.replaced)
+            )
+            if answer.plan == ("fails" if has_succeeded(self.base, after) else "works"):
                 answer.warnings.append(
                     f"it may hang on the order of events: looking ahead, it {answer.plan}"
                 )
 
-    def record(self, after: Cluster) -> None:
+    def record(self, after: PlannedCluster) -> None:
         """Add the trace of a failed simulation to the result."""
-        if self.records and isinstance(after, Running) and not goes_well(self.base, after):
+        if (
+            self.records
+            and isinstance(after, SimulatedCluster)
+            and not has_succeeded(self.base, after)
+        ):
             self.tell("making the trace")
-            record(self.base, after, self.answer)
+            record_trace(self.base, after, self.answer)
 
-    def play(self, event: Event, when: str = "", first: Cluster | None = None) -> Cluster:
+    def play(
+        self, event: NodeOperation, when: str = "", first: PlannedCluster | None = None
+    ) -> PlannedCluster:
         """Plan the operation in each pod order and return the best outcome. Warn if the order
         matters.
         """
-        runs = [first or played(self.base, event)]
-        if len(runs[0].steps) <= AGAIN_MOST:
-            runs += [played(self.base, event, order) for order in list(ORDERS)[1:]]
-        good = [each for each in runs if goes_well(self.base, each)]
+        runs = [first or apply_to_fork(self.base, event)]
+        if len(runs[0].steps) <= MAX_STEPS_TO_RETRY:
+            runs += [apply_to_fork(self.base, event, order) for order in list(POD_ORDERS)[1:]]
+        good = [each for each in runs if has_succeeded(self.base, each)]
         bad = [each for each in runs if each not in good]
         if good and bad:
             self.answer.warnings.append(
                 f"room is tight{when}: it works if pods are scheduled {good[0].order}; "
-                f"{bad[0].order}: {next(problems(self.base, bad[0])).title}"
+                f"{bad[0].order}: {next(find_problems(self.base, bad[0])).title}"
             )
         return (good or runs)[0]
 
-    def judge(self, before: Cluster, after: Cluster, event: Event, lead: str = "") -> None:
+    def judge(
+        self, before: PlannedCluster, after: PlannedCluster, event: NodeOperation, lead: str = ""
+    ) -> None:
         """Add the problems that the operation caused. ``lead`` describes what preceded it."""
         found = self.answer.problems
         known, first = {each.about for each in found}, len(found)
-        found.extend(each for each in problems(before, after) if each.about not in known)
-        for at in range(first, min(len(found), SHORTENED)):
-            steps = _shortest(before.plan(), after, event, found[at])
-            found[at] = evolve(found[at], schedule=(Step("before", why=lead),) * bool(lead) + steps)
+        found.extend(each for each in find_problems(before, after) if each.about not in known)
+        for at in range(first, min(len(found), MAX_SHRUNK_PROBLEMS)):
+            steps = _shrink_schedule(before.plan(), after, event, found[at])
+            found[at] = evolve(
+                found[at], schedule=(ScheduleStep("before", why=lead),) * bool(lead) + steps
+            )
 
-    def conclude(self, steps: Sequence[Step], outages: Iterable[Owner]) -> None:
+    def conclude(self, steps: Sequence[ScheduleStep], outages: Iterable[Owner]) -> None:
         """Complete the result of an operation that ended after these steps."""
         answer, facts = self.answer, self.base.facts
         answer.schedule = list(steps)
-        answer.warnings += warnings(facts, steps, outages)
+        answer.warnings += find_warnings(facts, steps, outages)
         if not self.force:
-            answer.problems += unmanaged(facts, steps)
+            answer.problems += find_unmanaged_evictions(facts, steps)
         if bare := [
             s.pod for s in steps if s.verb == "vanish" and facts.owners[s.pod].kind == "Pod"
         ]:
-            facts.assume(MADE_BY_HAND, *bare)
+            facts.assume(ASSUME_UNMANAGED_MOVE, *bare)
         placed = (each.pod for each in steps if each.verb in ("move", "bind"))
-        unknown = some(key for key in placed if facts.pods[key].spec.rest.get("resourceClaims"))
+        unknown = abbreviate_names(
+            key for key in placed if facts.pods[key].spec.rest.get("resourceClaims")
+        )
         answer.undecided = unknown and f"not looked at: the resourceClaims of {unknown}"
 
-    def with_more_nodes(self, after: Cluster, event: Event, likes: Sequence[str]) -> None:
+    def with_more_nodes(
+        self, after: PlannedCluster, event: NodeOperation, likes: Sequence[str]
+    ) -> None:
         """Find how many more nodes, copied from ``likes`` in turn, make the operation succeed."""
-        waiting = sum(map(len, stranded(self.base, after).values()))
-        if not waiting or not likes or len(after.steps) > AGAIN_MOST:
+        waiting = sum(map(len, find_stranded_pods(self.base, after).values()))
+        if not waiting or not likes or len(after.steps) > MAX_STEPS_TO_RETRY:
             return
 
-        def works(number: int, base: Cluster = self.base) -> bool:
+        def works(number: int, base: PlannedCluster = self.base) -> bool:
             larger = base.fork()
-            events.add(list(islice(cycle(likes), number)), larger)
-            return goes_well(larger, played(larger, event))
+            node_operations.add(list(islice(cycle(likes), number)), larger)
+            return has_succeeded(larger, apply_to_fork(larger, event))
 
-        number = fewest(works, max(waiting + len(after.refused), len(likes)))
+        number = find_minimum(works, max(waiting + len(after.refused), len(likes)))
         if number is not None and (self._running is None or works(number, self._running)):
             self.answer.remedies.append(
-                f"{format_count(number, 'more node')} like {some(likes[:number])}"
+                f"{format_count(number, 'more node')} like {abbreviate_names(likes[:number])}"
             )
 
 
-def fewest(works: Callable[[int], bool], most: int) -> int | None:
+def find_minimum(works: Callable[[int], bool], most: int) -> int | None:
     """Return a number up to ``most`` that works while its predecessor does not, or None."""
     low, high = 0, 1
     while not works(high):
@@ -195,15 +225,17 @@ def fewest(works: Callable[[int], bool], most: int) -> int | None:
     return high
 
 
-def _shortest(before: Cluster, after: Cluster, event: Event, problem: Problem) -> tuple[Step, ...]:
+def _shrink_schedule(
+    before: PlannedCluster, after: PlannedCluster, event: NodeOperation, problem: Blocker
+) -> tuple[ScheduleStep, ...]:
     """Return the operation's steps without the pods that are not needed to reproduce the
     problem.
     """
     shown = [after, problem]
 
     def shows(keys: Collection[str]) -> bool:
-        again = played(before, event, after.order, frozenset(keys))
-        for each in problems(before, again):
+        again = apply_to_fork(before, event, after.order, frozenset(keys))
+        for each in find_problems(before, again):
             if (each.about, each.why) == (problem.about, problem.why):
                 shown[:] = again, each
                 return True
@@ -221,5 +253,5 @@ def _shortest(before: Cluster, after: Cluster, event: Event, problem: Problem) -
         fewer = [each for each in keys if each != key]
         keys = fewer if shows(fewer) else keys
     cluster, ending = shown
-    assert isinstance(cluster, Cluster) and isinstance(ending, Problem)
+    assert isinstance(cluster, PlannedCluster) and isinstance(ending, Blocker)
     return (*(each for each in cluster.steps if each.verb != "drain"), *ending.schedule)

@@ -14,17 +14,23 @@ from typing import Any
 
 from attrs import define, evolve, field, frozen
 
-from wavetank.checks.parts import Part
-from wavetank.checks.plans import NODES_MAX, Kind, Plan, lone_services, plans
-from wavetank.checks.stories import happened
-from wavetank.checks.trials import Trial
+from wavetank.checks.isolated_trials import IsolatedTrial
+from wavetank.checks.operations import (
+    MAX_NODES_PER_OPERATION,
+    OperationKind,
+    RoutineOperation,
+    find_single_pod_services,
+    plan_operations,
+)
+from wavetank.checks.partitions import ClusterPartition
+from wavetank.checks.timeline import summarize_run
 from wavetank.extensions import invariants_for
 from wavetank.hunts.hunt import HuntProgress
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.operations.object_intent import is_checked_in_isolation
 from wavetank.invariants.operations.rollouts_and_drains import LACKS_PODS_SUFFIX
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.workloads import about, pod_of
+from wavetank.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches
@@ -41,21 +47,21 @@ from wavetank.traces.record import build_trace
 from wavetank.traces.trace import Trace
 from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
-WARM_UP_MAX = 20
+MAX_WARM_UP_ROUNDS = 20
 """The number of fair rounds after which a cluster that has not converged is used as it is."""
 
-SHRINKS_MAX = 40
+MAX_SHRINK_RUNS = 40
 """The number of runs spent on shrinking one counterexample."""
 
-OUTAGES_MAX = 3
+MAX_OUTAGES = 3
 """How many times Services with an outage are removed, to find which one fails next."""
 
-OF_ONE_DRAIN = ("a_drain_ends", "a_workload_has_its_pods")
+CAPACITY_INVARIANTS = ("a_drain_ends", "a_workload_has_its_pods")
 """Invariants reported for single drains only. Two drains may just remove too much capacity."""
 
 
 @frozen
-class Outcome:
+class OperationFailure:
     """An invariant violation caused by one operation.
 
     - ``plan``: the operation.
@@ -66,7 +72,7 @@ class Outcome:
     - ``others``: similar objects that were not simulated separately.
     """
 
-    plan: Plan
+    plan: RoutineOperation
     about: str
     trace: Trace
     evidence: tuple[str, ...]
@@ -81,7 +87,7 @@ class Outcome:
 
 
 @frozen
-class Days:
+class OperationsResult:
     """The result of simulating the routine operations.
 
     - ``outcomes``: the failures.
@@ -91,8 +97,8 @@ class Days:
     - ``parts``: the number of partitions of a large cluster, or 0 if it was simulated whole.
     """
 
-    outcomes: tuple[Outcome, ...] = ()
-    tried: tuple[Plan, ...] = ()
+    outcomes: tuple[OperationFailure, ...] = ()
+    tried: tuple[RoutineOperation, ...] = ()
     possible: int = 0
     is_at_rest: bool = False
     is_whole: bool = True
@@ -103,55 +109,61 @@ class Days:
         skipped.
         """
         numbers = Counter(plan.kind for plan in self.tried)
-        kinds = [each for each in Kind if numbers[each] or each in (Kind.ROLLOUT, Kind.DRAIN)]
+        kinds = [
+            each
+            for each in OperationKind
+            if numbers[each] or each in (OperationKind.ROLLOUT, OperationKind.DRAIN)
+        ]
         *most, last = (format_count(numbers[kind], *kind.value) for kind in kinds)
         of = "" if len(self.tried) == self.possible else f" (of {self.possible:,} in all)"
         return f"{', '.join(most)} and {last}{of}"
 
 
 @define
-class _Day:
+class _OperationRunner:
     """Runs the operations, and collects failures by operation type, invariant and object."""
 
     on_progress: Callable[[HuntProgress], None]
     layer: Layer[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
-    outcomes: dict[tuple[Kind, str, str], Outcome] = field(factory=dict)
-    tried: list[Plan] = field(factory=list)
+    outcomes: dict[tuple[OperationKind, str, str], OperationFailure] = field(factory=dict)
+    tried: list[RoutineOperation] = field(factory=list)
     possible: int = 0
     is_at_rest: bool = False
     bases: dict[Hashable, Run[Any]] = field(factory=dict)
     began: float = field(factory=time.monotonic)
 
-    def of_cluster(self, config: KubeConfig, part: Part | None = None) -> None:
+    def of_cluster(self, config: KubeConfig, part: ClusterPartition | None = None) -> None:
         """Start the cluster and simulate each of its operations.
 
         A workload that never becomes ready is reported and removed, so that it hides no other
         failure. If a user's controller raises or hangs, nothing is simulated: the hunt reports
         that.
         """
-        config = evolve(config, warm_up=0, wishes=NODES_MAX, rare_wishes=True)
-        checker = ordinary_checker(self.layer)
+        config = evolve(config, warm_up=0, wishes=MAX_NODES_PER_OPERATION, rare_wishes=True)
+        checker = build_operations_checker(self.layer)
         while True:
             run = Run(self.layer, config, checker)
             if not run.settle():
                 break
             if run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 return
-            self._keep(Plan(Kind.REST), run, part)
-            stuck = _by_object(run.findings[0].evidence)
-            rest = tuple(obj for obj in config.objects if about(obj) not in stuck)
+            self._keep(RoutineOperation(OperationKind.REST), run, part)
+            stuck = _group_evidence(run.findings[0].evidence)
+            rest = tuple(obj for obj in config.objects if kind_and_key_of(obj) not in stuck)
             if len(rest) == len(config.objects):
                 break
             config = evolve(config, objects=_without_budgets_of(rest, config, stuck))
-        rounds = WARM_UP_MAX if run.calm is None or run.findings else run.calm.rounds
+        rounds = MAX_WARM_UP_ROUNDS if run.calm is None or run.findings else run.calm.rounds
         base = Run(self.layer, evolve(config, warm_up=rounds), checker)
         self.is_at_rest = True
-        operations = tuple(plans(base.world))
+        operations = tuple(plan_operations(base.world))
         self.possible += len(operations)
         for plan in operations:
             self.of_plan(base, plan, part)
 
-    def of_plan(self, base: Run[Any], plan: Plan, small: Part | Trial | None) -> None:
+    def of_plan(
+        self, base: Run[Any], plan: RoutineOperation, small: ClusterPartition | IsolatedTrial | None
+    ) -> None:
         """Simulate one operation.
 
         A violation ends a run and may hide others, so repeat without the failed Service or
@@ -163,13 +175,19 @@ class _Day:
                 run.settle()
             if not run.findings or run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 break
-            self._keep(plan, run, small, _rolled_out(base.world, plan))
-            if run.calm is not None or isinstance(small, Trial) or plan.kind is Kind.DRAINS:
+            self._keep(plan, run, small, _rollout_target(base.world, plan))
+            if (
+                run.calm is not None
+                or isinstance(small, IsolatedTrial)
+                or plan.kind is OperationKind.DRAINS
+            ):
                 break
             broken = run.findings[0]
-            named = {name for name in _by_object(broken.evidence) if name.startswith("Service ")}
-            if named and plan.kind is not Kind.ROLLOUT and turn < OUTAGES_MAX:
-                base = self._without(base, named | lone_services(base.world))
+            named = {
+                name for name in _group_evidence(broken.evidence) if name.startswith("Service ")
+            }
+            if named and plan.kind is not OperationKind.ROLLOUT and turn < MAX_OUTAGES:
+                base = self._without(base, named | find_single_pod_services(base.world))
                 continue
             left = [inv for inv in base.checker.invariants if inv is not broken.invariant]
             base = Run(self.layer, base.config, Checker.of(self.layer, left))
@@ -183,45 +201,56 @@ class _Day:
         """
         key = base, frozenset(names)
         if key not in self.bases:
-            rest = tuple(obj for obj in base.config.objects if about(obj) not in names)
+            rest = tuple(obj for obj in base.config.objects if kind_and_key_of(obj) not in names)
             self.bases[key] = Run(self.layer, evolve(base.config, objects=rest), base.checker)
         return self.bases[key]
 
     def _keep(
-        self, plan: Plan, run: Run[Any], small: Part | Trial | None, owner: Any = None
+        self,
+        plan: RoutineOperation,
+        run: Run[Any],
+        small: ClusterPartition | IsolatedTrial | None,
+        owner: Any = None,
     ) -> None:
-        invariant, found = run.findings[0].invariant.name, _by_object(run.findings[0].evidence)
+        invariant, found = run.findings[0].invariant.name, _group_evidence(run.findings[0].evidence)
         new = [name for name in found if self._is_new(plan.kind, invariant, name)]
-        is_about_capacity = invariant in OF_ONE_DRAIN and plan.kind is not Kind.FAILING
+        is_about_capacity = (
+            invariant in CAPACITY_INVARIANTS and plan.kind is not OperationKind.FAILING
+        )
         if not new or (small is not None and is_about_capacity):
             return
-        run = _shortest(run)
+        run = _shrink_run(run)
         trace, others = build_trace(run, None, "ordinary day", None), small.others if small else ()
         for name in new:
             single = Run.resume(run)
-            evidence = _by_object(trace.evidence)[name]
+            evidence = _group_evidence(trace.evidence)[name]
             single.findings, single.calm = (evolve(run.findings[0], evidence=evidence),), run.calm
-            outcome = Outcome(plan, name, trace, evidence, happened(single), owner, others)
+            outcome = OperationFailure(
+                plan, name, trace, evidence, summarize_run(single), owner, others
+            )
             self.outcomes[plan.kind, invariant, name] = outcome
 
-    def _is_new(self, kind: Kind, invariant: str, name: str) -> bool:
+    def _is_new(self, kind: OperationKind, invariant: str, name: str) -> bool:
         """Return whether a failure is new, and does not also occur when idle or with a single
         drain.
         """
-        if kind is Kind.DRAINS and (
-            invariant in OF_ONE_DRAIN or (Kind.DRAIN, invariant, name) in self.outcomes
+        if kind is OperationKind.DRAINS and (
+            invariant in CAPACITY_INVARIANTS
+            or (OperationKind.DRAIN, invariant, name) in self.outcomes
         ):
             return False
-        if kind is Kind.FAILING and invariant != "a_drain_ends":
+        if kind is OperationKind.FAILING and invariant != "a_drain_ends":
             return False
-        return all((each, invariant, name) not in self.outcomes for each in (kind, Kind.REST))
+        return all(
+            (each, invariant, name) not in self.outcomes for each in (kind, OperationKind.REST)
+        )
 
 
 def _without_budgets_of(
     objects: Sequence[Any], config: KubeConfig, gone: Container[str]
 ) -> tuple[Any, ...]:
     """Drop the budgets that select removed workloads, which would block drains for that alone."""
-    pods = [pod for obj in config.objects if about(obj) in gone and (pod := pod_of(obj))]
+    pods = [pod for obj in config.objects if kind_and_key_of(obj) in gone and (pod := pod_of(obj))]
     return tuple(
         obj
         for obj in objects
@@ -230,26 +259,26 @@ def _without_budgets_of(
     )
 
 
-def ordinary_checker(layer: Layer[Any]) -> Checker[Any]:
+def build_operations_checker(layer: Layer[Any]) -> Checker[Any]:
     """Return a checker for the invariants that apply to every routine operation."""
     return Checker.of(
         layer, [inv for inv in invariants_for(layer) if not is_checked_in_isolation(inv)]
     )
 
 
-def ordinary_days(
+def simulate_operations(
     config: KubeConfig,
     seconds: float | None,
     on_progress: Callable[[HuntProgress], None],
-    alone: Iterable[Trial] = (),
-    parts: Sequence[Part] = (),
-) -> Days:
+    alone: Iterable[IsolatedTrial] = (),
+    parts: Sequence[ClusterPartition] = (),
+) -> OperationsResult:
     """Simulate all operations, for at most ``seconds`` (None for no limit).
 
     ``alone``: trials in small clusters of their own. ``parts``: the partitions to simulate instead
     of a cluster that is too large.
     """
-    day = _Day(on_progress)
+    day = _OperationRunner(on_progress)
     with time_limit(seconds) as end, hang_watchdog():
         for part in parts:
             day.of_cluster(part.config, part)
@@ -257,15 +286,19 @@ def ordinary_days(
             day.of_cluster(config)
         for trial in alone if day.is_at_rest else ():
             day.possible += 1
-            base = Run(day.layer, evolve(trial.config, wishes=1), ordinary_checker(day.layer))
+            base = Run(
+                day.layer, evolve(trial.config, wishes=1), build_operations_checker(day.layer)
+            )
             actions = trial.plan.actions if trial.step is None else tuple(trial.step(base.world))
             day.of_plan(base, evolve(trial.plan, actions=actions), trial)
     found = tuple(day.outcomes.values())
-    return Days(found, tuple(day.tried), day.possible, day.is_at_rest, not end.passed, len(parts))
+    return OperationsResult(
+        found, tuple(day.tried), day.possible, day.is_at_rest, not end.passed, len(parts)
+    )
 
 
-def _rolled_out(plane: ControlPlane, plan: Plan) -> Any:
-    if plan.kind is not Kind.ROLLOUT:
+def _rollout_target(plane: ControlPlane, plan: RoutineOperation) -> Any:
+    if plan.kind is not OperationKind.ROLLOUT:
         return None
     (action,) = plan.actions
     assert isinstance(action, RollOut)
@@ -273,11 +306,11 @@ def _rolled_out(plane: ControlPlane, plan: Plan) -> Any:
     return next(owner for owner in plane.objects(kind) if key_of(owner) == key)
 
 
-def _shortest(run: Run[Any]) -> Run[Any]:
+def _shrink_run(run: Run[Any]) -> Run[Any]:
     """Return a shorter run with the same first line of evidence, or else the run itself."""
     if run.calm is not None:
         return run
-    left = iter(range(SHRINKS_MAX))
+    left = iter(range(MAX_SHRINK_RUNS))
     shrunk = shrink(run, enough=lambda: next(left, None) is None)
     if shrunk.interrupted:
         raise KeyboardInterrupt
@@ -285,7 +318,7 @@ def _shortest(run: Run[Any]) -> Run[Any]:
     return shrunk.run if is_same else run
 
 
-def _by_object(evidence: Sequence[str]) -> dict[str, tuple[str, ...]]:
+def _group_evidence(evidence: Sequence[str]) -> dict[str, tuple[str, ...]]:
     """Group lines of evidence by the kind and key of the object that they concern."""
     found: dict[str, tuple[str, ...]] = {}
     name = ""

@@ -12,11 +12,11 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.plans import ZONE
+from wavetank.checks.operations import ZONE_KEY
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
-from wavetank.inventory.installation import as_created
-from wavetank.inventory.placeholders import granted
-from wavetank.inventory.workloads import about, pod_of, with_pod_spec
+from wavetank.inventory.installation import as_initial_object
+from wavetank.inventory.placeholders import find_external_dependencies
+from wavetank.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
@@ -24,19 +24,21 @@ from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
-NODES_MOST = 4
+MAX_SMALL_CLUSTER_NODES = 4
 
-GOVERNING = ("LimitRange", "PriorityClass", "RuntimeClass", "CustomResourceDefinition")
+ADMISSION_KINDS = ("LimitRange", "PriorityClass", "RuntimeClass", "CustomResourceDefinition")
 """The kinds that affect the admission of pods and custom resources."""
 
 
-def alone(config: KubeConfig, objects: Sequence[Any], nodes: int = NODES_MOST) -> KubeConfig:
+def isolate_objects(
+    config: KubeConfig, objects: Sequence[Any], nodes: int = MAX_SMALL_CLUSTER_NODES
+) -> KubeConfig:
     """Return the configuration with only these objects, at most ``nodes`` nodes, and no faults."""
-    objects = [_near_to_who_is_there(obj, objects) for obj in objects]
+    objects = [_without_unmet_affinity(obj, objects) for obj in objects]
     spaces = {"", *(obj.metadata.namespace for obj in objects)}
-    names = set(map(about, objects))
+    names = set(map(kind_and_key_of, objects))
     is_custom = any(isinstance(obj, CustomResource) for obj in objects)
-    kinds = GOVERNING if is_custom else GOVERNING[:-1]
+    kinds = ADMISSION_KINDS if is_custom else ADMISSION_KINDS[:-1]
     around = [
         obj
         for obj in config.objects
@@ -45,17 +47,20 @@ def alone(config: KubeConfig, objects: Sequence[Any], nodes: int = NODES_MOST) -
     ]
     return evolve(
         config,
-        nodes=_suited(config.nodes, objects, nodes),
-        objects=(*(obj for obj in around if about(obj) not in names), *map(as_created, objects)),
+        nodes=_choose_nodes(config.nodes, objects, nodes),
+        objects=(
+            *(obj for obj in around if kind_and_key_of(obj) not in names),
+            *map(as_initial_object, objects),
+        ),
         edits=(),
         images=(),
         bad_images=(),
-        granted=granted(objects),
+        granted=find_external_dependencies(objects),
         faults=FrozenMap(),
     )
 
 
-def _near_to_who_is_there(obj: Any, objects: Sequence[Any]) -> Any:
+def _without_unmet_affinity(obj: Any, objects: Sequence[Any]) -> Any:
     """Drop a required pod affinity if the pods that it refers to were left out."""
     pod = pod_of(obj)
     if pod is None or pod.spec.affinity is None:
@@ -68,7 +73,7 @@ def _near_to_who_is_there(obj: Any, objects: Sequence[Any]) -> Any:
     return with_pod_spec(obj, evolve(pod.spec, affinity=evolve(affinity, pod_affinity=None)))
 
 
-def _suited(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> tuple[Node, ...]:
+def _choose_nodes(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> tuple[Node, ...]:
     """Choose at most ``most`` nodes, preferring those that accept the pods and alternating
     zones.
     """
@@ -85,14 +90,14 @@ def _suited(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> tuple[N
             else find_unfit_reason(pod, node, {name: node}, ()) is not None
             for pod in pods
         )
-        sort = against, node.metadata.labels.get(ZONE, "")
+        sort = against, node.metadata.labels.get(ZONE_KEY, "")
         seen[sort] += 1
         return against, seen[sort]
 
     return tuple(sorted(nodes, key=rank)[:most])
 
 
-def pods_in(config: KubeConfig) -> int:
+def estimate_pods(config: KubeConfig) -> int:
     """Estimate the number of pods in the converged cluster."""
     owners: list[Any] = [obj for obj in config.objects if pod_of(obj) is not None]
     return sum(

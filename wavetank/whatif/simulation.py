@@ -34,15 +34,15 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.world import Observation
-from wavetank.whatif.answer import Step
-from wavetank.whatif.cluster import ORDERS, Cluster
-from wavetank.whatif.driver import Driver
-from wavetank.whatif.lean import pinned
-from wavetank.whatif.seeding import Seeding, daemon_set
+from wavetank.whatif.driver import EventDriver
+from wavetank.whatif.initial_state import InitialStateBuilder, daemon_set_reference
+from wavetank.whatif.minimal_spec import pin_to_node
+from wavetank.whatif.planner import POD_ORDERS, PlannedCluster
+from wavetank.whatif.result import ScheduleStep
 
-WISHES = {"cordon": Cordon, "drain": Drain, "uncordon": Uncordon, "remove": RemoveNode}
+USER_ACTIONS = {"cordon": Cordon, "drain": Drain, "uncordon": Uncordon, "remove": RemoveNode}
 
-WAITED = (10, 310, 310)
+IDLE_WAITS = (10, 310, 310)
 """The waits, in seconds without any pod change, after which the state is final.
 
 By then kubectl has retried, the scheduler has flushed its queue, and a Job's longest back-off has
@@ -54,17 +54,17 @@ class CannotRun(Exception):
     """The model rejects something in the input. The message says what."""
 
 
-class Running(Cluster):
+class SimulatedCluster(PlannedCluster):
     """The cluster ``base`` as a state of the model, stepped by ``driver``.
 
     ``tell(cluster)`` is called on every eviction and binding. Any method that takes steps may raise
     :class:`CannotRun`.
     """
 
-    def __init__(self, base: Cluster, tell: Callable[[Running], None]) -> None:
+    def __init__(self, base: PlannedCluster, tell: Callable[[SimulatedCluster], None]) -> None:
         vars(self).update(vars(base.fork()))
-        self.tell, self._seeding = tell, Seeding(base)
-        self.driver = Driver(self._seeding.config(), self._see)
+        self.tell, self._seeding = tell, InitialStateBuilder(base)
+        self.driver = EventDriver(self._seeding.config(), self._see)
         self.evictions = self._changes = 0
         self._stands_for = FrozenMap[str, str]()  # replacement's key to the original's
         self._vacant = FrozenMap[str, tuple[str, ...]]()  # by workload, the pods to replace
@@ -80,18 +80,18 @@ class Running(Cluster):
         other._unfit = None, set()
         return other
 
-    def plan(self) -> Cluster:
-        planned = Cluster.__new__(Cluster)
+    def plan(self) -> PlannedCluster:
+        planned = PlannedCluster.__new__(PlannedCluster)
         vars(planned).update(vars(self))
         return planned
 
-    def do(self, step: Step) -> None:
+    def do(self, step: ScheduleStep) -> None:
         super().do(step)
         driver = self.driver
         if step.verb == "add":
             self._add(step.node, step.why)
             return
-        driver.try_step(WISHES[step.verb](step.node))
+        driver.try_step(USER_ACTIONS[step.verb](step.node))
         driver.work(CORDON_TAINT.name)
         if step.verb == "remove":  # as the pod garbage collector would after a minute
             pods = driver.plane.informers[Pod.kind][KUBECTL].objects
@@ -109,8 +109,8 @@ class Running(Cluster):
             self._make_daemon(pod, name)
 
     def _make_daemon(self, pod: Pod, bound_to: str = "") -> None:
-        was, spec = pod.metadata, pinned(self._seeding.spec_of(pod), pod.spec.node_name)
-        owners = (daemon_set("daemons"),)
+        was, spec = pod.metadata, pin_to_node(self._seeding.spec_of(pod), pod.spec.node_name)
+        owners = (daemon_set_reference("daemons"),)
         meta = ObjectMeta(was.name, was.namespace, labels=was.labels, owner_references=owners)
         self.driver.apply(Pod(meta, evolve(spec, node_name=bound_to)))
 
@@ -119,12 +119,12 @@ class Running(Cluster):
 
     def settle(self) -> None:
         """Run all components until no pod changes, even after waiting for retries and back-offs."""
-        driver, waits = self.driver, list(WAITED)
+        driver, waits = self.driver, list(IDLE_WAITS)
         while True:
             revision, changes = driver.plane.store.revision, self._changes
             self._round()
             if changes != self._changes:
-                waits = list(WAITED)
+                waits = list(IDLE_WAITS)
             if revision != driver.plane.store.revision:
                 continue
             if not waits or not (self.replaced or driver.plane.processes[KUBECTL].later):
@@ -153,7 +153,7 @@ class Running(Cluster):
 
     def _place(self, workload: str) -> Any:
         """Return the sort key that makes workloads create their pods in the planned order."""
-        return [ORDERS[self.order](pod) for pod in self._missed(workload)], workload
+        return [POD_ORDERS[self.order](pod) for pod in self._missed(workload)], workload
 
     def _scheduler(self) -> None:
         """Schedule by priority. Skip pods equal to one that has just been found unschedulable."""
@@ -207,7 +207,7 @@ class Running(Cluster):
             code, why = seen.response.code, seen.response.message
             if isinstance(seen.request, Create) and self._is_admission_error(seen.request, code):
                 why = why.partition("forbidden: ")[2] or why
-                self._forbidden = self._forbidden.set(_workload(seen.request.obj), why)
+                self._forbidden = self._forbidden.set(_controller_key(seen.request.obj), why)
             elif code in (400, 422):
                 raise CannotRun(f"the API server refuses {seen.process}: {why}")
 
@@ -216,12 +216,12 @@ class Running(Cluster):
 
         A LimitRange's defaults can also make a pod invalid (422).
         """
-        vacant = self._vacant.get(_workload(request.obj), ())
+        vacant = self._vacant.get(_controller_key(request.obj), ())
         return code == 403 or (code == 422 and any(key in self.rejected for key in vacant))
 
     def _write_down(self, seen: ApiEvent) -> None:
         pod, key = seen.obj, self._stands_for.get(seen.key, seen.key)
-        workload = _workload(pod)
+        workload = _controller_key(pod)
         if seen.verb == "created":
             vacant = self._vacant.get(workload, ())
             if pod.metadata.generate_name:
@@ -254,7 +254,7 @@ class Running(Cluster):
         verb = "evict" if is_evicted else "preempt" if is_preempted else "vanish"
         self.take_away(pod, verb, self._preemptor * is_preempted, anew=self.is_managed(pod))
         if key in self.pending and not self.facts.stays(key):
-            workload = _workload(seen.obj)
+            workload = _controller_key(seen.obj)
             self._vacant = self._vacant.set(workload, (*self._vacant.get(workload, ()), key))
         self.evictions += is_evicted
         self.tell(self)
@@ -270,6 +270,6 @@ class Running(Cluster):
         return super().held_back(pod)
 
 
-def _workload(pod: Pod) -> str:
+def _controller_key(pod: Pod) -> str:
     owner = controller_of(pod)
     return "" if owner is None else f"{pod.metadata.namespace}/{owner.name}"
