@@ -10,11 +10,12 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.contracts.extension_checks import check_invariants
 from wavetank.defects.bank import defect_named, is_applicable_to
 from wavetank.drivers.step_cache import StepCache
-from wavetank.extensions import invariants_for
+from wavetank.extensions import invariants_for, load_extensions
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
 from wavetank.inventory.configuration import load_manifest_world
 from wavetank.model.world import Layer, Row
 from wavetank.runs.run import Run
@@ -70,6 +71,9 @@ def _location(machine: type[Any]) -> str:
 
 
 def _set_up(machine: Any) -> Setup:
+    load_extensions()
+    modules = {each.__module__ for each in machine.__mro__}
+    check_invariants(each for each in declared_invariants() if each.check.__module__ in modules)
     layer = layer_named(machine.model)
     defect = None if machine.defect is None else defect_named(machine.defect)
     if defect is not None and not is_applicable_to(defect, layer):
