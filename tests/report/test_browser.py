@@ -93,7 +93,8 @@ def test_a_write_can_be_followed_through_raft_and_back(opened):
     )
     places = [next(at for at, line in enumerate(lines) if line.startswith(e)) for e in expected]
     assert places == sorted(places)
-    assert (places[0], places[-1]) == (0, len(lines) - 1)
+    assert places[0] == 0
+    assert not [line for line in lines if "status of" in line], "other requests are hidden"
     assert layout_problems(tab) == []
 
 

@@ -90,7 +90,7 @@ byId("search").oninput = () => {
   view.search = byId("search").value.trim().toLowerCase();
   select(view.step);
 };
-byId("search").onkeydown = (key) => key.key === "Enter" && byId("chart").focus();
+byId("search").addEventListener("keydown", (key) => key.key === "Enter" && byId("chart").focus());
 window.addEventListener("resize", () => byId("viewer").hidden || redrawInPlace());
 
 function route() {
