@@ -17,6 +17,7 @@ from wavetank.checks.hunt_options import HuntOptions, parse_faults
 from wavetank.checks.linters import confirmed_linter_checks, linter_verdicts
 from wavetank.checks.runner import SECONDS_PER_POD, CheckResult, check
 from wavetank.checks.small_cluster import estimate_pods
+from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import (
     add_extension_option,
     add_save_options,
@@ -67,6 +68,7 @@ def add_to(commands: Any) -> None:
     )
     add_extension_option(parser)
     add_save_options(parser)
+    add_html_option(parser)
     parser.add_argument(
         "--faults",
         metavar="LIST",
@@ -105,7 +107,7 @@ def run(options: argparse.Namespace) -> int:
     faults = None if options.faults is None else parse_faults(options.faults)
     conditions = HuntOptions(faults, options.wishes, options.warm_up)
     load_extensions(options.extensions)
-    folder = trace_folder_of(options)
+    folder, html = trace_folder_of(options), html_path_of(options)
     with progress("check") as on_progress:
         checked = check(
             options.paths,
@@ -124,6 +126,9 @@ def run(options: argparse.Namespace) -> int:
     else:
         print(FORMATS[options.format](checked, kept))
     warn_if_unsaved(kept)
+    if html is not None:
+        summary = [_format_summary(checked)]
+        write_html_report(html, "check", summary, checked.result.traces, checked.causes)
     if checked.problems or (options.strict and checked.warnings):
         return 1
     if checked.result.interrupted:

@@ -12,6 +12,7 @@ from attrs import evolve
 
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.operator import hunt_operator
+from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import (
     DEFAULT_TRACE_DIR,
     add_alias,
@@ -32,6 +33,7 @@ from wavetank.cli.options import (
     warn,
     warn_if_unsaved,
 )
+from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import MAX_JOBS as MAX_JOBS
 from wavetank.cli.terminal import (
     is_quiet,
@@ -85,6 +87,7 @@ for a violation without an injected bug, 3 if a bug was missed.
 MODEL_HUNT_OPTIONS = (
     *("model", "defect", "invariant", "variant", "plain", "findings", "samples", "driver"),
     *("corpus", "jobs", "dask", "start_converged", "user_operations", "max_user_operations"),
+    "html",
 )
 """Options that are supported neither with ``--tour`` nor with ``--operator``."""
 
@@ -128,6 +131,7 @@ def add_to(commands: Any) -> None:
     )
     add_save_options(parser)
     add_format_option(parser)
+    add_html_option(parser)
     add_restriction_options(parser)
     add_alias(parser, "--without", action="append", default=[])
     _add_search_options(parser.add_argument_group("search"))
@@ -186,7 +190,7 @@ def run(options: argparse.Namespace) -> int:
             raise BadInput(f"--tour cannot be combined with {given}; leave out one of them")
         return run_tour(options.seed, trace_folder_of(options, TOUR_TRACES))
     _check_combinations(options)
-    folder = trace_folder_of(options, DEFAULT_TRACE_DIR)
+    folder, html = trace_folder_of(options, DEFAULT_TRACE_DIR), html_path_of(options)
     arguments, findings = _request_arguments(options), options.findings or 1
     order = HuntRequest.of(**arguments)
     if not world_named(order.layer.name).is_hunted:
@@ -219,7 +223,11 @@ def run(options: argparse.Namespace) -> int:
             workers = DaskPool(options.dask) if options.dask else ProcessPool(options.jobs)
             result = run_parallel_hunt(workers, job, on_progress)
     early_saves.give_way_to(result.traces)
-    return report_hunt(result, folder, as_json=options.format == "json")
+    code = report_hunt(result, folder, as_json=options.format == "json")
+    if html is not None:
+        summary = (*_format_no_findings(result), format_hunt_summary(result, ()))
+        write_html_report(html, "hunt", summary, result.traces)
+    return code
 
 
 def _check_combinations(options: argparse.Namespace) -> None:

@@ -1,0 +1,51 @@
+"""``hunt --html`` and ``check --html`` write one file with every finding and its trace."""
+
+import json
+import re
+
+from wavetank.cli import main
+
+BLOCKED_DRAIN = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 1
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: web, image: "web:1"}]}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: web}
+spec: {maxUnavailable: 0, selector: {matchLabels: {app: web}}}
+"""
+
+
+def report_in(path):
+    return json.loads(re.search(r'type="application/json">(.*?)</script>', path.read_text())[1])
+
+
+def test_hunt_writes_its_counterexample(tmp_path, capsys):
+    page = tmp_path / "report.html"
+    command = ["hunt", "--defect", "B1", "--steps", "20000", "--no-save", "--format", "json"]
+    assert main([*command, "--html", str(page)]) == 1
+    json.loads(capsys.readouterr().out)
+    (finding,) = report_in(page)["findings"]
+    assert finding["trace"]["steps"][-1]["broken"]
+    assert finding["trace"]["defect"]["id"] == "B1"
+
+
+def test_check_writes_its_findings_with_their_traces(tmp_path):
+    (tmp_path / "app.yaml").write_text(BLOCKED_DRAIN)
+    page = tmp_path / "report.html"
+    command = ["check", str(tmp_path / "app.yaml"), "--budget", "100", "--no-save"]
+    assert main([*command, "--html", str(page)]) == 1
+    shown = [each for each in report_in(page)["findings"] if each["trace"]]
+    assert any("PodDisruptionBudget" in " ".join(each["lines"]) for each in shown)
+
+
+def test_a_bad_path_is_reported_before_the_run(tmp_path, capsys):
+    assert main(["hunt", "--html", str(tmp_path / "missing" / "report.html")]) == 2
+    assert "does not exist" in capsys.readouterr().err

@@ -1,0 +1,77 @@
+"""Measures the trace viewer: ``python tools/viewer_timings.py [MODEL...]``.
+
+For a random run of 2,000 actions, it prints the time to write the page and to open it in Chromium.
+It then prints the time from a click on an action to the redrawn page, in interactive mode.
+"""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+import time
+from pathlib import Path
+from random import Random
+from statistics import median
+from threading import Thread
+from typing import Any
+
+from attrs import evolve
+
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
+
+from tests.report.browser import WINDOW, chromium
+from wavetank.report.page import write_page
+from wavetank.traces.trace import Trace
+from wavetank.viewer.server import ViewerServer
+from wavetank.viewer.session import Session, empty_trace
+from wavetank.worlds import layer_named
+
+ACTIONS = 2000
+CLICKS = 40
+PAINTED = "new Promise((done) => requestAnimationFrame(() => done(performance.now())))"
+CLICK = """async (choice) => {
+  const actions = document.querySelectorAll("#actions section:first-child .action");
+  const start = performance.now();
+  actions[choice % actions.length].click();
+  while (document.body.dataset.busy === "true") await new Promise((done) => setTimeout(done));
+  document.body.offsetHeight;
+  return performance.now() - start;
+}"""
+
+
+def random_run(model: str) -> Trace:
+    """Return a run of random enabled actions, with rules chosen by weight."""
+    layer, random = layer_named(model), Random(0)
+    config = layer.config()
+    world, actions = layer.start(config), []
+    while len(actions) < ACTIONS:
+        (rule,) = random.choices(layer.rules, [each.weight for each in layer.rules])
+        if enabled := list(rule.enabled(world)):
+            actions.append(random.choice(enabled))
+            world = layer.step(world, actions[-1]).world
+    return evolve(empty_trace(model, config), actions=tuple(actions))
+
+
+def measure(tab: Any, model: str, page: Path) -> None:
+    """Print the timings for one model."""
+    trace, start = random_run(model), time.process_time()
+    write_page(trace, page)
+    written = time.process_time() - start
+    tab.goto(page.as_uri())
+    opened = tab.evaluate(PAINTED)
+    size = page.stat().st_size / 1e6
+    print(f"{model}: {size:.1f} MB written in {written:.1f} s of CPU, opened in {opened:.0f} ms")
+    with Session(empty_trace(model, trace.config), None) as session, ViewerServer(session) as server:
+        Thread(target=server.serve_forever, daemon=True).start()
+        tab.goto(server.url)
+        tab.wait_for_selector(".action")
+        random = Random(0)
+        clicks = [tab.evaluate(CLICK, random.randrange(1000)) for _ in range(CLICKS)]
+        server.shutdown()
+    print(f"{model}: interactive step, median {median(clicks):.0f} ms, worst {max(clicks):.0f} ms")
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as folder, chromium() as browser:
+        for name in sys.argv[1:] or ("kube", "full"):
+            measure(browser.new_page(viewport=WINDOW), name, Path(folder) / "page.html")

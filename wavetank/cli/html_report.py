@@ -1,0 +1,60 @@
+"""``--html FILE``: one self-contained report of a run of ``hunt`` or ``check``."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Any
+
+from wavetank.cli.terminal import is_quiet, print_stderr
+from wavetank.report.output_file import resolve_output
+from wavetank.support.errors import BadInput
+from wavetank.traces.trace import Trace
+
+
+def add_html_option(parser: argparse.ArgumentParser) -> None:
+    """Add ``--html FILE``. Read it with :func:`html_path_of`."""
+    parser.add_argument(
+        "--html",
+        type=Path,
+        metavar="FILE",
+        help="Also write one HTML file with every finding and its trace",
+    )
+
+
+def html_path_of(options: argparse.Namespace) -> Path | None:
+    """Return where to write the report, or None. Call this before a potentially long run."""
+    if options.html is None:
+        return None
+    path = resolve_output(options.html, Path("report.json"))
+    if not path.parent.is_dir():
+        raise BadInput(f"--html {options.html}: the directory {path.parent} does not exist")
+    return path
+
+
+def write_html_report(
+    path: Path | None,
+    command: str,
+    summary: Sequence[str],
+    traces: Iterable[Trace],
+    manifest_findings: Iterable[Any] = (),
+) -> None:
+    """Write the findings of ``check`` and the counterexamples, unless ``path`` is None."""
+    if path is None:
+        return
+    from wavetank.report.run_report import ReportedFinding, write_report
+
+    findings = [
+        ReportedFinding(
+            "undecided" if each.undecided else each.weight.name.lower(),
+            each.name,
+            (*each.story, f"Fix: {each.suggestion}"),
+            each.shown,
+        )
+        for each in manifest_findings
+    ]
+    findings += map(ReportedFinding.of_trace, traces)
+    write_report(path, f"wavetank {command}", summary, findings)
+    if not is_quiet():
+        print_stderr(f"report: {path}")
