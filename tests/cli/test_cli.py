@@ -35,7 +35,8 @@ def trace(folder: Path, capsys: pytest.CaptureFixture[str]) -> Path:
 def test_a_defect_is_found_told_and_saved(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["hunt", "--defect", "r3", "--budget", "5000", "--seed", "4"]) == 1
     lines = capsys.readouterr().out.splitlines()
-    assert lines[1].strip().startswith("1. ")
+    assert lines[1].startswith("  Configuration: model raft")
+    assert lines[3].strip().startswith("1. ")
     assert lines[-1].startswith("FAILED: 1 counterexample (model raft, injected bug R3; ")
     assert "seed 4" in lines[-1]
     (saved,) = (folder / "traces").iterdir()
@@ -138,7 +139,7 @@ def test_a_step_that_is_not_possible_is_named_with_the_reason_and_rebase_finds_a
     stale = folder / "stale.json"
     stale.write_text(json.dumps(parts))
     assert main(["replay", str(stale)]) == 3
-    assert "(step 2): member 1 restarts: member 1 is up" in capsys.readouterr().out
+    assert "(step 2): member 1 restarts: member 1 is already running" in capsys.readouterr().out
     assert main(["replay", str(stale), "--rebase"]) == 1
     assert "rebased to " in capsys.readouterr().out
     assert stale.exists()

@@ -31,7 +31,7 @@ def test_what_breaks_without_the_defect_too_is_no_finding(wavetank, tmp_path: Pa
     done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--with", "strict.py")
     assert done.returncode == 1
     assert "0/2" in done.stdout
-    assert "R3 by walk: no finding, for nobody_stands breaks without it too" in done.stdout
+    assert "R3 with walk: not counted, because nobody_stands is also violated without it" in done.stdout
 
 
 def test_the_trace_of_a_hunt_that_was_kept_is_saved(wavetank, tmp_path: Path) -> None:
@@ -65,5 +65,5 @@ def test_a_kill_table_of_other_code_or_a_damaged_one(tmp_path: Path, was: str, n
     kept = tmp_path / "kills.json"
     DetectionCache(kept).add("R1", DetectionResult(10, 1.0))
     kept.write_text(kept.read_text().replace(was, now))
-    with pytest.raises(BadInput, match="expected a new file"):
+    with pytest.raises(BadInput, match="(expected|use) a new file"):
         DetectionCache(kept)

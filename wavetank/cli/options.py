@@ -35,8 +35,9 @@ def add_alias(parser: argparse.ArgumentParser, *flags: str, **details: Any) -> N
     """
     if flags:
         is_alias = any(action.dest == details.get("dest") for action in parser._actions)
-        defaults = {"default": argparse.SUPPRESS} if is_alias else {}
-        parser.add_argument(*flags, help=argparse.SUPPRESS, **defaults | details)
+        if is_alias:
+            details.setdefault("default", argparse.SUPPRESS)
+        parser.add_argument(*flags, help=argparse.SUPPRESS, **details)
 
 
 def add_model_option(

@@ -28,7 +28,8 @@ class CommandParser(argparse.ArgumentParser):
     """A parser with one-line errors, in which released abbreviations keep their meaning."""
 
     def __init__(self, **details: Any) -> None:
-        super().__init__(**details | {"formatter_class": HelpFormatter, "add_help": False})
+        details.update(formatter_class=HelpFormatter, add_help=False)
+        super().__init__(**details)
         self.add_argument("-h", "--help", action="help", help="Show this help and exit")
 
     def error(self, message: str) -> NoReturn:

@@ -110,7 +110,8 @@ class HuntRequest:
         bug = None if defect is None else defect_named(defect)
         manifests = tuple(manifests)
         if world and world not in world_names() and _is_path(world):
-            world, manifests = None, (world, *manifests)
+            manifests = (world, *manifests)
+            world = None
         layer = layer_named(
             world or (MANIFESTS_WORLD if manifests else _choose_model(bug, invariant))
         )
