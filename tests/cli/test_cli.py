@@ -115,7 +115,7 @@ def test_an_extension_that_cannot_be_imported_is_named_with_its_line(
 def test_replay_tells_each_step_with_what_changed(
     trace: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(["replay", str(trace)]) == 1
+    assert main(["replay", str(trace), "--verbose"]) == 1
     out = capsys.readouterr().out
     assert "Injected bug R3 (append-ack-before-sync)" in out
     assert "  1. the election timer of member " in out

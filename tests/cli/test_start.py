@@ -24,7 +24,11 @@ OF_FULL = {"wavetank.model.worlds.full", "wavetank.model.raft.node", "wavetank.m
 
 @pytest.mark.parametrize(
     ("command", "spared"),
-    [("--help", MODEL | SELDOM), ("serve -- true", SELDOM | OF_FULL)],
+    [
+        ("--help", MODEL | SELDOM),
+        ("linearizable --help", SELDOM | {"wavetank.model.api.pod"}),
+        ("serve -- true", SELDOM | OF_FULL),
+    ],
 )
 def test_a_command_loads_nothing_that_it_can_do_without(command: str, spared: set[str]) -> None:
     done = subprocess.run(

@@ -19,7 +19,7 @@ from wavetank.cli.terminal import print_detail, print_line, print_result, status
 from wavetank.invariants.plurals import format_count
 from wavetank.live.checker import LiveResult, check_history, check_history_file
 from wavetank.live.history import HistoryLine
-from wavetank.report.hunt_summary import VERDICTS
+from wavetank.report.verdicts import VERDICTS
 from wavetank.support.errors import BadInput
 from wavetank.traces.saving import why_not_writable
 from wavetank.variants.restrictions import fault_label

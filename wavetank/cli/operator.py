@@ -13,8 +13,8 @@ from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result
 from wavetank.extensions import invariant_named
 from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.invariants.plurals import format_count
-from wavetank.report.hunt_summary import VERDICTS
 from wavetank.report.terminal import replay_command
+from wavetank.report.verdicts import VERDICTS
 from wavetank.support.errors import BadInput
 from wavetank.traces.saving import SaveResult, save_traces
 from wavetank.traces.trace import Trace

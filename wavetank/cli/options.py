@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Any
 from wavetank.hunts import DRIVER_ALIASES
 from wavetank.hunts.budget import Budget, parse_seconds
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.traces.saving import SaveResult, why_not_writable
 
 if TYPE_CHECKING:
     from wavetank.manifests import Manifests
+    from wavetank.traces.saving import SaveResult
     from wavetank.variants.restrictions import Restrictions
 
 DEFAULT_TRACE_DIR = Path("traces")
@@ -258,6 +258,8 @@ def trace_folder_of(options: argparse.Namespace, usual: Path = DEFAULT_TRACE_DIR
     A directory given with ``--save`` must be writable. If the default, ``usual``, is not, this only
     warns.
     """
+    from wavetank.traces.saving import why_not_writable
+
     if options.no_save:
         return None
     folder: Path = options.save or usual

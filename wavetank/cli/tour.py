@@ -22,7 +22,8 @@ from wavetank.hunts.budget import Budget
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.plurals import format_count
-from wavetank.report.hunt_summary import VERDICTS, describe_defect, format_hunt_summary
+from wavetank.report.hunt_summary import describe_defect, format_hunt_summary
+from wavetank.report.verdicts import VERDICTS
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.traces.saving import save_traces
 from wavetank.worlds import world_named, world_names

@@ -9,6 +9,7 @@ from wavetank.defects.bank import all_defects
 from wavetank.defects.defect import Anomaly
 from wavetank.hunts.hunt import HuntResult
 from wavetank.invariants.plurals import format_count
+from wavetank.report.verdicts import VERDICTS
 from wavetank.worlds import custom_rules
 
 
@@ -59,10 +60,6 @@ def hunt_exit_code(result: HuntResult) -> int:
     if result.interrupted:
         return 130
     return 3 if result.traces or result.is_missed or result.left_out or not result.episodes else 0
-
-
-VERDICTS = {0: "PASSED", 1: "FAILED", 3: "UNDECIDED", 130: "INTERRUPTED"}
-"""The first word of a summary line, by exit code."""
 
 
 def describe_defect(name: str) -> str:
