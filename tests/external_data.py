@@ -7,7 +7,7 @@ import pytest
 from tests.paths import SHARED
 
 _SOURCES = {
-    "conformance/raft_state_traces": "record traces of etcd-io/raft as docs/state_traces.md says",
+    "conformance/raft_state_traces": "record traces of etcd-io/raft as docs/conformance.md says",
     "conformance/raft": (
         "run `git clone https://github.com/etcd-io/raft` and set ETCD_RAFT_SCRIPTS to the checkout"
     ),
@@ -23,7 +23,7 @@ _SOURCES = {
 def skip_reason(path: Path) -> str:
     """Return a message that says what is missing below ``SHARED``, and how to get it."""
     how = next(text for folder, text in _SOURCES.items() if path.is_relative_to(SHARED / folder))
-    return f"{path} is missing: {how} (see docs/conform.md#test-data)"
+    return f"{path} is missing: {how} (see docs/conformance.md#test-data)"
 
 
 def needs(path: Path) -> pytest.MarkDecorator:

@@ -142,7 +142,7 @@ def a_group_outlives_its_leaders_leaving(group: RaftGroup) -> Iterator[str]:
 def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
     """A leader is eventually elected, and all other members follow it.
 
-    Not checked if the group is stuck after a leader removed itself (W3). See ``docs/raft.md``.
+    Not checked if the group is stuck after a leader removed itself (W3).
     """
     if group.broken or _has_disruptive_server(group) or _is_stuck_after_leader_removal(group):
         return

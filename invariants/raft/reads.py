@@ -117,7 +117,7 @@ def read_index_is_fresh(floors: ReadFloors, seen: Observation) -> Generator[str,
     """A read confirmed by a quorum reflects every entry committed before it was requested.
 
     Not checked for a single voter at the start of its term, or for a non-voting leader of a single
-    voter (W4). See ``docs/raft.md``.
+    voter (W4).
     """
     if (
         isinstance(seen, ReadConfirmed)

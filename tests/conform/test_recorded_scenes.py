@@ -14,7 +14,7 @@ RECORDING = ROOT / "tests/conform/recorded/scenes_1.34.jsonl.gz"
 
 
 def test_the_scenes_that_differ_are_those_that_the_page_names() -> None:
-    page = (ROOT / "docs/scenes.md").read_text(encoding="utf-8")
+    page = RECORDING.with_name("README.md").read_text(encoding="utf-8")
     for scene in read_scenes(RECORDING):
         if len(scene["lines"][0]["moves"]) < 100:  # large clusters are left to the command
             found = first_difference(scene)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 import pytest
@@ -20,7 +19,6 @@ from tests.model.apiserver.applied import (
     deployment,
     owners,
 )
-from tests.paths import ROOT
 from wavetank.model.apiserver.apply import apply
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.unpatchable import Unpatchable
@@ -165,9 +163,3 @@ def test_what_is_no_configuration_is_refused(config: Any, code: int, why: str) -
     with pytest.raises(Unpatchable, match=why) as refused:
         apply(live, config, "kubectl", False, CONFIG_MAP, NOON)
     assert refused.value.code == code
-
-
-def test_the_example_of_the_page_about_patches_runs() -> None:
-    page = (ROOT / "docs" / "patches.md").read_text(encoding="utf-8")
-    (example,) = re.findall(r"^```python\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
-    exec(example, {})

@@ -1,6 +1,41 @@
-"""Parser for hand-written control plane scenarios. docs/stories.md describes the language.
+"""Parser for hand-written control plane scenarios.
 
 A script contains only moves, never expected results.
+
+Keys of a script:
+
+- ``kinds``: the kinds that are compared after each round.
+- ``counts``: controller requests to compare, such as ``create Pod``. Creations and deletions are
+  counted; for other verbs, only whether any occurred is compared.
+- ``also``: patterns of fields to compare although ``snapshots.py`` omits them.
+- ``words``: macros. ``word(x, y)`` expands with ``x`` for ``$1``, and a missing argument is empty.
+  A macro may span moves and rounds. ``uses: FILE`` imports the macros of another file.
+- ``stories``: the scenarios by name, each a string of rounds or ``{kinds, counts, rounds}``.
+- ``besides``: further controllers to run (``node-lifecycle-controller``,
+  ``taint-eviction-controller``, ``pod-garbage-collector-controller``,
+  ``serviceaccount-controller``). Such a script is recorded separately.
+- ``alone: true``: the scenario starts after the previous ones have ended and been cleaned up.
+
+``|`` ends a round of ten seconds, and ``;`` a move. Moves are up to 0.2 s apart and the snapshot is
+taken after 9.5 s, so timers should expire around the fourth second. The moves are:
+
+- ``POST``, ``PATCH`` (a merge patch), ``PUT`` or ``DELETE``, then ``Kind[/subresource] WHICH``.
+  WHICH is a name, or ``all``, ``one`` or an index among the objects of the last snapshot that match
+  the filters after it: ``ready``, ``unready``, ``live``, ``ended``, ``staying``, ``deleting``,
+  ``bound``, ``unbound``, the type of a true condition, or ``~TEXT`` (the object's JSON, without
+  quotes and spaces, contains TEXT). ``a.b.c=YAML`` sets a field of the body; later fields merge
+  into earlier ones, and a number in the path indexes an earlier list.
+- ``HOLD Kind``, ``FREE Kind``: in between, no informer receives the scenario's events of that kind.
+- ``REFUSE Kind[/subresource] VERB [after=N] [times=N]``, ``ALLOW ...``: matching requests get 503.
+  VERB is ``create``, ``change``, ``delete`` or ``get``. Real controllers back off, so refuse only a
+  few times, or touch the object after ``ALLOW``.
+- ``WAIT``: skip the comparison after this round, for controllers that poll.
+
+Placeholders are ``NOW``, ``NOW-600`` and ``NOW+3`` (seconds from the start of the round), ``STORY``
+(the scenario's name, which should prefix nodes and volumes), ``ROUND``, ``PLACE`` (the object's
+index) and ``uid of Job work``. A node's heartbeat is ``PATCH Lease STORY-a spec.renewTime=NOW``; it
+is unreachable after 19 s without one. A zone is large above four nodes, and the pod garbage
+collector keeps two terminated pods.
 """
 
 from __future__ import annotations

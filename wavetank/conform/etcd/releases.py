@@ -2,6 +2,20 @@
 
 A difference is a bug in a release, or behaviour that was added later. It is injected into the model
 while the model is compared with that release. Each entry cites its source.
+
+Only 3.4.23, 3.5.1 and 3.5.30 have been run; other versions come from change logs and source code.
+
+The suite never sends:
+
+- a transaction that deletes from a key to the end and then puts one of those keys with
+  ``ignore_value`` or ``ignore_lease``. etcd panics when it applies this, and on every restart (etcd
+  issues 22376 and 22445);
+- from users other than root, an inverted range or, after 3.5.1, anything but key and user requests;
+- authentication and alarms, or two kinds of alarm, in one sequence (etcd pull request 22386);
+- a membership change directly after another (etcd issue 15528), or once a release lists a learner
+  as a voter;
+- a new watch on a stream that was opened with an earlier token;
+- AuthStatus before 3.5, or HashKV of a compacted revision after 3.5.1.
 """
 
 from __future__ import annotations
@@ -212,9 +226,7 @@ def error_in_release(version: Version, request: Request, error: str) -> tuple[st
 
 
 def is_skipped(version: Version, step: Step, store: Store, user: str) -> bool:
-    """Return whether this user's step is not sent to this release. docs/conform.md gives the
-    reasons.
-    """
+    """Return whether this user's step is not sent to this release (see the module docstring)."""
     auth = store.auth
     if isinstance(step, AuthStatus) and version < (3, 5, 0):
         return True

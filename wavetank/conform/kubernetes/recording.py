@@ -6,6 +6,7 @@ body, contentType) and a ``response`` (code, body; events for the method WATCH).
 In sequences that were written rather than recorded, ``source`` cites where the responses come from.
 The method COMPACT compacts etcd to the latest revision and restarts the API server. The method
 OTHERS gives the resourceVersion up to which the real server's internal controllers have written.
+A response that is marked ``"verbatim": true`` has its message compared too.
 """
 
 from __future__ import annotations

@@ -4,6 +4,19 @@ A scene consists of lines, and a line of moves separated by ``;``. ``Pod a cpu=1
 changes an object, using the macros in ``words.yaml``. ``n{1..3}`` repeats a move for each number,
 which its arguments can use as ``#``. The other moves are those of ``Store.move``, and ``wait`` and
 ``next``.
+
+The objects of the first line exist before the program starts. Further moves:
+
+- ``delete Pod a`` removes an object. ``replace Pod a`` merges its deletion and the next creation of
+  that name into one event.
+- ``refuse VERB NAME CODE``: the next such request fails. VERB is ``get``, ``list``, ``update``,
+  ``status``, ``bind`` or ``delete``.
+- ``hold VERB NAME``, ``release``: such requests wait, then all continue.
+- ``lag KIND``, ``deliver KIND``: events of that kind are withheld, then delivered.
+- ``wait N``: N seconds pass. ``next N``: at most N seconds pass, until the program acts.
+
+The model may omit a read, or a write that changes nothing. An autoscaler's scene starts at its
+first sync, which the real controller runs 15 s later than the model.
 """
 
 from __future__ import annotations

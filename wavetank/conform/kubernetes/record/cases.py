@@ -1,7 +1,36 @@
 """Records request cases: sequences of API requests written in YAML, without their responses.
 
-docs/request_cases.md describes the format. A case is deterministic and contains no expected
-results.
+A case is deterministic and contains no expected results. It runs in a namespace of its own name.
+The key ``parts`` is not a case, and holds YAML anchors.
+
+Steps:
+
+- ``GET pods/x``, ``[METHOD target, body, type]``: a request. The target is a plural or a full path.
+  The first item may be a list of pieces.
+- ``[EDIT target, changes]``: a PUT of the current object with these changes.
+- ``WATCH target``: the events that a watch receives at once. ``OPEN target``: those until the case
+  ends, within 8 s.
+- ``AS name``: names the last response.
+- ``HOLD text``, ``RELEASE``: the next request pauses before writing an etcd key that contains text.
+- ``LAG``, ``FOLLOW``: in between, the server's caches receive no events.
+- ``COMPACT``: compacts etcd. Events, which have no watch cache, show the effect.
+- ``WAIT``, ``WAIT 2``, ``SECOND``, ``OTHERS``: wait for the caches, for two seconds, for the clock
+  to advance, or for the server's own controllers.
+- ``MANAGED``, ``WARNINGS``: also compare managed fields, or warnings.
+- ``PLUGINS +ServiceAccount -Priority``: use a server with other admission plugins.
+- ``TYPED``: from here on, also send the model the typed requests that its controllers use.
+
+Within a step:
+
+- ``!each [a, b, omit]`` repeats the step for each value. Several of them multiply.
+- ``<last.rv>``, ``<name.uid>``, ``<name.spec.clusterIP>``: a field of an earlier response.
+- ``<a*300>``: a long string. ``!numbered [2000, value]``: a map with that many keys.
+- ``!text '...'``: a body that is sent verbatim.
+- ``NAMESPACE``, ``HOOKS``, ``BUNDLE``: the case's name, and the address and certificate of the
+  recorder's webhooks.
+
+Times in 2019 are compared exactly, and a ``deletionTimestamp`` in whole hours. A replay with
+``--http`` cannot hold, lag, compact or keep a watch open.
 """
 
 from __future__ import annotations
