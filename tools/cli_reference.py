@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli import COMMAND_ALIASES, COMMANDS, EXIT_CODES, build_parser
-from wavetank.cli.parser import leaf_parsers, subcommands_of
+from wavetank.cli.command_parser import leaf_parsers, subcommands_of
 from wavetank.plugin.plugin import pytest_addoption
 
 ROOT = Path(__file__).resolve().parents[1]

@@ -61,7 +61,10 @@ def measure(tab: Any, model: str, page: Path) -> None:
     opened = tab.evaluate(PAINTED)
     size = page.stat().st_size / 1e6
     print(f"{model}: {size:.1f} MB written in {written:.1f} s of CPU, opened in {opened:.0f} ms")
-    with Session(empty_trace(model, trace.config), None) as session, ViewerServer(session) as server:
+    with (
+        Session(empty_trace(model, trace.config), None) as session,
+        ViewerServer(session) as server,
+    ):
         Thread(target=server.serve_forever, daemon=True).start()
         tab.goto(server.url)
         tab.wait_for_selector(".action")

@@ -10,8 +10,8 @@ import pytest
 
 from tests.compat.fixtures import RELEASES, frozen
 from wavetank.cli import COMMANDS, build_parser, main
+from wavetank.cli.command_parser import leaf_parsers
 from wavetank.cli.options import budget_of
-from wavetank.cli.parser import leaf_parsers
 from wavetank.cli.serve import _random_faults
 from wavetank.cli.terminal import wrap_line
 from wavetank.hunts.budget import Budget

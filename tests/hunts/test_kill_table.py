@@ -31,7 +31,10 @@ def test_what_breaks_without_the_defect_too_is_no_finding(wavetank, tmp_path: Pa
     done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--with", "strict.py")
     assert done.returncode == 1
     assert "0/2" in done.stdout
-    assert "R3 with walk: not counted, because nobody_stands is also violated without it" in done.stdout
+    assert (
+        "R3 with walk: not counted, because nobody_stands is also violated without it"
+        in done.stdout
+    )
 
 
 def test_the_trace_of_a_hunt_that_was_kept_is_saved(wavetank, tmp_path: Path) -> None:

@@ -23,7 +23,7 @@ from pathlib import Path
 from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
-from wavetank.cli.parser import CommandParser, finish_command, leaf_parsers, subcommands_of
+from wavetank.cli.command_parser import CommandParser, finish_command, leaf_parsers, subcommands_of
 from wavetank.cli.streams import discard_output, tolerate_closed_pipes
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.support.interrupts import sigterm_as_interrupt

@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Sequence
 from typing import Any
 
-from wavetank.cli.parser import leaf_parsers, subcommands_of
+from wavetank.cli.command_parser import leaf_parsers, subcommands_of
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 SHELLS = ("bash", "zsh", "fish", "tcsh")

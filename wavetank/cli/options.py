@@ -1,7 +1,7 @@
 """Options that several commands share. Each concept has one spelling in every command.
 
 Earlier spellings are hidden aliases (:func:`add_alias`). Every command also gets ``--quiet`` and
-``--verbose``, from :mod:`wavetank.cli.parser`.
+``--verbose``, from :mod:`wavetank.cli.command_parser`.
 """
 
 from __future__ import annotations

@@ -291,6 +291,7 @@ def _checkpoint_identity(question: SearchProblem, defect: Defect | None) -> dict
     sources = code_digest(("model", "invariants", "defects", "explore"), files)
     return {
         "bounds": [question.layer.name, to_json_data(question.config), further],
+        "settings": to_json_data(question.config, terse=True),
         "actions": repr((question.without, question.some, question.after)),
         "invariants": invariants,
         "defects": defect and defect.id,

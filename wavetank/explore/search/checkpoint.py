@@ -178,8 +178,16 @@ def _differences(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
     """Return the keys in which two descriptions of a search differ.
 
     The order of the invariants and the class names in the actions follow from the code, which has
-    its own key.
+    its own key. Configuration fields that a release has added match while they have their defaults.
     """
+    wanted = dict(wanted)
+    if (settings := wanted.pop("settings", None)) is not None and "bounds" in saved:
+        model, config, further = wanted["bounds"]
+        wanted["bounds"] = [
+            model,
+            _without_new_defaults(config, saved["bounds"][1], settings),
+            further,
+        ]
 
     def normalized(name: str, value: Any) -> Any:
         if name == "actions" and isinstance(value, str):
@@ -187,6 +195,17 @@ def _differences(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
         return sorted(value) if name == "invariants" and isinstance(value, list) else value
 
     return [n for n, value in wanted.items() if normalized(n, saved.get(n)) != normalized(n, value)]
+
+
+def _without_new_defaults(config: Any, saved: Any, settings: Any) -> Any:
+    """Drop the fields that ``saved`` lacks, unless they are among the non-default ``settings``."""
+    if not all(isinstance(each, dict) for each in (config, saved, settings)):
+        return config
+    return {
+        name: _without_new_defaults(value, saved.get(name), settings.get(name, {}))
+        for name, value in config.items()
+        if name in saved or name in settings
+    }
 
 
 def _extend_checksum(file: IO[bytes], records: int, checksum: int) -> int:
