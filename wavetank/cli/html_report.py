@@ -13,6 +13,9 @@ from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 
 
+_SEVERITY_LABELS = {"wrong": "problem"}
+
+
 def add_html_option(parser: argparse.ArgumentParser) -> None:
     """Add ``--html FILE``. Read it with :func:`html_path_of`."""
     parser.add_argument(
@@ -47,7 +50,7 @@ def write_html_report(
 
     findings = [
         ReportedFinding(
-            "undecided" if each.undecided else each.weight.name.lower(),
+            _SEVERITY_LABELS.get(each.weight.value, each.weight.value),
             each.name,
             (*each.story, f"Fix: {each.suggestion}"),
             each.shown,

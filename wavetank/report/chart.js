@@ -2,7 +2,8 @@
 // The sequence diagram. Every arrow and note has a line of its own, so labels cannot overlap.
 const MIN_LANE_WIDTH = 86; // pixels; lanes that do not fit share the last column
 const MIN_FOLD = 3; // shorter runs of closed steps are listed
-const WINDOW = 40; // open steps drawn on each side of the selected one
+const SHORT_TRACE = 40; // a trace up to this length lists all of its steps
+const WINDOW = 20; // open steps drawn on each side of the selected one
 const OTHERS = "\0others";
 const TAG_SYMBOLS = { lost: "✕", rejected: "⊘", delayed: "◷", flying: "…", doubled: "×2" };
 
@@ -31,7 +32,7 @@ function planRows() {
   const open = numbers.filter((n) => isFiltered || levelOf(n) !== CLOSED);
   const nearest = open.findIndex((n) => n >= view.step), centre = nearest < 0 ? open.length : nearest;
   const near = new Set(open.slice(Math.max(centre - WINDOW, 0), centre + WINDOW));
-  const isShortTrace = data.steps.filter((step) => step.phase === "trace").length <= WINDOW;
+  const isShortTrace = data.steps.filter((step) => step.phase === "trace").length <= SHORT_TRACE;
   const rows = [];
   let hidden = [];
   const flush = () => {

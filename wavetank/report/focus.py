@@ -8,6 +8,7 @@ is emphasised and what is collapsed.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import takewhile
 from typing import Any
 
 from attrs import evolve, frozen
@@ -119,7 +120,10 @@ class Focus:
             and not self.names(event)
             and self.related.isdisjoint(event.about)
         )
-        if step.violated and any(event is each for each in self._final):
+        is_final = step.violated and any(event is each for each in self._final)
+        if _is_staleness(event) and self._is_routine_lag(step, event, is_final=is_final):
+            return 0
+        if is_final:
             return 0 if is_unrelated and _is_staleness(event) else _ESSENTIAL + 1
         first = self.divergence
         if first and first.step == number and any(event is each for each in first.events[-2:]):
@@ -143,6 +147,19 @@ class Focus:
         if is_unrelated and step.phase != "trace" and score < _SHOWN_BY_DEFAULT:
             return 0
         return max(score - 3, 1) if is_unrelated else score
+
+    def _is_routine_lag(self, step: Step, event: Event, *, is_final: bool) -> bool:
+        """Return whether a cache lacks only what its process wrote earlier in the same step.
+
+        That is normal. It is shown only at the violation, for a named object other than a Node,
+        which evidence names merely as a place.
+        """
+        earlier = takewhile(lambda each: each is not event, step.events())
+        written = {name for each in earlier if each.flows and each.detail for name in each.about}
+        matters = [name for name in event.about if name in self.related or not self.related]
+        if is_final and any(n in self.objects and not n.startswith("Node ") for n in matters):
+            return False
+        return written.issuperset(matters)
 
     def summary(self, number: int) -> list[Highlight]:
         """Return the most important events of a step, in order, with similar ones merged."""

@@ -39,7 +39,7 @@ function drawCaches() {
   const others = all.filter((each) => !first.includes(each) && !next.includes(each));
   return make("section", {}, make("h2", {}, "Stale caches"),
     !all.length && make("p", { class: "aside" }, "Every cache matches etcd."),
-    first.map((each, at) => drawCache(each, at === 0 || !isServer(each))), next.map((each) => drawCache(each, false)),
+    first.map((each) => drawCache(each, !isServer(each) || lanes.get(each[1].lane).named)), next.map((each) => drawCache(each, false)),
     others.length && disclosure(`${count(others.length, others.length < all.length ? "other stale cache" : "stale cache")}`, () => others.map((each) => drawCache(each, false)), false));
 }
 

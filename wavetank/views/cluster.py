@@ -9,7 +9,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.sorts import NodeName
+from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.views.caches import StaleObject, stale_in_process, stale_in_server, streams_watched
 from wavetank.views.kube_lanes import process_lane, server_lane
 from wavetank.views.objects import manifest_of, object_name
@@ -124,7 +124,7 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
         ):
             continue
         streams = streams_watched(plane, process)
-        gap = plane.store.revision - min(plane.synced(process, stream) for stream in streams)
+        gap = plane.store.revision - min(_current_until(plane, process, each) for each in streams)
         if not all(plane.is_watching(process, stream) for stream in streams):
             lag = "watch closed"
         elif gap > 0:
@@ -133,6 +133,12 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
             lag = "differs from etcd"
         found[str(process)] = _cache_row(process_lane(process).identity, lag, stale)
     return found
+
+
+def _current_until(plane: ControlPlane, process: ProcessName, stream: str) -> int:
+    """Return the last revision at which an informer's cache was up to date."""
+    change = plane.next_change(process, stream)
+    return plane.synced(process, stream) if change is None else change.resource_version - 1
 
 
 def _cache_row(lane: str, lag: str, stale: list[StaleObject]) -> dict[str, Any]:
