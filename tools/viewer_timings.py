@@ -2,6 +2,7 @@
 
 For a random run of 2,000 actions, it prints the time to write the page and to open it in Chromium.
 It then prints the time from a click on an action to the redrawn page, in interactive mode.
+CPU times, of the page's main thread and the server, are comparable on a busy machine.
 """
 
 from __future__ import annotations
@@ -57,10 +58,17 @@ def measure(tab: Any, model: str, page: Path) -> None:
     trace, start = random_run(model), time.process_time()
     write_page(trace, page)
     written = time.process_time() - start
+    profiler = tab.context.new_cdp_session(tab)
+    profiler.send("Performance.enable", {"timeDomain": "threadTicks"})
+
+    def page_cpu() -> float:
+        metrics = profiler.send("Performance.getMetrics")["metrics"]
+        return 1000 * next(each["value"] for each in metrics if each["name"] == "TaskDuration")
+
     tab.goto(page.as_uri())
-    opened = tab.evaluate(PAINTED)
+    opened = f"{tab.evaluate(PAINTED):.0f} ms ({page_cpu():.0f} ms of CPU)"
     size = page.stat().st_size / 1e6
-    print(f"{model}: {size:.1f} MB written in {written:.1f} s of CPU, opened in {opened:.0f} ms")
+    print(f"{model}: {size:.1f} MB written in {written:.1f} s of CPU, opened in {opened}")
     with (
         Session(empty_trace(model, trace.config), None) as session,
         ViewerServer(session) as server,
@@ -68,10 +76,11 @@ def measure(tab: Any, model: str, page: Path) -> None:
         Thread(target=server.serve_forever, daemon=True).start()
         tab.goto(server.url)
         tab.wait_for_selector(".action")
-        random = Random(0)
+        random, cpu = Random(0), page_cpu() + 1000 * time.process_time()
         clicks = [tab.evaluate(CLICK, random.randrange(1000)) for _ in range(CLICKS)]
+        cpu = (page_cpu() + 1000 * time.process_time() - cpu) / CLICKS
         server.shutdown()
-    print(f"{model}: interactive step, median {median(clicks):.0f} ms, worst {max(clicks):.0f} ms")
+    print(f"{model}: interactive step, median {median(clicks):.0f} ms, mean CPU {cpu:.0f} ms")
 
 
 if __name__ == "__main__":

@@ -90,9 +90,9 @@ def test_a_world_of_ones_own_is_hunted_listed_replayed_shrunk_and_shown(
     assert hunted.returncode == 1, hunted.stderr
     assert "4. a customer pays at till" in hunted.stdout
     (saved,) = (tmp_path / "traces").iterdir()
-    replayed = wavetank("replay", str(saved), *own)
+    replayed = wavetank("replay", str(saved), "--verbose", *own)
     assert replayed.returncode == 1, replayed.stderr
-    assert "a_till_holds_three is broken" in replayed.stdout
+    assert "a_till_holds_three is violated" in replayed.stdout
     assert re.search(r"till \d holds: 3 -> 4", replayed.stdout)
     assert wavetank("shrink", str(saved), *own).returncode == 1
     shown = wavetank("show", str(saved), *own)

@@ -51,7 +51,7 @@ def test_mermaid_parses_the_diagram(parse_mermaid, prefix):
 def test_users_text_cannot_add_mermaid_statements(parse_mermaid):
     trace = evolve(shipped("kube-B1-"), actions=(), evidence=("a; end\np0->>p0: x %% #1 <b>",))
     assert parse_mermaid(render_mermaid(trace), COUNT_DRAWN) == [1, 0]
-    with pytest.raises(Exception, match="(?i)parse error|expect"):
+    with pytest.raises(Exception, match=r"(?i)parse error|expect"):
         parse_mermaid("sequenceDiagram\n    Note over p0: a; end")
 
 

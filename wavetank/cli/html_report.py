@@ -12,7 +12,6 @@ from wavetank.report.output_file import resolve_output
 from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 
-
 _SEVERITY_LABELS = {"wrong": "problem"}
 
 

@@ -11,8 +11,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.cli.counterexamples import print_counterexample
-from wavetank.cli.operator import hunt_operator
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
+from wavetank.cli.operator import hunt_operator
 from wavetank.cli.options import (
     DEFAULT_TRACE_DIR,
     add_alias,
@@ -33,7 +33,6 @@ from wavetank.cli.options import (
     warn,
     warn_if_unsaved,
 )
-from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import MAX_JOBS as MAX_JOBS
 from wavetank.cli.terminal import (
     is_quiet,

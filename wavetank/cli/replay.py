@@ -165,6 +165,8 @@ def _print_key_steps(trace: Trace, outcome: ReplayResult) -> None:
     focus = Focus.of(trace)
     for line, is_title in format_key_steps(focus):
         print_line(line, style="bold" if is_title else None)
+    for line in format_loop(focus.timeline.calm) if trace.loop and focus.timeline.calm else ():
+        print_line(line)
     _print_violation(trace, outcome)
     if focus.divergence is not None:
         buggy, correct = focus.divergence.sides()

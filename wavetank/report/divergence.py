@@ -122,5 +122,5 @@ def _different_fields(path: str, one: Any, two: Any) -> Iterator[tuple[str, str,
 
 
 def _short(value: Any) -> str:
-    text = "none" if value is None else str(value)
+    text = "none" if value in (None, "") else str(value)
     return text if len(text) <= _MAX_VALUE_LENGTH and not attrs.has(type(value)) else "set"
