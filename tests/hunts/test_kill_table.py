@@ -68,5 +68,5 @@ def test_a_kill_table_of_other_code_or_a_damaged_one(tmp_path: Path, was: str, n
     kept = tmp_path / "kills.json"
     DetectionCache(kept).add("R1", DetectionResult(10, 1.0))
     kept.write_text(kept.read_text().replace(was, now))
-    with pytest.raises(BadInput, match="(expected|use) a new file"):
+    with pytest.raises(BadInput, match=r"(expected|use) a new file"):
         DetectionCache(kept)
