@@ -246,6 +246,23 @@ if TYPE_CHECKING:
     from wavetank.views.scene import Fate as Fate
     from wavetank.views.scene import Standing as Standing
 
+    # Proofs
+    from wavetank.invariants.proofs.language.system import Proof as Proof
+    from wavetank.invariants.proofs.language.interpreter import Execution as Execution
+    from wavetank.invariants.proofs.language.logic import Sort as Sort
+    from wavetank.invariants.proofs.language.logic import INT as INT
+    from wavetank.invariants.proofs.language.logic import BOOL as BOOL
+    from wavetank.invariants.proofs.language.logic import forall as forall
+    from wavetank.invariants.proofs.language.logic import exists as exists
+    from wavetank.invariants.proofs.language.logic import implies as implies
+    from wavetank.invariants.proofs.language.logic import if_else as if_else
+    from wavetank.invariants.proofs.language.logic import minimum as minimum
+    from wavetank.invariants.proofs.language.logic import maximum as maximum
+    from wavetank.proofs.catalogue import add_proof as add_proof
+    from wavetank.proofs.prover import prove as prove
+    from wavetank.proofs.prover import ProofResult as ProofResult
+    from wavetank.proofs.refinement import refinement_invariants as refinement_invariants
+
     # Simulations
     from wavetank.hunts.hunt import hunt as hunt
     from wavetank.hunts.budget import Budget as Budget

@@ -34,6 +34,7 @@ from wavetank.contracts.extension_checks import (
 from wavetank.invariants.invariant import Invariant, declared_invariants
 from wavetank.model.program import NoProgram
 from wavetank.model.world import Action, Layer
+from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
@@ -280,6 +281,8 @@ def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invaria
 
 def invariant_named(layer: Layer[Any], name: str) -> Invariant:
     """Return the invariant of this name. Raises ``BadInput`` with the closest names."""
+    if name in refinement_names(layer):
+        return refinement_invariant(name)
     known = {inv.name: inv for inv in (*invariants_for(layer, None), *IMPLICIT_INVARIANTS)}
     if name not in known and RENAMED_INVARIANTS.get(name) in known:
         warn_deprecated(f"the invariant name {name}", RENAMED_INVARIANTS[name])
@@ -305,4 +308,5 @@ def invariant_named(layer: Layer[Any], name: str) -> Invariant:
 
 def has_invariant(world: str, name: str) -> bool:
     """Return whether the model named ``world`` has an invariant of this name."""
-    return any(inv.name == name for inv in invariants_for(layer_named(world), None))
+    layer = layer_named(world)
+    return name in (*refinement_names(layer), *(inv.name for inv in invariants_for(layer, None)))

@@ -20,7 +20,7 @@ PROOF = cas = Proof(
         "the comparison and the write are one etcd transaction, and no version is used twice",
     ),
     outside=(
-        "unconditional updates by users and of a node's Lease, and restores of etcd (anomaly A11)",
+        "unconditional updates by users and kubelets, and restores of etcd (anomaly A11)",
         "writes that the API server derives itself: patches, bindings, evictions and deletions",
     ),
 )

@@ -35,7 +35,7 @@ PROOF = evictions = Proof(
     ),
     outside=(
         "pods that fail or are deleted by other means, and evictions of pods that are not ready",
-        "how desiredHealthy follows from the spec, and edits of the spec",
+        "how expectedPods is found, and evictions between an edit of the spec and the next sync",
     ),
 )
 

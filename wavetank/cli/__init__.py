@@ -76,6 +76,7 @@ COMMANDS = {
     "whatif": Command("whatif", "Predict a drain, an upgrade or a zone failure", _MANIFESTS),
     "hunt": Command("hunt", "Run random simulations until an invariant is violated", _SEARCH),
     "explore": Command("explore", "Model-check a small configuration exhaustively", _SEARCH),
+    "prove": Command("prove", "Prove the core invariants for systems of any size", _SEARCH),
     "bench": Command("bench", "Measure how well injected bugs and mutants are detected", _SEARCH),
     "replay": Command("replay", "Replay saved traces step by step", _TRACES),
     "show": Command("show", "Write a trace as a self-contained HTML page", _TRACES),

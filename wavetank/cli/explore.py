@@ -21,11 +21,13 @@ from wavetank.cli.options import (
     add_format_option,
     add_jobs_option,
     add_model_option,
+    add_refine_option,
     add_restriction_options,
     add_save_options,
     add_timeout_option,
     budget_of,
     positive_int,
+    reject_options,
     restrictions_of,
     trace_folder_of,
     warn_if_unsaved,
@@ -40,6 +42,13 @@ from wavetank.explore.space import SAFETY_KINDS, SearchProblem
 from wavetank.extensions import invariant_named, invariants_for, load_extensions
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.proofs.refinement import (
+    format_tally,
+    is_refinement,
+    refinement_invariants,
+    summarize,
+    take_tally,
+)
 from wavetank.report.search_summary import (
     format_search_result,
     format_search_stats,
@@ -110,6 +119,7 @@ def add_to(commands: Any) -> None:
     )
     add("--defect", metavar="DEFECT", help="Inject this bug (`wavetank defects` lists them)")
     add("--invariant", metavar="INVARIANT", help="Check only this invariant (default: all)")
+    add_refine_option(parser)
     add_extension_option(parser)
     add_timeout_option(parser, "Stop after this time: 30, 30s or 2m (default: no limit)")
     add(
@@ -152,6 +162,13 @@ def run(options: argparse.Namespace) -> int:
     load_extensions(options.extensions)
     defect = None if options.defect is None else defect_named(options.defect)
     question = _build_query(options, defect)
+    if any(map(is_refinement, question.invariants)):
+        # Each step must be checked, and counted in this process.
+        reject_options(options, "--refine", ["symmetry", "confluence", "checkpoint"])
+        if options.jobs > 1:
+            raise BadInput("--refine cannot be combined with --jobs; leave out one of them")
+        options.plain = True
+        take_tally()
     if options.plain and options.symmetry:
         raise BadInput("--plain cannot be combined with --symmetry; leave out one of them")
     if options.spot_checks and not options.symmetry:
@@ -210,6 +227,8 @@ def _build_query(options: argparse.Namespace, defect: Defect | None) -> SearchPr
             raise BadInput(
                 f"--invariant {options.invariant} is a coverage target; use `wavetank hunt`"
             )
+    if options.refine:
+        invariants = list(dict.fromkeys((*invariants, *refinement_invariants(layer))))
     filters = {"without": options.without, "only": options.only, "also": options.also}
     question = build_search_problem(
         layer,
@@ -258,17 +277,18 @@ def _report(
 ) -> int:
     trace, searched = explored.trace, explored.searched
     kept = save_traces([trace] if trace else [], folder)
+    tally = take_tally()
     if as_json:
+        refinement = {"refinement": summarize(tally)} if tally else {}
+        saved = list(map(str, kept.saved))
         print(
-            json.dumps(
-                {**search_result_to_json(explored), "saved": list(map(str, kept.saved))}, indent=2
-            )
+            json.dumps({**search_result_to_json(explored), **refinement, "saved": saved}, indent=2)
         )
     else:
         if trace is not None:
             print_counterexample(trace, kept.paths[0], with_loop=True)
         *lines, conclusion = format_search_result(explored, means, verbose=is_verbose())
-        for line in lines:
+        for line in (*lines, *(() if trace else format_tally(tally))):
             print_line(line)
         print_result(conclusion)
     warn_if_unsaved(kept)

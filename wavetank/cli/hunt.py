@@ -21,6 +21,7 @@ from wavetank.cli.options import (
     add_jobs_option,
     add_limit_options,
     add_model_option,
+    add_refine_option,
     add_restriction_options,
     add_save_options,
     add_seed_option,
@@ -51,6 +52,7 @@ from wavetank.hunts.hunt import HuntProgress, HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.proofs.refinement import format_tally, is_refinement, summarize
 from wavetank.report.hunt_summary import (
     format_hunt_summary,
     format_incomplete_shrinks,
@@ -87,6 +89,7 @@ MODEL_HUNT_OPTIONS = (
     *("model", "defect", "invariant", "variant", "plain", "findings", "samples", "driver"),
     *("corpus", "jobs", "dask", "start_converged", "user_operations", "max_user_operations"),
     "html",
+    "refine",
 )
 """Options that are supported neither with ``--tour`` nor with ``--operator``."""
 
@@ -116,6 +119,7 @@ def add_to(commands: Any) -> None:
     )
     add("--defect", metavar="DEFECT", help="Inject this bug (`wavetank defects` lists them)")
     add("--invariant", metavar="INVARIANT", help="Check only this invariant (default: all)")
+    add_refine_option(parser)
     add_extension_option(parser)
     add_limit_options(parser, DEFAULT_BUDGET)
     add_seed_option(parser)
@@ -277,6 +281,7 @@ def _request_arguments(options: argparse.Namespace) -> dict[str, Any]:
         "restrictions": restrictions_of(options),
         "manifests": tuple(paths),
         "variant": options.variant,
+        "refine": options.refine,
     }
 
 
@@ -308,7 +313,11 @@ def _format_no_findings(result: HuntResult) -> list[str]:
     """Return the lines to print when nothing was found. Only a complete hunt reports "held"."""
     if result.traces:
         return []
-    invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
+    invariants = [
+        inv
+        for inv in result.invariants
+        if inv.kind is not Kind.SOMETIMES and not is_refinement(inv)
+    ]
     number = format_count(len(invariants), "invariant")
     if result.interrupted:
         first = f"Interrupted: none of {number} was violated until then."
@@ -321,10 +330,13 @@ def _format_no_findings(result: HuntResult) -> list[str]:
         )
     elif result.left_out:
         first = f"Some manifests were not simulated. For the rest, {number} held in every run."
+    elif result.refinement and not invariants:
+        first = "No refinement failure in the covered steps."
     else:
         first = f"{number} held in every run."
     return [
         first,
+        *format_tally(result.refinement),
         *format_unreached_targets(result, names=is_verbose()),
         *format_unchanged_fields(result),
         *(format_unused_actions(result) if result.kinds else []),
@@ -344,6 +356,7 @@ def _to_json(result: HuntResult, kept: SaveResult) -> dict[str, Any]:
         "never_changed": list(result.unchanged),
         "interrupted": result.interrupted,
         "left_out": list(result.left_out),
+        **({"refinement": summarize(result.refinement)} if result.refinement else {}),
         "counterexamples": [
             {
                 "invariant": trace.invariant,

@@ -27,6 +27,7 @@ from wavetank.explore.bounds import action_labels, default_settings
 from wavetank.extensions import load_extensions
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.proofs import PROVED_INVARIANTS
 from wavetank.support.discovery import subcomponent_of
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.variants.restrictions import USER_OPERATIONS, fault_labels, fault_limits
@@ -186,8 +187,14 @@ def list_invariants(options: argparse.Namespace) -> int:
     else:
         for path, group in groupby((each.invariant for each in selected), component_path):
             print_line(f"{path}:", style="bold")
-            _print_columns([(f"  {each.name}", summary_of(each.doc)) for each in group])
+            _print_columns(
+                [(f"  {each.name}", _proved_mark(each) + summary_of(each.doc)) for each in group]
+            )
     return _print_count(len(selected), "invariant", options)
+
+
+def _proved_mark(invariant: Invariant) -> str:
+    return "[proved] " if invariant.name in PROVED_INVARIANTS else ""
 
 
 def _entry_named(name: str, known: Mapping[str, InvariantEntry]) -> InvariantEntry:
@@ -210,18 +217,21 @@ def _invariant_to_json(entry: InvariantEntry) -> dict[str, Any]:
         "says": invariant.doc,
         "source": invariant.source,
         "models": list(entry.models),
+        "proof": PROVED_INVARIANTS.get(invariant.name),
     }
 
 
 def _describe_invariant(entry: InvariantEntry) -> dict[str, str]:
     invariant = entry.invariant
     detected = [each.id for each in all_defects() if invariant.name in each.breaks]
+    proof = PROVED_INVARIANTS.get(invariant.name, "")
     return {
         "": " ".join(invariant.doc.split()).replace("``", "`"),
         "kind": f"{invariant.kind.value} ({KIND_MEANINGS[invariant.kind]})",
         "component": component_path(invariant),
         "models": ", ".join(entry.models),
         "source": invariant.source,
+        "proved": proof and f"under the assumptions that `wavetank prove {proof}` prints",
         "detects": ", ".join(detected),
         "checked only with": invariant.anomaly and f"--defect {invariant.anomaly}",
     }

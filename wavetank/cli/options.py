@@ -241,6 +241,15 @@ def add_extension_option(parser: argparse.ArgumentParser) -> None:
     add_alias(parser, "--invariants", dest="extensions", action="append")
 
 
+def add_refine_option(parser: argparse.ArgumentParser) -> None:
+    """Add ``--refine`` as ``options.refine``."""
+    parser.add_argument(
+        "--refine",
+        action="store_true",
+        help="Also check that every step is a step of the systems that `wavetank prove` proves",
+    )
+
+
 def add_save_options(parser: argparse.ArgumentParser) -> None:
     """Add ``--save DIR`` and ``--no-save``."""
     parser.add_argument(

@@ -30,6 +30,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.plurals import format_count
 from wavetank.model.world import Layer
+from wavetank.proofs.refinement import Tally, take_tally, tally_run
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.runs.step_failures import (
@@ -97,6 +98,7 @@ class HuntResult:
     - ``left_out``: messages about the parts of the manifests that were not simulated.
     - ``learned``: action sequences for the corpus, if the hunt had one.
     - ``unchanged``: spec fields of the user controllers' resources that no user operation changed.
+    - ``refinement``: the steps and runs that refinement checks covered, and those they did not.
     """
 
     layer: str
@@ -118,6 +120,7 @@ class HuntResult:
     learned: Corpus = field(factory=dict)
     counts: tuple[tuple[str, int], ...] = ()
     unchanged: tuple[str, ...] = ()
+    refinement: Tally = field(factory=Counter)
 
     @property
     def causes(self) -> tuple[Cause, ...]:
@@ -233,6 +236,7 @@ class _Hunt:
         """Run episodes and return the result, even after an interrupt."""
         invariants, ground, random = checker.invariants, self.ground, Random(self.seed)
         configs = (config, *ground.variants)
+        take_tally()  # discard the counts of earlier work in this process
         try:
             for _ in range(findings_max):
                 walks = MultiConfigWalk(checker, configs, random, ground.swarm, ground.corpus)
@@ -268,6 +272,7 @@ class _Hunt:
             interrupted=self.interrupted,
             long=tuple(self.long),
             learned=self.learned,
+            refinement=take_tally(),
         )
 
     def _runs(
@@ -340,6 +345,7 @@ class _Hunt:
 
     def count(self, run: Run[Any], more: int = 0) -> None:
         self.ground.on_run(run)
+        tally_run(run.readings.ghosts)
         self.episodes += 1
         fresh = run.actions[run.inherited :]
         self.steps += len(fresh) + more

@@ -285,4 +285,5 @@ class _ResultMerger:
             long=tuple(dict.fromkeys(name for part in parts for name in part.long)),
             manifests=order.manifests,
             left_out=order.left_out,
+            refinement=sum((part.refinement for part in parts), Counter()),
         )

@@ -22,6 +22,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.world import Layer
+from wavetank.proofs.refinement import refinement_invariants
 from wavetank.runs.run import Run
 from wavetank.support.bundled_files import is_existing_path
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
@@ -53,6 +54,7 @@ class HuntRequest:
     - ``swarm``: generates random configurations in addition.
     - ``samples``: the number of findings to collect per invariant and group by cause.
     - ``corpus``: action sequences from earlier hunts, or None to keep no corpus.
+    - ``refine``: also check that every step refines the proofs.
     - ``driver``, ``polishes``, ``shrinks``, ``keeps_config``: as in :class:`HuntOptions`.
     """
 
@@ -76,6 +78,7 @@ class HuntRequest:
     shrinks: bool = True
     corpus: Corpus | None = None
     keeps_config: bool = False
+    refine: bool = False
 
     @classmethod
     def of(
@@ -94,6 +97,7 @@ class HuntRequest:
         restrictions: Restrictions = UNRESTRICTED,
         manifests: Sequence[str] = (),
         variant: str | None = None,
+        refine: bool = False,
     ) -> HuntRequest:
         """Build a request from the user's options. Raises ``BadInput``.
 
@@ -127,6 +131,8 @@ class HuntRequest:
             config = bug.config
         if bug is not None and bug.variant_of_full and layer.name == "full" and not manifests:
             config = variants_of(layer.name)[bug.variant_of_full]
+        if refine:
+            refinement_invariants(layer)  # raises if no proof is tied to the model
         if variant is not None:
             config, plain = _variant_named(layer, variant, manifests), True
         constraints = ConfigConstraints.of(layer, config, settings, restrictions, without)
@@ -165,6 +171,7 @@ class HuntRequest:
             samples=samples,
             driver=driver,
             keeps_config=constraints.is_explicit,
+            refine=refine,
         )
 
     @property
@@ -181,14 +188,16 @@ class HuntRequest:
         read. Invariants on single inputs would stop the run at the faulty step itself, so they are
         omitted.
         """
+        refinements = refinement_invariants(self.layer) if self.refine else ()
+        refinements = tuple(inv for inv in refinements if inv.name not in self.but)
         if self.invariant is not None:
-            return (invariant_named(self.layer, self.invariant),)
+            return tuple(dict.fromkeys((invariant_named(self.layer, self.invariant), *refinements)))
         invariants = invariants_for(self.layer, self.defect.id if self.defect else "")
         if self.defect is not None and not is_user_defect(self.defect):
             invariants = tuple(inv for inv in invariants if inv.sees != (Handled,))
         if self.driver == "explore":
             invariants = tuple(inv for inv in invariants if inv.kind is not Kind.EVENTUALLY)
-        return tuple(inv for inv in invariants if inv.name not in self.but)
+        return (*(inv for inv in invariants if inv.name not in self.but), *refinements)
 
     def carry_out(
         self,

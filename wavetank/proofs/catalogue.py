@@ -11,6 +11,9 @@ from wavetank.support.errors import BadInput, did_you_mean, short_repr, truncate
 if TYPE_CHECKING:
     from wavetank.invariants.proofs.language.system import Proof
 
+DEFAULT_TIMEOUT = 120.0
+"""Default time limit for one proof, in seconds."""
+
 _user_proofs: dict[str, Proof] = {}
 
 

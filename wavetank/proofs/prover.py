@@ -13,12 +13,9 @@ from attrs import frozen
 from wavetank.invariants.proofs.language.interpreter import Execution, NotAStep
 from wavetank.invariants.proofs.language.obligations import Obligation, obligations
 from wavetank.invariants.proofs.language.system import Proof
-from wavetank.proofs.catalogue import proof_named
+from wavetank.proofs.catalogue import DEFAULT_TIMEOUT, proof_named
 from wavetank.proofs.counterexample import describe_counterexample
 from wavetank.support.errors import BadInput
-
-DEFAULT_TIMEOUT = 120.0
-"""Default time limit for one proof, in seconds."""
 
 Verdict = Literal["proved", "refuted", "unknown"]
 

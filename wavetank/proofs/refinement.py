@@ -54,6 +54,11 @@ def refinement_names(layer: Layer[Any]) -> tuple[str, ...]:
     return tuple(PREFIX + name for name, part in REFINED_COMPONENTS.items() if part in parts)
 
 
+def is_refinement(invariant: Invariant) -> bool:
+    """Return whether the invariant is a refinement check."""
+    return invariant.check.__module__ == __name__
+
+
 def refinement_invariants(layer: Layer[Any]) -> tuple[Invariant, ...]:
     """Return the invariants that check a model against the proofs. Raises ``BadInput`` if none."""
     names = refinement_names(layer)
@@ -108,11 +113,11 @@ def _ghost(name: str, component: str, mapping: Refinement) -> Ghost[Tracked]:
     return Ghost(name, component, "The abstract state of a proof.", start, fold, mapping.sees)
 
 
-def count_run(ghosts: Mapping[str, Hashable]) -> None:
-    """Count a finished run, given its ghost variables. One step outside a proof uncovers it."""
+def tally_run(ghosts: Mapping[str, Hashable], tally: Tally = _tally) -> None:
+    """Count a finished run, given its ghost variables. It is covered only if every step was."""
     for name, value in ghosts.items():
         if isinstance(value, Tracked) and not value.failure:
-            _tally["runs", name.removeprefix(PREFIX), value.first_gap] += 1
+            tally["runs", name.removeprefix(PREFIX), value.first_gap] += 1
 
 
 def take_tally() -> Tally:
@@ -135,7 +140,7 @@ def summarize(tally: Tally) -> dict[str, dict[str, Any]]:
 
 
 def format_tally(tally: Tally) -> Iterable[str]:
-    """Yield one line for each proof, and one for each reason why steps were not covered."""
+    """Yield one line for each proof, and one for each reason why it did not cover everything."""
     for proof, units in summarize(tally).items():
         shares = []
         for unit, counts in sorted(units.items(), reverse=True):
@@ -143,5 +148,6 @@ def format_tally(tally: Tally) -> Iterable[str]:
             total = covered + sum(counts["not_covered"].values())
             shares.append(f"{covered:,} of {total:,} {unit} ({100 * covered // total}%)")
         yield f"refinement of {proof}: covered {' and '.join(shares)}"
-        for gap, count in units.get("steps", {}).get("not_covered", {}).items():
-            yield f"  not covered, {count:,} steps: {gap}"
+        unit = max(units)
+        for gap, count in units[unit]["not_covered"].items():
+            yield f"  not covered ({count:,} of the {unit}): {gap}"

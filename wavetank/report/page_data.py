@@ -14,6 +14,7 @@ from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Anomaly
 from wavetank.extensions import invariants_for
 from wavetank.invariants.plurals import format_count
+from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.report.focus import Focus, current_evidence
 from wavetank.report.relevance import Relevance, order_lanes
 from wavetank.report.settings import describe_config, summarize_config
@@ -45,6 +46,8 @@ def describe_outcome(trace: Trace, focus: Focus) -> dict[str, Any]:
     """Return the headline of a page: the violation, the injected bug and the configuration."""
     timeline, defect, first = focus.timeline, defect_of(trace), focus.divergence
     known = {inv.name: inv for inv in invariants_for(timeline.layer, None)}
+    if trace.invariant in refinement_names(timeline.layer):
+        known[trace.invariant] = refinement_invariant(trace.invariant)
     invariant = None if trace.verdict == "held" else known.get(trace.invariant)
     own_check = trace.machine.description if trace.machine and trace.machine.is_own_check else ""
     return {

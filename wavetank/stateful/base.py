@@ -69,6 +69,9 @@ class ModelMachine(ScriptedMachine[W]):
     skip_invariants: ClassVar[Sequence[str]] = ()
     """Built-in invariants not to check, by name or component."""
 
+    refine: ClassVar[bool] = False
+    """Also check that every step is a step of the systems that ``wavetank prove`` proves."""
+
     defect: ClassVar[str | None] = None
     """The ID of a bug to inject, as ``wavetank defects`` lists it."""
 

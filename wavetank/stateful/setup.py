@@ -18,6 +18,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
 from wavetank.inventory.configuration import load_manifest_world
 from wavetank.model.world import Layer, Row
+from wavetank.proofs.refinement import refinement_invariants
 from wavetank.runs.run import Run
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.discovery import subcomponent_of
@@ -97,6 +98,8 @@ def _set_up(machine: Any) -> Setup:
         getattr(machine, "max_user_operations", None),
     ).apply(layer, config)
     invariants = _select_invariants(machine, invariants_for(layer, defect.id if defect else ""))
+    if machine.refine:
+        invariants += refinement_invariants(layer)
     start = Run(layer, config, Checker.of(layer, invariants))
     if machine.start_converged and not has_cluster:
         _elect_leader(layer, start)

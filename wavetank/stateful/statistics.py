@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from attrs import define, field
 
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.proofs.refinement import Tally, format_tally, tally_run
 from wavetank.runs.run import Run
 
 if TYPE_CHECKING:
@@ -22,6 +24,7 @@ class Totals:
     - ``invariants``: the number of built-in and own invariants checked.
     - ``targets``, ``reached``: the coverage targets that are possible, and those reached.
     - ``notes``: what was generated for the manifests, or left out of them.
+    - ``refinement``: the runs that refinement checks covered, and those they did not.
     """
 
     machine: str
@@ -32,6 +35,7 @@ class Totals:
     runs: int = 0
     steps: int = 0
     reached: set[str] = field(factory=set)
+    refinement: Tally = field(factory=Counter)
 
     def describe(self) -> list[str]:
         """Return the summary line, and then the notes."""
@@ -41,7 +45,7 @@ class Totals:
             f"{format_count(self.invariants, 'invariant')} checked, "
             f"coverage {len(self.reached)} of {len(self.targets)} targets"
         )
-        return [line, *(f"  {note}" for note in self.notes)]
+        return [line, *(f"  {note}" for note in (*self.notes, *format_tally(self.refinement)))]
 
 
 _totals: dict[type[Any], Totals] = {}
@@ -59,6 +63,7 @@ def count_run(machine: Any, setup: Setup, run: Run[Any], steps: int | None) -> N
         )
     totals = _totals[machine]
     totals.runs += 1
+    tally_run(run.readings.ghosts, totals.refinement)
     totals.steps += (len(run.actions) if steps is None else steps) - len(start.actions)
     totals.reached |= totals.targets - {each.name for each in run.readings.unreached}
 

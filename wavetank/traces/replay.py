@@ -20,6 +20,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action, Layer, Observation, Transition
+from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.fair_loops import check_loop_or_calm
 from wavetank.runs.run import Run, check_initial_state, state_after, why_not_enabled
@@ -83,6 +84,8 @@ def defect_of(trace: Trace) -> Defect | None:
 
 
 def _invariants_to_check(trace: Trace, layer: Layer[Any], *, only: bool) -> tuple[Invariant, ...]:
+    if only and trace.invariant in refinement_names(layer):
+        return (refinement_invariant(trace.invariant),)
     is_own_check = trace.machine is not None and trace.machine.is_own_check
     known = () if is_own_check else invariants_for(layer, trace.defect or "")
     return tuple(inv for inv in known if inv.name == trace.invariant) if only else known

@@ -17,7 +17,8 @@ from wavetank.model.apiserver.requests import Update, UpdateStatus
 from wavetank.model.cluster.cluster import CLIENTS, KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 
-USERS = (KUBECTL, CLIENTS)
+UNCONDITIONAL_WRITERS = (KUBECTL, CLIENTS, KUBELET_PREFIX)
+"""The processes that may omit the resourceVersion. For any other, that is a refinement failure."""
 
 
 def step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> str:
@@ -27,9 +28,8 @@ def step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPlane) ->
         return ""
     if not isinstance(request, Update | UpdateStatus):
         return "a write that the API server derives itself"
-    is_heartbeat = seen.by.startswith(KUBELET_PREFIX) and seen.kind == "Lease"
-    if request.resource_version is None and (is_heartbeat or seen.by.startswith(USERS)):
-        return "an unconditional update by a user, or of a node's Lease"
+    if request.resource_version is None and seen.by.startswith(UNCONDITIONAL_WRITERS):
+        return "an unconditional update by a user or a kubelet"
     stored = before.store.get(store_key(seen.kind, seen.key))
     if stored is None or stored.value != seen.before:
         return "several writes of one object in one step"

@@ -1,6 +1,7 @@
 """Maps each PodDisruptionBudget to the system of ``proofs/evictions.py``.
 
-The abstraction function takes the status and its version from the store. Pods are identified by
+The abstraction function takes the status and its version from the store, and ``desired`` from the
+spec. Pods are identified by
 name, as in ``disruptedPods``. A sync of the controller is replayed when its write lands, from the
 cache that it read when it began, whatever resourceVersion the request names.
 """
@@ -11,7 +12,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
+from wavetank.invariants.kube.oracle.disruption_budgets import desired_healthy, pods_covered_by
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.proofs.evictions import evictions
 from wavetank.invariants.proofs.language.interpreter import Execution, Values
@@ -133,7 +134,8 @@ def _publish(run: Execution, seen: ApiEvent, reading: Reading, plane: ControlPla
     for name in sorted(reading.ready):
         if run.is_enabled("count_healthy", name):
             run.take("count_healthy", name)
-    run.take("publish", status.desired_healthy, status.disruptions_allowed, seen.resource_version)
+    desired = desired_healthy(seen.obj, status.expected_pods)
+    run.take("publish", desired, status.disruptions_allowed, seen.resource_version)
     run.expect(f"currentHealthy of {seen.key}", run["tally"], status.current_healthy)
 
 

@@ -4,7 +4,8 @@ The abstraction function takes each member's term, vote and log from its synced 
 entries remembered, and ``leader_log`` from the leader's memory. A step of the model can stand for
 several abstract steps, because one sync completes a batch of writes. The messages that waited for
 the sync say which. After them, the abstract member must equal the disk. A message that leaves
-early therefore moves the abstract member ahead of its disk, and is caught at once.
+early therefore moves the abstract member ahead of its disk, and is caught at once. While no write
+is pending, the member's memory must equal the abstract member too.
 """
 
 from __future__ import annotations
@@ -68,6 +69,14 @@ def _value(entry: Entry) -> Hashable:
     return entry.data if entry.change is None else (entry.data, entry.change)
 
 
+def _is_unchanged(old: Member, node: Node) -> bool:
+    """Return whether the member had no write pending before, and the same term, vote and log."""
+    if old.memory is None or old.memory.writes:
+        return False
+    was = old.memory.node
+    return was.term == node.term and was.vote == node.vote and was.log is node.log
+
+
 class _MemberStep:
     """Finds and takes the abstract steps for one step of the member ``n``."""
 
@@ -98,7 +107,9 @@ class _MemberStep:
         if disk is not old.disk.synced or any(
             start[name] is not run[name] for name in ("term", "voted_for", "log")
         ):
-            self.compare(disk)
+            self.compare("on disk", disk)
+        if new.memory and not new.memory.writes and not _is_unchanged(old, new.memory.node):
+            self.compare("in memory", new.memory.node)
 
     # Reading the abstract state.
 
@@ -140,12 +151,12 @@ class _MemberStep:
             sources = [w for w, *entry in self.run["leader_log"] if tuple(entry) == last]
             self.copy(max(sources, default=last[1]), last[0])
 
-    def compare(self, disk: Stable) -> None:
+    def compare(self, where: str, state: Stable | Node) -> None:
         run, n = self.run, self.n
         votes = [c for voter, c in run["voted_for"] if voter == n]
-        run.expect(f"the term on member {n}'s disk", self.term(), disk.term)
-        run.expect(f"the vote on member {n}'s disk", min(votes, default=0), disk.vote)
-        self.compare_log(f"member {n}'s log on disk", "log", "value", n, disk.log)
+        run.expect(f"member {n}'s term {where}", self.term(), state.term)
+        run.expect(f"member {n}'s vote {where}", min(votes, default=0), state.vote)
+        self.compare_log(f"member {n}'s log {where}", "log", "value", n, state.log)
 
     def compare_log(self, what: str, relation: str, values: str, owner: int, log: Log) -> None:
         terms, stored = self.terms_in(relation, owner), self.run[values]

@@ -1,0 +1,94 @@
+"""Refinement checks: long runs with the covered share, their cost, and the bugs that they detect.
+
+python benchmarks/refinement.py steps raft 1000000
+python benchmarks/refinement.py cost kube 3000
+python benchmarks/refinement.py defects 5000 R1 R2 B1
+"""
+
+import sys
+import time
+from collections import Counter
+from random import Random
+
+from wavetank.drivers.walks import MultiConfigWalk
+from wavetank.hunts.hunt import HuntOptions, hunt
+from wavetank.hunts.request import HuntRequest
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.proofs.language.interpreter import Execution
+from wavetank.proofs.refinement import format_tally, refinement_invariants, take_tally, tally_run
+from wavetank.runs.run import Run
+
+
+def refinement_only(request):
+    """Return the refinement invariants, and the coverage targets that guide the search."""
+    targets = (each for each in request.asked if each.kind is Kind.SOMETIMES)
+    return (*refinement_invariants(request.layer), *targets)
+
+
+def runs_of(model, invariants_of):
+    request = HuntRequest.of(world=model)
+    checker = Checker.of(request.layer, invariants_of(request))
+    configs = (request.config, *request.variants)
+    return MultiConfigWalk(checker, configs, Random(0), request.swarm, None)
+
+
+def steps(model, count):
+    """Check ``count`` small steps of all variants and of random configurations."""
+    taken, take, tally = Counter(), Execution.take, Counter()
+
+    def counting(run, action, *arguments):
+        taken[f"{run.proof.name}.{action}"] += 1
+        take(run, action, *arguments)
+
+    Execution.take = counting
+    for run in runs_of(model, refinement_only):
+        if run.findings:
+            print(run.config, *(action.sentence() for action in run.actions), sep="\n")
+            sys.exit(f"FAILED: {run.findings[0].evidence}")
+        tally_run(run.readings.ghosts)
+        tally += take_tally()
+        first = min(proof for _, proof, _ in tally if proof != "compare_and_swap")
+        if sum(n for key, n in tally.items() if key[:2] == ("steps", first)) >= int(count):
+            break
+    print(*format_tally(tally), sep="\n")
+    print("abstract steps:", ", ".join(f"{name} {n:,}" for name, n in sorted(taken.items())))
+    print(f"no failure; {time.process_time():.0f} s of CPU")
+
+
+def cost(model, count):
+    """Repeat the same runs with the default invariants, without and with refinement."""
+    runs = []
+    for run in runs_of(model, lambda request: request.asked):
+        runs.append(run)
+        if sum(len(each.actions) for each in runs) >= int(count):
+            break
+    layer, default = runs[0].layer, runs[0].checker.invariants
+    seconds = []
+    for invariants in (default, (*default, *refinement_invariants(layer))) * 2:
+        checker, began = Checker.of(layer, invariants), time.process_time()
+        for run in runs:
+            Run(layer, run.config, checker).follow(run.actions)
+        seconds.append(time.process_time() - began)
+    print(f"{model}: a step costs {seconds[3] / seconds[2]:.2f} times as much with refinement")
+
+
+def defects(count, *names):
+    """Hunt each catalogued bug with refinement as the only check."""
+    for name in names:
+        request = HuntRequest.of(defect=name, budget=count)
+        result = hunt(
+            request.layer,
+            request.config,
+            refinement_only(request),
+            budget=request.budget,
+            seed=0,
+            defect=request.defect,
+            ground=HuntOptions(polishes=False, shrinks=False),
+        )
+        found = [f"{trace.invariant}: {trace.evidence[0]}" for trace in result.traces]
+        print(f"{name} after {result.steps} steps: {found[0] if found else 'missed'}", flush=True)
+
+
+if __name__ == "__main__":
+    {"steps": steps, "cost": cost, "defects": defects}[sys.argv[1]](*sys.argv[2:])
