@@ -16,13 +16,19 @@ from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.proofs.language.interpreter import Execution
-from wavetank.proofs.refinement import format_tally, refinement_invariants, take_tally, tally_run
+from wavetank.proofs.refinement import (
+    format_tally,
+    is_refinement,
+    refinement_invariants,
+    take_tally,
+    tally_run,
+)
 from wavetank.runs.run import Run
 
 
 def refinement_only(request):
-    """Return the refinement invariants, and the coverage targets that guide the search."""
-    targets = (each for each in request.asked if each.kind is Kind.SOMETIMES)
+    """Return the refinement invariants, and those that guide the search and the calm phase."""
+    targets = (each for each in request.asked if each.kind in (Kind.SOMETIMES, Kind.EVENTUALLY))
     return (*refinement_invariants(request.layer), *targets)
 
 
@@ -42,8 +48,10 @@ def steps(model, count):
         take(run, action, *arguments)
 
     Execution.take = counting
-    for run in runs_of(model, refinement_only):
-        if run.findings:
+    for number, run in enumerate(runs_of(model, refinement_only)):
+        if number % 8 == 0 and not run.findings:
+            run.settle()  # rollouts and drains finish in the calm phase
+        if any(is_refinement(finding.invariant) for finding in run.findings):
             print(run.config, *(action.sentence() for action in run.actions), sep="\n")
             sys.exit(f"FAILED: {run.findings[0].evidence}")
         tally_run(run.readings.ghosts)

@@ -56,14 +56,15 @@ def _shrink(proof: Proof, solver: Any, deadline: float) -> Any:
     for hint in proof.hints.values():
         attempt(hint.formula(proof.state()))
     for sort in proof.sorts():
-        any(attempt(_has_at_most(sort, size)) for size in range(1, MAX_SORT_SIZE + 1))
+        any(attempt(has_at_most(sort, size)) for size in range(1, MAX_SORT_SIZE + 1))
     for symbol in reversed(proof.symbols.values()):
         if symbol.result == BOOL and symbol.arguments:
             attempt(_is_empty(symbol))
     return model
 
 
-def _has_at_most(sort: Sort, size: int) -> Expr:
+def has_at_most(sort: Sort, size: int) -> Expr:
+    """Return the formula that the sort has at most ``size`` elements."""
     elements = [sort.fresh() for _ in range(size)]
     return forall([sort], lambda x: z3.Or([x == each for each in elements]))
 

@@ -14,8 +14,13 @@ from wavetank.invariants.proofs.language.interpreter import Execution, NotAStep
 from wavetank.invariants.proofs.language.obligations import Obligation, obligations
 from wavetank.invariants.proofs.language.system import Proof
 from wavetank.proofs.catalogue import DEFAULT_TIMEOUT, proof_named
-from wavetank.proofs.counterexample import describe_counterexample
+from wavetank.proofs.counterexample import describe_counterexample, has_at_most
 from wavetank.support.errors import BadInput
+
+FIRST_EFFORT = 2_000_000
+"""z3's resource limit for the first attempts at an obligation; about a second each."""
+
+SMALL_SORT_SIZES = (2, 3, 4)
 
 Verdict = Literal["proved", "refuted", "unknown"]
 
@@ -40,18 +45,22 @@ class ProofResult:
     seconds: float
 
 
-def prove(proof: Proof | str, *, timeout: float = DEFAULT_TIMEOUT, seed: int = 0) -> ProofResult:
+def prove(
+    proof: Proof | str, *, timeout: float = DEFAULT_TIMEOUT, seed: int = 0, explain: bool = True
+) -> ProofResult:
     """Check a proof, given itself or by name. Raises ``BadInput`` if it is malformed.
 
     It is proved if every obligation is valid, its example takes every action, and each of its bugs
-    refutes it.
+    refutes it. Without ``explain``, no time is spent on shrinking and describing a counterexample.
     """
     proof = proof_named(proof) if isinstance(proof, str) else proof
     started = time.monotonic()
     prover = _Prover(started + timeout, seed)
     try:
         verdict, reason, count = prover.discharge(proof)
-        lines = prover.explain(proof) if verdict == "refuted" else ()
+        lines = prover.explain(proof) if verdict == "refuted" and explain else ()
+        if verdict == "proved" and not count:
+            verdict, reason = "unknown", "it claims nothing; declare an invariant"
         if verdict == "proved" and (reason := _vacuity(proof) or prover.surviving_bug(proof)):
             verdict = "unknown"
     except (ValueError, TypeError, LookupError, AttributeError, NameError, z3.Z3Exception) as error:
@@ -66,28 +75,46 @@ class _Prover:
 
     def discharge(self, proof: Proof) -> tuple[Verdict, str, int]:
         """Return the verdict on the obligations, its reason, and how many are valid."""
-        pending = list(obligations(proof))
-        if (bug := proof.injected) is not None:  # the altered action is the one that will fail
-            pending.sort(key=lambda each: each.action is None or each.action.name != bug.action)
         undecided, valid = "", 0
-        for obligation in pending:
-            left = self.deadline - time.monotonic()
-            if left <= 0:
+        for obligation in obligations(proof):
+            if time.monotonic() >= self.deadline:
                 return "unknown", undecided or f"timeout before: {obligation.description}", valid
-            solver = z3.Solver()
-            solver.set(timeout=min(int(left * 1000) + 1, 2**31), random_seed=self.seed % 2**32)
-            solver.add(obligation.hypothesis, z3.Not(obligation.goal))
-            answer = solver.check()
+            answer, solver = self.decide(proof, obligation)
             if answer == z3.sat:
                 self.failed = obligation, solver
                 return "refuted", f"it is false that {obligation.description}", valid
             if answer == z3.unsat:
                 valid += 1
-            elif "keyboard" in solver.reason_unknown():
-                raise KeyboardInterrupt
             else:
                 undecided = undecided or f"{solver.reason_unknown()}: {obligation.description}"
         return ("unknown" if undecided else "proved"), undecided, valid
+
+    def decide(self, proof: Proof, obligation: Obligation) -> tuple[Any, Any]:
+        """Return z3's answer for the negated obligation, and the solver that gave it.
+
+        z3 finds a counterexample much sooner if the sorts are small. A bounded query can only
+        refute: validity is accepted from an unbounded one alone.
+        """
+        query = [obligation.hypothesis, z3.Not(obligation.goal)]
+        answer, solver = self.solve(query, FIRST_EFFORT)
+        if answer != z3.unknown:
+            return answer, solver
+        for size in SMALL_SORT_SIZES:
+            bounds = [has_at_most(sort, size) for sort in proof.sorts()]
+            answer, solver = self.solve([*query, *bounds], FIRST_EFFORT)
+            if answer == z3.sat:
+                return answer, solver
+        return self.solve(query, 0)
+
+    def solve(self, formulas: list[Any], effort: int) -> tuple[Any, Any]:
+        milliseconds = min(max(1, int((self.deadline - time.monotonic()) * 1000)), 2**31)
+        solver = z3.Solver()
+        solver.set(timeout=milliseconds, rlimit=effort, random_seed=self.seed % 2**32)
+        solver.add(formulas)
+        answer = solver.check()
+        if answer == z3.unknown and "keyboard" in solver.reason_unknown():
+            raise KeyboardInterrupt
+        return answer, solver
 
     def explain(self, proof: Proof) -> tuple[str, ...]:
         assert self.failed is not None
@@ -107,8 +134,6 @@ def _vacuity(proof: Proof) -> str:
     The example is a finite model of the axioms and a run from an initial state. Evaluating the
     proved formulas along it also tests the interpreter against z3.
     """
-    if not (proof.invariants or proof.theorems or proof.liveness):
-        return "it has no invariant"
     if proof.example_run is None:
         return "it has no example run, so it may be vacuous"
     try:

@@ -31,7 +31,10 @@ def obligations(proof: Proof) -> Iterator[Obligation]:
     inductive = z3.And(*axioms, *invariants.values())
     for name, formula in invariants.items():
         yield Obligation(f"{name} holds initially", initial, formula)
-    actions = {name: proof.build(name) for name in proof.actions}
+    altered = proof.injected and proof.injected.action  # first, since it is the one that fails
+    actions = {
+        name: proof.build(name) for name in sorted(proof.actions, key=lambda a: a != altered)
+    }
     reads = {name: symbols_in(formula) for name, formula in invariants.items()}
     for action in actions.values():
         step = z3.And(inductive, *action.guards.values())

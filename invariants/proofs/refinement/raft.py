@@ -123,6 +123,9 @@ class _MemberStep:
     def last_entry(self) -> tuple[int, int]:
         return max((i, t) for n, i, t in self.run["log"] if n == self.n)
 
+    def has_acked(self, n: int, w: int, index: int) -> bool:
+        return any((n, w, index, t) in self.run["acked"] for t in range(w + 1))
+
     def commits(self, index: int, term: int) -> Iterator[tuple[int, int]]:
         """Yield the commits, by leaders up to ``term``, that include ``index``."""
         return ((w, k) for w, k in self.run["committed"] if k >= index and w <= term)
@@ -179,7 +182,7 @@ class _MemberStep:
         elif kind is MessageType.VOTE_RESP and (n, term, message.target) not in run["voted"]:
             self.vote(message.target, term)
         elif kind is MessageType.APP_RESP and message.index:
-            if not any((n, term, message.index, t) in run["acked"] for t in range(term + 1)):
+            if not self.has_acked(n, term, message.index):
                 self.enter(term)
                 run.take("acknowledge", n, term, message.index, self.copy(term, message.index))
         elif kind in (MessageType.APP, MessageType.SNAP, MessageType.HEARTBEAT):
@@ -208,6 +211,10 @@ class _MemberStep:
             raise NotAStep(f"{message.sentence()} is not from the log of that term's leader")
         if commit and not any(self.commits(commit, w)):
             raise NotAStep(f"{message.sentence()} announces an index that is not committed")
+        # A heartbeat names no entry, so its receiver cannot check that its log matches that far.
+        is_heartbeat = message.type is MessageType.HEARTBEAT
+        if commit and is_heartbeat and not self.has_acked(message.target, w, commit):
+            raise NotAStep(f"{message.sentence()} commits more than its receiver acknowledged")
 
     # What happens in memory.
 

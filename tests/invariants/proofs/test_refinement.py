@@ -1,0 +1,150 @@
+"""The model refines the proofs, injected bugs do not, and what is not covered is reported."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+from hypothesis import settings
+from hypothesis.stateful import run_state_machine_as_test
+
+from tests.paths import ROOT
+from wavetank import (
+    Budget,
+    Defect,
+    Replacement,
+    defect_named,
+    hunt,
+    layer_named,
+    refinement_invariants,
+)
+from wavetank.cli import main
+from wavetank.hunts.hunt import HuntOptions
+from wavetank.hunts.request import HuntRequest
+from wavetank.model.raft.group.config import REPLICATION_ONLY
+from wavetank.proofs.refinement import summarize
+from wavetank.stateful import RaftMachine
+from wavetank.stateful.statistics import take_totals
+from wavetank.worlds import variants_of
+
+QUICK = HuntOptions(polishes=False, shrinks=False)
+
+
+def refine(model, config, steps, defect=None):
+    layer = layer_named(model)
+    return hunt(
+        layer,
+        config or layer.config(),
+        refinement_invariants(layer),
+        budget=Budget(steps=steps),
+        seed=0,
+        defect=defect,
+        ground=QUICK,
+    )
+
+
+@pytest.mark.parametrize(
+    ("model", "variant", "steps"),
+    [
+        ("raft", "replication", 600),
+        ("raft", "torn-writes", 400),
+        ("raft", "left-behind-writing", 400),
+        ("kube", "budgets", 500),
+    ],
+)
+def test_the_model_refines_the_proofs(model, variant, steps):
+    result = refine(model, variants_of(model)[variant], steps)
+    assert not result.traces
+    assert all(units["steps"]["covered"] > 100 for units in summarize(result.refinement).values())
+
+
+@pytest.mark.parametrize(
+    ("defect", "proof"),
+    [
+        *((name, "raft") for name in ("R2", "R3", "R18", "W1")),
+        ("B1", "replicas"),
+        ("B7", "rolling_update"),
+        ("F1", "evictions"),
+        ("A10", "compare_and_swap"),
+    ],
+)
+def test_a_catalogued_bug_breaks_the_refinement(defect, proof):
+    bug = defect_named(defect)
+    result = refine(bug.layer, bug.config, 20_000, bug)
+    assert [trace.invariant for trace in result.traces] == [f"refines_{proof}"]
+
+
+@pytest.mark.parametrize(
+    ("module", "function", "wrong", "evidence"),
+    [
+        ("quorum", "quorum_size", lambda voters: 1, "a quorum voted for it"),
+        ("log", "is_up_to_date", lambda log, term, index: True, "the candidate is up to date"),
+    ],
+)
+def test_a_raft_bug_is_named_by_the_guard_that_it_violates(module, function, wrong, evidence):
+    replaces = (Replacement(f"wavetank.model.raft.{module}", function, wrong),)
+    bug = Defect(id="X", name="x", title="", source="", layer="raft", breaks=(), replaces=replaces)
+    (trace,) = refine("raft", REPLICATION_ONLY, 20_000, bug).traces
+    assert evidence in trace.evidence[0]
+
+
+def test_a_membership_change_is_counted_as_not_covered(capsys):
+    command = ["hunt", "--variant", "membership", "--refine", "--steps", "500", "--no-save"]
+    assert main([*command, "--json"]) == 0
+    runs = json.loads(capsys.readouterr().out)["refinement"]["raft"]["runs"]
+    assert runs["not_covered"]["a membership change"] > 0
+
+
+def test_workers_report_their_share(wavetank):
+    done = wavetank("hunt", "--plain", "--refine", "--steps", "100", "--jobs", "1", "--no-save")
+    assert "refinement of raft: covered" in done.stdout
+
+
+def test_a_failure_is_shrunk_saved_and_replayed(tmp_path, capsys):
+    command = ["hunt", "--defect", "R3", "--invariant", "refines_raft", "--steps", "2000"]
+    assert main([*command, "--save", str(tmp_path)]) == 1
+    (saved,) = tmp_path.iterdir()
+    capsys.readouterr()
+    main(["replay", str(saved)])
+    assert "refines_raft is violated" in capsys.readouterr().out
+
+
+def test_explore_checks_every_transition(capsys):
+    assert main(["explore", "members=1", "--refine", "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["refinement"]["raft"]["steps"]["covered"] > 0
+    assert main(["explore", "--defect", "R2", "--invariant", "refines_raft", "--no-save"]) == 1
+
+
+def test_a_machine_refines_when_asked():
+    class Clean(RaftMachine):
+        refine = True
+
+    class Broken(Clean):
+        defect = "R3"
+        only_invariants = ()
+
+    few = settings(max_examples=2, stateful_step_count=8, database=None, derandomize=True)
+    take_totals()
+    run_state_machine_as_test(Clean, settings=few)
+    assert "refinement of raft: covered" in take_totals()[0].describe()[1]
+    with pytest.raises(AssertionError, match="refines_raft"):
+        run_state_machine_as_test(Broken, settings=settings(few, max_examples=20))
+    take_totals()
+
+
+def test_refinement_changes_no_action():
+    plain, refined = (
+        HuntRequest.of(world="raft", budget="300", seed=3, refine=each).carry_out()
+        for each in (False, True)
+    )
+    assert (plain.kinds, plain.episodes) == (refined.kinds, refined.episodes)
+    assert refined.refinement
+    assert not plain.refinement
+
+
+def test_a_plain_hunt_imports_neither_z3_nor_a_proof():
+    code = (
+        "import sys; from wavetank.cli import main; main(['hunt', '--plain', '--steps', '20']);"
+        "assert not [m for m in sys.modules if m == 'z3' or 'invariants.proofs.' in m]"
+    )
+    subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True, capture_output=True)
