@@ -74,7 +74,7 @@ def refinement_invariant(name: str) -> Invariant:
     component = REFINED_COMPONENTS[proof]
     mapping = import_module(f"wavetank.invariants.proofs.refinement.{proof}").REFINEMENT
 
-    def check(before: Any, action: Action, after: Any, tracked: Tracked) -> Iterator[str]:
+    def check(_before: Any, _action: Action, _after: Any, tracked: Tracked) -> Iterator[str]:
         if tracked.failure:
             yield tracked.failure
         else:

@@ -22,6 +22,7 @@ from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.log import Entry, Log
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node, Role, Stable
+from wavetank.model.sorts import Index
 
 
 def start(group: RaftGroup) -> Values:
@@ -85,7 +86,7 @@ class _MemberStep:
 
     def check(self, old: Member, new: Member, sent: list[Message]) -> None:
         run, n, disk = self.run, self.n, new.disk.synced
-        was, node = old.memory and old.memory.node, new.memory and new.memory.node
+        was, node = (None if each.memory is None else each.memory.node for each in (old, new))
         start = run.values
         if old.memory and old.memory.writes and old.memory.writes[0].stable == disk:
             for message in old.memory.writes[0].messages:  # after a crash they count as lost
@@ -224,7 +225,7 @@ class _MemberStep:
             run.take("become_leader", n, w, self.quorum("voted", w, n))
         elif was.log is node.log and was.commit == node.commit:
             return
-        for entry in node.log.entries_after(len(self.terms_in("leader_log", w)) - 1):
+        for entry in node.log.entries_after(Index(len(self.terms_in("leader_log", w)) - 1)):
             if entry.change is not None:
                 raise NotCovered("a membership change")
             run.take("propose", n, w, entry.index, _value(entry))
@@ -236,7 +237,8 @@ class _MemberStep:
     def quorum(self, relation: str, *message: int) -> Hashable:
         """Return the quorum with the most members that sent this message."""
         senders = {n for n in self.run["Node"] if (n, *message) in self.run[relation]}
-        return min(self.run["Quorum"], key=lambda q: len(set(q) - senders))
+        quorums: tuple[tuple[int, ...], ...] = self.run["Quorum"]
+        return min(quorums, key=lambda q: len(set(q) - senders))
 
     def learn(self, node: Node, known: int) -> None:
         """Check what a higher commit index covers, even if it is not handed out for applying
@@ -250,7 +252,7 @@ class _MemberStep:
             commits = self.commits(log.compacted, node.term)
             if not any((w, *snapshot) in self.run["leader_log"] for w, _ in commits):
                 raise NotAStep(f"member {self.n} has a snapshot that is not committed")
-        for entry in log.between(known, node.commit):
+        for entry in log.between(Index(known), node.commit):
             self.apply(entry.index, entry.term, _value(entry), node.term)
 
     def apply(self, index: int, term: int, value: Hashable, own_term: int) -> None:

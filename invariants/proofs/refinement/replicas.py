@@ -60,9 +60,10 @@ def step(runs: Runs, before: ControlPlane, seen: Any, after: ControlPlane) -> Ru
             return runs
         if seen.kind == ReplicaSet.kind and seen.verb == "deleted":
             return runs.discard(seen.key)
-    elif not isinstance(seen, StoppedLeading | Corrupted):
-        if not seen.process.startswith(REPLICA_SET_CONTROLLER):
-            return runs
+    elif not isinstance(seen, StoppedLeading | Corrupted) and not seen.process.startswith(
+        REPLICA_SET_CONTROLLER
+    ):
+        return runs
     for key, old in runs.items():
         new = old and _advance(key, old, seen, after)
         if new is not old:
