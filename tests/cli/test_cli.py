@@ -138,7 +138,7 @@ def test_a_step_that_is_not_possible_is_named_with_the_reason_and_rebase_finds_a
     parts["digests"] = []
     stale = folder / "stale.json"
     stale.write_text(json.dumps(parts))
-    assert main(["replay", str(stale), "--verbose"]) == 3
+    assert main(["replay", str(stale)]) == 3
     assert "(step 2): member 1 restarts: member 1 is already running" in capsys.readouterr().out
     assert main(["replay", str(stale), "--rebase"]) == 1
     assert "rebased to " in capsys.readouterr().out

@@ -203,11 +203,11 @@ def _starting_trace(options: argparse.Namespace) -> Trace:
 def _config_of_manifests(default: Any, paths: list[str], model: str) -> Any:
     from attrs import evolve
 
-    from wavetank.inventory.configuration import world_of
+    from wavetank.inventory.configuration import load_manifest_world
 
     if cluster_config(default) is None:
         raise BadInput(f"the {model} model does not run manifests; use kube, network or full")
-    found = world_of(paths)
+    found = load_manifest_world(paths)
     for remark in (*found.made_up, *found.left_out):
         warn(remark)
     return evolve(default, kube=found.config) if hasattr(default, "kube") else found.config

@@ -72,7 +72,9 @@ def _model_state(
     from wavetank.views.cluster import cache_status, changed_objects
 
     plane = cluster(step.world)
-    for name, manifest in changed_objects(before and cluster(before.world), plane).items():
+    for name, manifest in changed_objects(
+        None if before is None else cluster(before.world), plane
+    ).items():
         if manifest is None:
             del objects[name]
         else:

@@ -307,7 +307,8 @@ class StepEncoder:
             return {}
         from wavetank.views.cluster import cache_status, changed_objects, nodes_with_pods
 
-        old, plane = before and cluster(before.world), cluster(step.world)
+        old = None if before is None else cluster(before.world)
+        plane = cluster(step.world)
         data = {"objects": changed_objects(old, plane), "clock": plane.clock}
         for name, view, inputs in (
             ("nodes", nodes_with_pods, ("store", "machines", "cut", "processes")),

@@ -294,7 +294,7 @@ class Session:
         if run.calm is not None:
             self.timeline.add_recovery(run.calm, every_round=True)
             rounds = format_count(run.calm.rounds, "round")
-            return self._finish(first, run, f"Converged after {rounds}; all invariants hold.")
+            return self._finish(first, run, f"Converged after {rounds} without a violation.")
         for action in islice(run.actions, at, None):  # recovery violated a safety invariant
             after = Run.resume(before)
             after.step(action)

@@ -24,6 +24,7 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import Committed
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import MessageType
+from wavetank.model.sorts import Index
 from wavetank.model.world import Action, Observation, Transition
 from wavetank.views.raft import (
     discarded_entries,
@@ -140,5 +141,5 @@ def _calls_in_message(group: RaftGroup, action: Action) -> tuple[str, ...]:
         leader = group.node(message.target)
         log = group.members[message.source].disk.written.log
         first = message.index if leader is None else min(leader.commit + 1, message.index)
-        return _calls_in(map(log.at, range(first, message.index + 1)))
+        return _calls_in(log.at(Index(index)) for index in range(first, message.index + 1))
     return _calls_in(message.entries)
