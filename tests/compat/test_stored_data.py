@@ -145,7 +145,7 @@ def test_cached_measurements_of_older_code_are_neither_reused_nor_lost(tmp_path,
 
     shutil.copytree(SECOND / "keep", tmp_path, dirs_exist_ok=True)
     assert main(["bench", "defects", "R3", "--keep", str(tmp_path / "defects.json")]) == 2
-    assert "made with other code" in capsys.readouterr().err
+    assert "from a different version" in capsys.readouterr().err
     assert VerdictCache(tmp_path / "mutants.jsonl").known == {}
     for path in (SECOND / "keep").iterdir():
         assert (tmp_path / path.name).read_bytes() == path.read_bytes()

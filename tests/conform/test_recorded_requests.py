@@ -44,7 +44,7 @@ def test_what_the_recorder_has_asked_is_answered_alike(sequence: RequestSequence
 
 def test_a_recording_is_never_written_over(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["conform", "apiserver", str(OWN), "--record", "kube-apiserver"]) == 2
-    assert "writes one new file" in capsys.readouterr().err
+    assert "needs exactly one new file" in capsys.readouterr().err
 
 
 def test_the_served_api_server_answers_by_http_as_the_function_does() -> None:

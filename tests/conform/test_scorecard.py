@@ -63,14 +63,14 @@ def test_a_recording_fills_the_card(tmp_path: Path, capsys: pytest.CaptureFixtur
     assert (card["requests"], card["states"], card["covered"]) == (2, len(STATES), 5)
     assert {"verb": "list", "aspect": "items", "state": "none", "requests": 2} in card["by_state"]
     assert main(["conform", "apiserver", str(path), "--scorecard"]) == 0
-    assert f"5 of {len(STATES)} states covered by 2 requests" in capsys.readouterr().out
+    assert f"5 of {len(STATES)} states covered by 2 storage requests" in capsys.readouterr().out
 
 
 def test_without_a_file_the_card_says_what_there_is(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["conform", "apiserver", "--scorecard"]) == 0
     assert capsys.readouterr().out.splitlines()[-1].startswith(f"0 of {len(STATES)} states")
     assert main(["conform", "apiserver"]) == 2
-    assert "which recording?" in capsys.readouterr().err
+    assert "expected a recording" in capsys.readouterr().err
 
 
 def test_a_session_fills_the_card(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -116,18 +116,18 @@ def test_it_takes_a_torn_write_to_stand_two_changes_behind(
 
 
 TOLD = {
-    "raft members=1 crashes=1": (0, "the chance of a collision is below"),
-    "kube objects=0": (0, "Complete: "),
+    "raft members=1 crashes=1 -v": (0, "the chance of a collision is below"),
+    "kube objects=0": (0, "Search complete: "),
     "kube --depth 2 --symmetry": (
         3,
         "symmetry reduction disabled: no two pods or nodes are identical in the initial state",
     ),
-    "raft tems=2": (2, "no bound 'tems'; did you mean 'terms'"),
-    "raft terms=x": (2, "$.terms: expected a whole number, found 'x'"),
-    "raft terms": (2, "'terms': expected a bound like terms=2"),
-    "full raft.terms=-1": (2, "$.config.raft.terms: expected a number from 0"),
+    "raft tems=2": (2, "no setting 'tems'; did you mean 'terms'"),
+    "raft terms=x": (2, "setting terms: expected a whole number, found 'x'"),
+    "raft terms": (2, "'terms': expected NAME=VALUE"),
+    "full raft.terms=-1": (2, "setting raft.terms: expected a number from 0"),
     "raft --without tock": (2, "no such action; did you mean 'tick'"),
-    "raft --only crash": (2, "its fields: member, kept"),
+    "raft --only crash": (2, "choose FIELD from: member, kept"),
     "raft --liveness --symmetry": (2, "remove --symmetry"),
 }
 

@@ -66,7 +66,7 @@ def test_one_that_reads_more_than_its_twins(special: int) -> None:
 def test_a_verdict_says_that_it_rests_on_spot_checks() -> None:
     explored = explore(asking("etcd clients=2 requests=0"), how="spot checks")
     assert any(
-        line.startswith("Complete if names")
+        line.startswith("Search complete, assuming")
         for line in format_search_result(explored, SearchOptions())
     )
 
@@ -185,9 +185,9 @@ def test_what_a_users_code_imports_counts_too(
 
 def test_a_bound_that_would_cover_nothing_is_refused() -> None:
     assert "lose_readiness" in [rule.name for rule in asking("kube lose_readiness=1").rules]
-    with pytest.raises(BadInput, match="has no bound"):
+    with pytest.raises(BadInput, match="has no setting"):
         asking("full kube.tear=1")
     with pytest.raises(BadInput, match="max_inflight"):
         asking("raft max_inflight=0")
-    with pytest.raises(BadInput, match="some of 1,2,3"):
+    with pytest.raises(BadInput, match="choose from: 1, 2, 3"):
         build_search_problem(asking("raft").layer, (), (), only=["time_out member=9"])

@@ -162,9 +162,9 @@ def test_an_interrupted_table_goes_on_where_it_stood(
     command = ["bench", "mutants", "--files", "model/scheduler", "--sample", "4"]
     command += ["--keep", str(kept)]
     assert main(command) == 130
-    assert "2 of 2 mistakes noticed" in capsys.readouterr().out
+    assert "2 of 2 mutants detected" in capsys.readouterr().out
     assert main(command) == 0
-    assert "4 of 4 mistakes noticed" in capsys.readouterr().out
+    assert "4 of 4 mutants detected" in capsys.readouterr().out
     assert len(looks) == 5  # four mistakes, and the one that was interrupted
     assert len(VerdictCache(kept).known) == 4
 
@@ -180,7 +180,7 @@ def test_what_nobody_notices_is_shown_as_a_diff(
     command = ["bench", "mutants", "--files", "model/scheduler/scores.py", "--sample", "1"]
     assert main([*command, "--keep", str(tmp_path / "kept.jsonl")]) == 3
     said = capsys.readouterr().out
-    assert "(it never mattered)" in said and "--- model/scheduler/scores.py" in said
+    assert "(it changed no behaviour)" in said and "--- model/scheduler/scores.py" in said
 
 
 def test_a_line_that_was_cut_off_is_looked_at_again(tmp_path: Path) -> None:
@@ -225,4 +225,4 @@ def test_other_files_are_no_kept_verdicts(tmp_path: Path, content: bytes) -> Non
 
 def test_tests_that_are_not_there_are_no_verdict(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["bench", "mutants", "--by", "tests", "--tests", "nowhere"]) == 2
-    assert "there is no nowhere here" in capsys.readouterr().err
+    assert "nowhere does not exist" in capsys.readouterr().err

@@ -227,7 +227,7 @@ BROKEN = {
     ),
     "a world of a name that is taken": (
         WORLD.replace('name="shop"', 'name="kube"'),
-        r"mine.py:\d+: there is a world 'kube' already, from wavetank",
+        r"mine.py:\d+: model 'kube' is already defined by wavetank",
     ),
     "an action of a name that is taken": (
         FAULT.replace("Sink", "Crash")

@@ -151,10 +151,10 @@ def test_a_rule_that_is_never_possible_is_said_to_have_done_nothing(
     (tmp_path / "mine.py").write_text(RULE.format(rule="Rule(Sink, stay, lambda w: ((),))"))
     done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "100")
     assert done.returncode == 0, done.stdout + done.stderr
-    assert re.search(r"never done .*: sink \(mine.py:8\)", done.stdout), done.stdout
+    assert re.search(r"never enabled .*: sink \(mine.py:8\)", done.stdout), done.stdout
     (tmp_path / "mine.py").write_text(RULE.format(rule="Rule(Sink, stay, both)"))
     done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "500")
-    assert "never done" not in done.stdout, done.stdout
+    assert "never enabled" not in done.stdout, done.stdout
 
 
 SHOP = """from wavetank.own import Action, Component, Layer, Rule, Transition, add_world, frozen
@@ -243,7 +243,7 @@ add_controller(controller({name!r}, 'Deployment', reconcile))
             "Remember(1)",
             "mine",
             "add_controller(controller('mine', 'Pod', other))",
-            r"mine.py:7: there is a controller 'mine' already, from mine.py:6: choose a name",
+            r"mine.py:7: controller 'mine' is already defined at mine.py:6; choose another name",
         ),
     ],
 )
@@ -305,4 +305,4 @@ def test_a_closed_standard_output_is_one_line_and_no_fault_of_ours() -> None:
     command = f"exec {sys.executable} -m wavetank worlds >&-"
     done = subprocess.run(command, shell=True, capture_output=True, text=True, check=False)
     assert done.returncode == 70
-    assert done.stderr == ("wavetank: the output cannot be written: standard output is closed\n")
+    assert done.stderr == ("wavetank: cannot write the output: standard output is closed\n")

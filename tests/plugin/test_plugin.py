@@ -162,7 +162,7 @@ def test_options_hunt_and_nothing_else_runs(session: pytest.Pytester) -> None:
             "tank::hunt?raft-R3? FAILED*",
             "*is violated in * steps:",
             "  1. *",
-            "raft with R3: 1 counterexample in *, seed 0, 1 saved",
+            "FAILED: 1 counterexample (model raft, injected bug R3; *, seed 0, 1 saved)",
             "saved traces/raft-R3-*.json",
             "*wavetank replay /*/traces/raft-R3-*.json",
         ]
@@ -176,19 +176,19 @@ def test_a_hunt_without_a_finding_passes_and_says_what_was_covered(
 ) -> None:
     result = _run(session, "--tank-layer", "raft", "--tank-budget", "300", "--tank-seed", "5")
     result.assert_outcomes(passed=1)
-    result.stdout.fnmatch_lines(["raft, clean: no violation found in *, seed 5, 0 saved"])
+    result.stdout.fnmatch_lines(["PASSED: no violation found (model raft; *, seed 5)"])
 
 
 def test_the_configuration_file_has_the_same_options(session: pytest.Pytester) -> None:
     session.makeini("[pytest]\ntank_budget = 300\ntank_seed = 9\ntank_save = no")
     result = _run(session, "--tank-layer", "raft")
-    result.stdout.fnmatch_lines(["raft, clean: * steps*, seed 9, *"])
+    result.stdout.fnmatch_lines(["PASSED: * (model raft; * steps*, seed 9)"])
 
 
 @pytest.mark.parametrize(
     "options, said",
     [
-        (("--tank-layer", "rafft"), "unknown world 'rafft'; did you mean 'raft'*"),
+        (("--tank-layer", "rafft"), "unknown model 'rafft'; did you mean 'raft'*"),
         (("--tank-defect", "R33"), "unknown defect 'R33'; did you mean *"),
         (("--tank-layer", "raft", "--tank-invariant", "x"), "unknown invariant 'x' *"),
         (("--tank-layer", "raft", "--tank-budget", "soon"), "budget 'soon': expected *"),

@@ -70,7 +70,7 @@ BAD = {
     "wrong type": (_changed(actions={}), "$.actions"),
     "wrong evidence": (_changed(evidence=[1]), "$.evidence: expected a list of strings"),
     "wrong made_by": (_changed(made_by={"python": 3}), "$.made_by"),
-    "unknown layer": (_changed(layer="raff"), "$.layer: unknown world 'raff'; did you mean 'raft'"),
+    "unknown layer": (_changed(layer="raff"), "$.layer: unknown model 'raff'; did you mean 'raft'"),
     "unknown defect": (_changed(defect="R222"), "$.defect: unknown defect 'R222'"),
     "unknown invariant": (
         _changed(invariant="election_savety"),

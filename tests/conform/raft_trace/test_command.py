@@ -97,7 +97,7 @@ def test_events_of_other_names_are_refused_or_counted(
     with pytest.raises(BadInput, match=r":2: event.name: unknown value 'DiskFull'"):
         run(good)
     assert run(good, "--pass-over-unknown") == 0
-    assert capsys.readouterr().err == "passed over, of other names: DiskFull 2\n"
+    assert capsys.readouterr().err == "skipped unknown events: DiskFull 2\n"
 
 
 def test_a_folder_is_its_traces(good: str, capsys: pytest.CaptureFixture[str]) -> None:
