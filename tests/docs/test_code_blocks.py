@@ -16,6 +16,8 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import redirect_stderr
+from io import StringIO
 from pathlib import Path
 
 import pytest
@@ -143,11 +145,12 @@ def wavetank_arguments(line: str) -> Iterator[list[str]]:
 
 def why_not_parsed(arguments: list[str]) -> str | None:
     try:
-        _parse_arguments(arguments)
+        with redirect_stderr(StringIO()) as message:
+            _parse_arguments(arguments)
     except BadInput as error:
         return str(error)
     except SystemExit as error:
-        return f"exit code {error.code}" if error.code else None
+        return message.getvalue() if error.code else None
     return None
 
 
