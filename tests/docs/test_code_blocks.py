@@ -172,6 +172,12 @@ def test_commands_parse(page: Path) -> None:
     assert not problems
 
 
+def test_main_commands_are_shown() -> None:
+    lines = [line for page in PAGES for block in blocks(page) for line, _ in commands(block)]
+    shown = {arguments[0] for line in lines for arguments in wavetank_arguments(line)}
+    assert shown >= {"hunt", "explore", "replay", "show", "check", "feasible", "conform", "bench"}
+
+
 @pytest.mark.parametrize(
     ("shown", "printed", "expected"),
     [

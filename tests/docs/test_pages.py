@@ -8,8 +8,13 @@ from pathlib import Path
 import pytest
 
 from tests.docs.pages import MANUAL, PAGES, README, REFERENCE, blocks, prose
+from tests.paths import ROOT
 
 PUBLIC_MODULES = ("wavetank", "wavetank.stateful", "wavetank.strategies")
+OTHER_PAGES = [
+    ROOT / name
+    for name in ("CHANGELOG.md", "benchmarks/README.md", "tests/conform/recorded/README.md")
+]
 MAX_README_WORDS = 900
 MAX_MANUAL_WORDS = 30_000
 
@@ -31,7 +36,9 @@ def word_count(page: Path) -> int:
     return len(page.read_text(encoding="utf-8").split())
 
 
-@pytest.mark.parametrize("page", [*PAGES, *REFERENCE], ids=lambda page: page.stem)
+@pytest.mark.parametrize(
+    "page", [*PAGES, *REFERENCE, *OTHER_PAGES], ids=lambda page: str(page.relative_to(ROOT))
+)
 def test_links_resolve(page: Path) -> None:
     broken = [
         f"{target.name}#{anchor}"
