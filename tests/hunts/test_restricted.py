@@ -8,7 +8,6 @@ import pytest
 from wavetank.cli import main
 from wavetank.hunts import DRIVER_NAMES
 from wavetank.hunts.request import HuntRequest
-from wavetank.support.errors import BadInput
 from wavetank.variants.convergence import pending_work
 from wavetank.variants.restrictions import USER_OPERATIONS, Restrictions, fault_limits
 from wavetank.worlds import layer_named, swarm_of, variants_of
@@ -61,9 +60,10 @@ def test_a_converged_start_is_no_violation(model):
     assert request.carry_out().traces == ()
 
 
-def test_full_rejects_a_converged_start_instead_of_reporting_a_false_alarm():
-    with pytest.raises(BadInput, match="the full model cannot start converged"):
-        HuntRequest.of(world="full", restrictions=Restrictions(True))
+def test_full_starts_converged_without_a_false_alarm():
+    request = HuntRequest.of(world="full", budget="60", plain=True, restrictions=Restrictions(True))
+    assert request.config.kube.warm_up
+    assert not request.carry_out().traces
 
 
 @pytest.mark.parametrize("driver", [name for name in DRIVER_NAMES if name != "explore"])

@@ -28,10 +28,10 @@ class Network(NetworkMachine):
 
 class Full(FullMachine):
     default_examples = 5
+    start_converged = True
 
     @initialize()
     def deployment_runs(self):
-        assert self.converge()
         assert [each.status.ready_replicas for each in self.state.objects(Deployment)] == [3]
 
     @invariant()

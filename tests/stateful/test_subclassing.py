@@ -254,6 +254,7 @@ def test_all_machines_work_alike(base, fault):
             assert not self.inject(*fault)
 
     trace = failure(Mine)
+    assert trace.invariant == "strike"
     assert attrs.astuple(trace.actions[-1])[0] == fault[1]
     assert replay(attrs.evolve(trace, machine=None, invariant="every_step_ends")).outcome == "holds"
 

@@ -64,11 +64,7 @@ class ConfigConstraints:
         """Return the configuration under these constraints. Raises ``BadInput``."""
         if self.settings:
             config = apply_settings(self.layer, self.settings, config)
-        config = disable_faults(self.restrictions.apply(self.layer, config), self.disabled)
-        if self.is_explicit and self.layer.name == "full" and config.kube.warm_up:
-            # Raft's history invariants do not observe the warm-up, and would report false alarms.
-            raise BadInput("a hunt of the full model cannot start converged; use kube or network")
-        return config
+        return disable_faults(self.restrictions.apply(self.layer, config), self.disabled)
 
     def try_apply(self, config: Any) -> Any | None:
         """Return the configuration under these constraints, or None if it cannot meet them."""

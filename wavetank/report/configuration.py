@@ -12,6 +12,7 @@ import attrs
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.raft.group.config import RaftConfig
+from wavetank.report.hunt_summary import describe_defect
 from wavetank.traces.trace import Trace
 from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
 
@@ -33,7 +34,7 @@ def format_configuration(trace: Trace) -> list[str]:
     else:
         parts += _changed_settings(config)
     if trace.defect is not None:
-        parts.append(f"injected bug {trace.defect}")
+        parts.append(describe_defect(trace.defect))
     faults = ", ".join(f"{name}={count}" for name, count in fault_limits(config).items())
     limits = [f"faults {faults or 'none'}"]
     if cluster is not None and cluster.user_operations is not None:

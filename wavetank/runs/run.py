@@ -16,6 +16,7 @@ from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.digest import digester
 from wavetank.model.evolve import evolve
+from wavetank.model.same import once
 from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Rule, Transition
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.fair_loops import check_loop_or_calm
@@ -40,11 +41,27 @@ class _InitialCheck(Action):
 
 def check_initial_state(checker: Checker[W], world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
     """Check the initial state. Raises :class:`InvariantRaised` if an invariant raises or hangs."""
+    config = getattr(world, "config", None)
+    if getattr(getattr(config, "kube", None), "warm_up", 0):
+        return _check_warm_up(checker, config)
     try:
         with running_step(_InitialCheck()):
             return checker.start(world)
     except STEP_ERRORS as error:
         raise_invariant_error(error)
+
+
+@once
+def _check_warm_up(checker: Checker[W], config: Any) -> tuple[CheckerState, tuple[Finding, ...]]:
+    """Check the warm-up of a cluster over a replicated etcd, step by step.
+
+    The history invariants of Raft and etcd must see everything since the members started.
+    """
+    run = Run(checker.layer, evolve(config, kube=evolve(config.kube, warm_up=0)), checker)
+    for _ in range(config.kube.warm_up):
+        if not run.findings:
+            run.follow(checker.layer.calm(run.world))
+    return run.readings, run.findings
 
 
 class Run(Generic[W]):
