@@ -86,3 +86,12 @@ def test_data_loss_in_etcd_is_flagged_where_it_happens():
 def test_the_first_difference_from_the_correct_model(prefix, step):
     found = focus_of(prefix).divergence
     assert (found and found.step) == step
+
+
+def test_a_user_request_that_reaches_etcd_in_its_own_step_is_drawn_as_sent():
+    step = focus_of("full-E13-").timeline.steps[2]
+    arrows = [e for e in step.events() if isinstance(e, Arrow)]
+    assert [(e.source, e.fate) for e in arrows] == [
+        ("users", Fate.DELIVERED),
+        ("apiserver/api-2", Fate.DELIVERED),
+    ]

@@ -125,9 +125,12 @@ def _render(trace: Trace, format: str) -> str:
 
 
 def _default_path(file: Path, suffix: str) -> Path:
-    """Return the default output: next to the trace, or in the working directory if bundled."""
+    """Return the default output: next to the trace, or in the working directory if bundled.
+
+    An ITF file goes there too, because every JSON file among traces is taken for a trace.
+    """
     output = file.with_suffix(suffix)
-    return Path(output.name) if is_bundled(file) else output
+    return Path(output.name) if is_bundled(file) or output.suffix == ".json" else output
 
 
 def _describes_a_start(options: argparse.Namespace) -> bool:

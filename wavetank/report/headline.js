@@ -1,7 +1,7 @@
 "use strict";
 // The headline of a trace, and the list of findings in the report of a whole run.
 const MAX_EVIDENCE_LINES = 2;
-const MAX_FAULTS_LISTED = 4;
+const MAX_STEP_LINKS = 4;
 
 const stepLink = (number, text) => make("button", { class: "link", onclick: () => select(number) }, text || `step ${number}`);
 
@@ -10,17 +10,19 @@ function drawEvidence() {
   return lines.length && make("div", { class: "evidence" }, lines.slice(0, MAX_EVIDENCE_LINES), more.length && disclosure(`${more.length} more`, () => more, false));
 }
 
-function drawFaults() {
-  const faults = data.steps.flatMap((step, number) => step.faults.map((fault) => [number, fault]));
-  const links = faults.slice(0, MAX_FAULTS_LISTED).map(([number, fault], at) => [at > 0 && ", ", stepLink(number, `${fault} (step ${number})`)]);
-  return faults.length ? [links, faults.length > MAX_FAULTS_LISTED && `, and ${faults.length - MAX_FAULTS_LISTED} more`] : "none";
+// Link to the steps that have a fault, or a user operation; namesOf(step) returns their names.
+function drawStepLinks(namesOf) {
+  const found = data.steps.flatMap((step, number) => namesOf(step).map((name) => [number, name]));
+  const links = found.slice(0, MAX_STEP_LINKS).map(([number, fault], at) => [at > 0 && ", ", stepLink(number, `${fault} (step ${number})`)]);
+  return found.length ? [links, found.length > MAX_STEP_LINKS && `, and ${found.length - MAX_STEP_LINKS} more`] : "none";
 }
 
 function drawHeadline() {
   const fact = (name, ...value) => make("p", {}, make("b", {}, name), " ", ...value);
   const title = data.held ? "No violation" : [make("code", {}, data.invariant), " ", make("span", { class: "verdict" }, data.verdict)];
   const [step, buggy, correct] = data.divergence || [];
-  const setting = make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawFaults());
+  const setting = make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawStepLinks((each) => each.faults),
+    data.steps.some((each) => each.operation) && [". ", make("b", {}, "User operations: "), drawStepLinks((each) => (each.operation ? [each.operation] : []))]);
   const isBalanced = Boolean(data.divergence); // the first difference fills the right column
   const focused = document.activeElement.id;
   byId("headline").replaceChildren(...[

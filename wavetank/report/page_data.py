@@ -26,6 +26,7 @@ from wavetank.runs.run import state_after
 from wavetank.traces.drift import DriftDetector
 from wavetank.traces.replay import defect_of, replay
 from wavetank.traces.trace import Trace
+from wavetank.variants.restrictions import USER_OPERATIONS
 from wavetank.views.scene import Arrow, Card, Event, Fact, Traffic
 
 MAX_SUBSTEPS_SHOWN = 500
@@ -310,6 +311,8 @@ class StepEncoder:
         old = None if before is None else cluster(before.world)
         plane = cluster(step.world)
         data = {"objects": changed_objects(old, plane), "clock": plane.clock}
+        if old is not None and step.action is not None and plane.wishes < old.wishes:
+            data["operation"] = _operation_label(self._timeline.layer.name_of(step.action))
         for name, view, inputs in (
             ("nodes", nodes_with_pods, ("store", "machines", "cut", "processes")),
             ("caches", cache_status, ("store", "servers", "informers", "connections")),
@@ -328,6 +331,11 @@ class StepEncoder:
             elif name in self._views and self._views[name][0] is old:
                 self._views[name] = plane, self._views[name][1]
         return data
+
+
+def _operation_label(action: str) -> str:
+    """Return the name that ``--user-operations`` uses for a kind of action."""
+    return next((name for name, kind in USER_OPERATIONS.items() if kind == action), action)
 
 
 def _small_steps(step: Step, indexes: dict[int, int]) -> Iterator[list[Any]]:

@@ -40,7 +40,7 @@ LAST_ROUNDS_SHOWN = 3
 MAX_RECOVERY_STEPS = 300
 """The number of steps shown from the start of a recovery phase. Later rounds become one step."""
 
-_MAX_LOG_ENTRIES = 4
+_MAX_LOG_ENTRIES = 2
 _MAX_OLD_VALUE = 24
 
 Done = Sequence[tuple[Action, Transition[Any]]]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from importlib import import_module
 from typing import Any
 
@@ -28,10 +29,16 @@ def default_cards(world: Any) -> tuple[Card, ...]:
     if not attrs.has(type(world)):
         return (Card(lane, (Fact("state", str(world)),)),)
     facts = (
-        Fact(f.name.replace("_", " "), str(getattr(world, f.name)))
+        Fact(f.name.replace("_", " "), _format_field(getattr(world, f.name)))
         for f in attrs.fields(type(world))
     )
     return (Card(lane, tuple(facts)),)
+
+
+def _format_field(value: Any) -> str:
+    if isinstance(value, Mapping):
+        return "{" + ", ".join(f"{key}: {_format_field(item)}" for key, item in value.items()) + "}"
+    return str(value)
 
 
 DEFAULT_SCENE = Scene(default_cards)

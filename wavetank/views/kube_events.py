@@ -195,11 +195,7 @@ class _SmallStep:
     def _was_sent(self, process: ProcessName, request: Any) -> bool:
         if process not in self.before.processes:
             return process not in self.after.processes
-        handled = self.before.server_of(process).handling
-        return any(
-            each.request is request and (each.sent or (process, number) in handled)
-            for number, each in self.before.processes[process].running.items()
-        )
+        return _is_being_handled(self.before, process, request)
 
     def add_observation(self, seen: Observation) -> None:
         match seen:
@@ -387,6 +383,9 @@ class _SmallStep:
             for each in self.observed
         ):
             return
+        if _is_being_handled(self.after, seen.process, seen.request):
+            self._request(seen.process, seen.request)
+            return
         arrow = self._request_arrow(seen.process, seen.request)
         detail = _intended_change(seen)
         self.events.append(evolve(arrow, fate=Fate.FLYING, detail=detail, flows=(), minor=True))
@@ -410,6 +409,17 @@ class _SmallStep:
             self.events.append(
                 Note(self.writer or OBJECTS_LANE.identity, text, warning=True, about=(name,))
             )
+
+
+def _is_being_handled(plane: ControlPlane, process: ProcessName, request: Any) -> bool:
+    """Return whether a process's request has reached its API server, and awaits a response."""
+    if process not in plane.processes:
+        return False
+    handled = plane.server_of(process).handling
+    return any(
+        each.request is request and (each.sent or (process, number) in handled)
+        for number, each in plane.processes[process].running.items()
+    )
 
 
 def _event_type(change: Change) -> str:

@@ -125,6 +125,9 @@ def _changed_fields(path: str, was: Any, now: Any) -> Iterator[tuple[str, Any, A
                 yield from [(f"{path}[{name}]", one, two)] if one != two else ()
             else:
                 yield from _changed_fields(f"{path}[{name}]", one, two)
+    elif isinstance(was, list) and isinstance(now, list) and len(was) == len(now):
+        for index, values in enumerate(zip(was, now, strict=True)):
+            yield from _changed_fields(f"{path}[{index}]", *values)
     else:
         yield path, was, now
 
@@ -136,7 +139,7 @@ def _keyed(items: Any) -> dict[str, Any] | None:
     if not isinstance(items, list) or not all(isinstance(each, dict) for each in items):
         return None
     for key in _LIST_KEYS:
-        found = {str(each[key]): each for each in items if key in each}
+        found = {str(each[key]): each for each in items if each.get(key)}
         if len(found) == len(items):
             return found
     return None

@@ -182,7 +182,7 @@ def observed_member_lane(observation: Observation) -> str:
     return member_lane(number).identity if isinstance(number, int) else ""
 
 
-LEGEND = "Log entry 2/5 x: term 2, index 5, data x (- if empty)"
+LEGEND = "log entry: (index, term: data)"
 """Explains the notation for log entries in messages and evidence."""
 
 SCENE = Scene(
