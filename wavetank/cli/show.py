@@ -67,7 +67,8 @@ def add_to(commands: Any) -> None:
     )
     add_output_option(
         parser,
-        "Write to this file or directory, or - for standard output (default: next to the trace)",
+        "Write to this file or directory, or - for standard output (default: "
+        "next to the trace; ITF: here)",
     )
     add(
         "--interactive",

@@ -27,6 +27,7 @@ MAX_EVENTS_PER_STEP = 5
 _ESSENTIAL = 100
 _NAMED = 4
 _SHOWN_BY_DEFAULT = 5
+_HEARTBEAT = "Lease kube-node-lease/"
 _MAX_MERGED = 4
 _SHORT_TRACE = 12
 _VERY_SHORT_TRACE = 6
@@ -59,7 +60,9 @@ class Focus:
             lane.identity for lane in timeline.lanes.values() if self.relevance.of_lane(lane)
         }
         last = timeline.steps[-1]
-        is_safety = last.violated and last.small and last.phase == "trace"
+        is_safety = (
+            last.violated and last.small and last.phase == "trace" and not timeline.is_own_check
+        )
         self._final = last.small[-1].events if is_safety else ()
         owners = self._owners() if evidence else {}
         self.objects = {name for name in owners if self._names(name)}
@@ -98,7 +101,7 @@ class Focus:
     def _names(self, name: str) -> bool:
         if name not in self._is_named:
             key = name.rpartition(" ")[2]
-            if key.startswith("kube-node-lease/"):  # named after its node, which is what is meant
+            if name.startswith(_HEARTBEAT):  # named after its node, which is what is meant
                 key = name
             self._is_named[name] = (
                 self.relevance.names(key)
@@ -129,7 +132,10 @@ class Focus:
         if first and first.step == number and any(event is each for each in first.events[-2:]):
             is_sent_later = step.is_compound and getattr(event, "fate", None) is Fate.FLYING
             return 0 if is_sent_later else _ESSENTIAL
-        if event.minor and step.is_compound:
+        is_heartbeat = (
+            event.about and event.about[0].startswith(_HEARTBEAT) and not self.names(event)
+        )
+        if step.is_compound and (event.minor or is_heartbeat):
             return 0
         if _is_staleness(event) and is_unrelated:
             return 0

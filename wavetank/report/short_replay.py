@@ -11,9 +11,10 @@ from wavetank.report.terminal import describe_calm_phase, truncate_line
 from wavetank.report.timeline import describe_event
 
 MAX_LINES = 15
-"""The number of lines to aim for. The violation, faults and first difference are always shown."""
+"""The number of lines to aim for. The violation, faults and first difference have priority."""
 
 _MIN_DETAILS = 4
+_MAX_SCATTERED = 8
 
 
 def format_key_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
@@ -33,7 +34,10 @@ def format_key_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
 
     ranked = [n for n in sorted(numbers, key=rank, reverse=True) if any(rank(n)[:3])]
     room = MAX_LINES - _MIN_DETAILS if len(ranked) > MAX_LINES else MAX_LINES
+    if len(ranked) > room and timeline.scene.cluster is not None:
+        room = _MAX_SCATTERED  # key steps lie apart, and each gap takes a line
     shown = set(ranked[: room if recovery is None else min(room, recovery + 4)])
+    shown.update(n for n in ranked if rank(n)[0] and len(timeline.steps) <= 2 * MAX_LINES)
     candidates = [
         (each.score, number, at)
         for number in shown
