@@ -15,12 +15,8 @@ from wavetank.model.kubelet.kubelet import kubelet_of
 
 
 def awaits_heartbeat(controller: Controller, plane: ControlPlane) -> bool:
-    """Return whether this is the node lifecycle controller, and a healthy node looks lost to it.
-
-    It does not wait while its own watch is disconnected, because that is a fault.
-    """
-    name = controller.name
-    if not name.startswith(NODE_LIFECYCLE.name) or not plane.is_watching(name, Lease.kind):
+    """Return whether a healthy node looks lost to the node lifecycle ``controller``."""
+    if not controller.name.startswith(NODE_LIFECYCLE.name):
         return False
     view = plane.view(controller)
     grace = view.flag("node-monitor-grace-period")
