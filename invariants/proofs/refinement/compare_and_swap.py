@@ -11,7 +11,7 @@ from __future__ import annotations
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.proofs.compare_and_swap import cas
 from wavetank.invariants.proofs.language.interpreter import Execution, NotAStep
-from wavetank.invariants.proofs.refinement.mapping import Refinement
+from wavetank.invariants.proofs.refinement.mapping import NotCovered, Refinement
 from wavetank.model.api.kinds import store_key
 from wavetank.model.apiserver.requests import Update, UpdateStatus
 from wavetank.model.cluster.cluster import CLIENTS, KUBECTL, ControlPlane
@@ -19,6 +19,12 @@ from wavetank.model.cluster.observed import ApiEvent
 
 UNCONDITIONAL_WRITERS = (KUBECTL, CLIENTS, KUBELET_PREFIX)
 """The processes that may omit the resourceVersion. For any other, that is a refinement failure."""
+
+
+def start(plane: ControlPlane) -> str:
+    if not plane.faults.is_spent("restore etcd"):
+        raise NotCovered("a restore of etcd can reuse versions")
+    return ""
 
 
 def step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> str:
@@ -46,4 +52,4 @@ def step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPlane) ->
     return ""
 
 
-REFINEMENT = Refinement(lambda plane: "", step, (ApiEvent,), lambda gap: str(gap))
+REFINEMENT = Refinement(start, step, (ApiEvent,), lambda gap: str(gap))

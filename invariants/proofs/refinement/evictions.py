@@ -51,6 +51,8 @@ class Budgets:
 def start(plane: ControlPlane) -> Budgets:
     if plane.etcd is not None:
         raise NotCovered("an eviction's reads are not atomic with a replicated etcd")
+    if not plane.faults.is_spent("restore etcd"):
+        raise NotCovered("a restore of etcd can reuse versions")
     stored = (kv for kv in plane.store.range("") if isinstance(kv.value, PodDisruptionBudget))
     return Budgets(
         FrozenMap({kv.value.metadata.uid: _enter(kv.value, kv.mod_revision) for kv in stored})

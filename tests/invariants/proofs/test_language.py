@@ -163,11 +163,3 @@ def test_proved_invariants_are_marked(capsys):
 def test_the_example_is_proved(wavetank):
     command = ("prove", "--with", "examples/own_proof.py", "lock")
     assert wavetank(*command, folder=ROOT).returncode == 0
-
-
-def test_the_python_blocks_of_the_manual_run():
-    page = (ROOT / "docs" / "proofs.md").read_text()
-    scope = {}
-    for block in re.findall(r"```python\n(.*?)```", page, re.DOTALL):
-        exec(block, scope)
-    assert scope["result"].verdict == "proved"

@@ -148,3 +148,9 @@ def test_a_plain_hunt_imports_neither_z3_nor_a_proof():
         "assert not [m for m in sys.modules if m == 'z3' or 'invariants.proofs.' in m]"
     )
     subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True, capture_output=True)
+
+
+def test_a_restore_of_etcd_is_counted_as_not_covered():
+    summary = summarize(refine("kube", defect_named("A11").config, 20).refinement)
+    assert summary["compare_and_swap"]["steps"]["covered"] == 0
+    assert summary["evictions"]["steps"]["covered"] == 0
