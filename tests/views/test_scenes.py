@@ -36,13 +36,13 @@ def test_the_fate_of_a_message_is_a_value_and_not_the_beginning_of_its_text() ->
         arrow = raft_arrow(SENT, action)
         assert arrow is not None
         assert (arrow.source, arrow.target, arrow.fate) == ("member/1", "member/2", fate)
-        assert (arrow.word, arrow.message) == ("MsgVote", "MsgVote term 1")
+        assert (arrow.word, arrow.message) == ("MsgVote", "MsgVote term=1")
 
 
 def test_a_step_that_moves_a_message_tells_what_the_message_says() -> None:
     scene = scene_of("raft")
     told = scene.told(SENT, Deliver(1, 2))
-    assert told == "the oldest message from 1 to 2 is delivered: MsgVote term 1"
+    assert told == "member 2 receives the next message from member 1: MsgVote term=1"
     assert scene.told(SENT, TimeOut(2)) == TimeOut(2).sentence()
 
 

@@ -1,6 +1,6 @@
 """Tracks each message from the step that sends it to the step that delivers or drops it.
 
-For a scene that lists its in-flight messages, this tells how long each was delayed, and finds those
+For a scene that lists its in-flight messages, this shows how long each was delayed, and finds those
 that a crash or a partition discarded.
 """
 

@@ -56,7 +56,7 @@ class Session:
 
     Each command takes the number of the step that it applies to, and returns JSON data for the
     page. Traces are saved in ``folder``; None disables saving. Commands raise ``BadInput``.
-    ``version`` counts the changes, so that a page can tell that it is out of date.
+    ``version`` counts the changes, so that a page can detect that it is out of date.
     """
 
     def __init__(self, trace: Trace, folder: Path | None) -> None:
