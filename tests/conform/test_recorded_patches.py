@@ -24,5 +24,5 @@ def test_the_cases_are_answered_alike(cases: str) -> None:
 
 
 def test_a_recording_of_an_unknown_plugin_is_refused() -> None:
-    with pytest.raises(BadInput, match="new:3: there is no admission plugin 'Priorty'"):
+    with pytest.raises(BadInput, match="new:3: unknown admission plugin 'Priorty'"):
         parse_sequence({"steps": [], "plugins": "+ServiceAccount -Priorty"}, "new:3")

@@ -202,7 +202,7 @@ def test_a_member_that_is_special_ends_symmetry() -> None:
     )
     explored = explore(asking("raft members=2 proposals=0"), defect=defect, how="symmetry")
     assert (
-        "symmetric states have different successors when the oldest message"
+        "symmetric states have different successors when member 2 receives the next message"
         in explored.method.given_up[0]
     )
 

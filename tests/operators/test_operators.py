@@ -185,18 +185,18 @@ def test_an_operator_needs_something_to_look_after() -> None:
 
 QUORUM = """
 from wavetank.extensions import load_extensions
-from wavetank.operators.user_operations import whole_lives
-from wavetank.operators.hunt import Hunt
-from wavetank.operators.plan import Plan
-from wavetank.operators.program import Program
-from wavetank.serve.cluster import config_of
-from wavetank.serve.fault_schedule import WRITES, Oddity
+from wavetank.operators.user_operations import lifecycle_operations
+from wavetank.operators.hunt import OperatorHunt
+from wavetank.operators.plan import OperatorPlan
+from wavetank.operators.program import OperatorProgram
+from wavetank.serve.cluster import load_cluster_config
+from wavetank.serve.fault_schedule import WRITES, InjectedFault
 
 load_extensions(["quorum.py"])
-hunted = Hunt(Program("hasty.py"), config_of(["."]))
-lagging = Oddity(WRITES, "POST /api/v1/namespaces/default/pods", 1, "elsewhere", 120)
+hunted = OperatorHunt(OperatorProgram("hasty.py"), load_cluster_config(["."]))
+lagging = InjectedFault(WRITES, "POST /api/v1/namespaces/default/pods", 1, "elsewhere", 120)
 for oddities in ((), (lagging,)):
-    print(hunted.run(Plan(0, whole_lives(hunted.full)[:2]), oddities).tank.broken)
+    print(hunted.run(OperatorPlan(0, lifecycle_operations(hunted.full)[:2]), oddities).tank.broken)
 """
 """For a process of its own: an invariant that is loaded stays."""
 

@@ -32,7 +32,8 @@ BROKEN = {
     "hangs": ("while True: pass", "mine.py:8, reconcile"),
     "asks for ever": (
         "while True: yield view.update_status(deployment)",
-        "mine.py:8: reconcile has asked 500 times; does it end?",
+        "mine.py:8: reconcile has yielded 500 requests without returning; "
+        "check for an infinite loop",
     ),
 }
 

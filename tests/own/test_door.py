@@ -217,13 +217,13 @@ BROKEN = {
         "from wavetank.own import add_controller, controller\n"
         "def place(view, key):\n    return []\n"
         "add_controller(controller('placer', 'Pod', place))\n",
-        r"^wavetank: \S*mine.py:2: place never asks; a program has a yield in it",
+        r"^wavetank: \S*mine.py:2: place is not a generator; it must yield its requests",
     ),
     "a controller whose reconcile is inside a function": (
         "from wavetank.own import add_controller, controller\n"
         "def make():\n    def place(view, key):\n        yield from ()\n    return place\n"
         "add_controller(controller('placer', 'Pod', make()))\n",
-        r"^wavetank: \S*mine.py:3: .*a program stands at the top of its module",
+        r"^wavetank: \S*mine.py:3: .*move it to the top level of its module",
     ),
     "a world of a name that is taken": (
         WORLD.replace('name="shop"', 'name="kube"'),
@@ -232,7 +232,7 @@ BROKEN = {
     "an action of a name that is taken": (
         FAULT.replace("Sink", "Crash")
         + "add_rule('raft', Rule(Crash, lambda w, a: Transition(w), lambda w: ((1,),)))\n",
-        r"mine.py:9: .*two kinds of action called 'crash'.*give one of the rows a name of its own",
+        r"mine.py:9: .*two action types named 'crash'.*rename one with Rule",
     ),
     "no such name behind the door": (
         "from wavetank.own import alwys\n",
@@ -257,7 +257,7 @@ def test_a_program_that_yields_what_is_no_request_is_told_with_its_line(
     (tmp_path / "mine.py").write_text(NO_REQUEST)
     done = wavetank("hunt", "--world", "kube", "--with", "mine.py", "--budget", "500")
     assert done.returncode == 2, done.stdout
-    assert re.search(r"mine.py:4: yields 'hello', which is no request; .*Create", done.stderr)
+    assert re.search(r"mine.py:4: yields 'hello', which is not a request; .*Create", done.stderr)
     assert done.stderr.count("\n") == 1
 
 
@@ -286,12 +286,12 @@ add_controller(controller('welcomer', 'Deployment', reconcile))
         (
             "yield 'a cup of tea'",
             2,
-            r"^wavetank: \S*mine.py:3: yields 'a cup of tea', which is no ",
+            r"^wavetank: \S*mine.py:3: yields 'a cup of tea', which is not a request",
         ),
         (
             "yield Get('Deployment', key); return 7",
             2,
-            r"^wavetank: \S*mine.py:2: reconcile returns 7; it returns",
+            r"^wavetank: \S*mine.py:2: reconcile returns 7; expected None or a Reconciled",
         ),
         ("(yield Get('Deployment', key)).obj.speck", 1, r"mine.py:3: reconcile raises AttributeE"),
         (

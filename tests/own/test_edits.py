@@ -107,7 +107,7 @@ MISTAKES = {
     "data is {'a': 'b'} instead of None": RIGHT.replace(
         "data=data", "data=there.data.update(data)"
     ),
-    "objects fight over it": ONE_NAME,
+    "objects compete for the same object": ONE_NAME,
     "mine writes status.state of": RIGHT.replace("phase", "state"),
 }
 
@@ -134,4 +134,4 @@ def test_a_singleton_holds_and_the_verdict_says_what_nobody_changed(
     lay_out(tmp_path, ONE_NAME.replace("singleton=False", "singleton=True"))
     done = wavetank("hunt", "--world", "all.yaml", "--with", "mine.py", "--budget", "400")
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "blind spots): Website spec.secretName\n" in done.stdout
+    assert "no user operation changed in any run: Website spec.secretName\n" in done.stdout

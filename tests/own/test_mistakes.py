@@ -223,20 +223,30 @@ add_controller(controller({name!r}, 'Deployment', reconcile))
 @pytest.mark.parametrize(
     ("asked", "name", "more", "said"),
     [
-        ("Create({'a': 1})", "mine", "", r"mine.py:3: yields .* is about no API object"),
-        ("Remember([1])", "mine", "", r"mine.py:3: remembers \[1\]; a memory is a frozen value"),
-        ("Remember((1, [2]))", "mine", "", r"mine.py:3: remembers \(1, \[2\]\); a memory is a fr"),
+        ("Create({'a': 1})", "mine", "", r"mine.py:3: yields .* is not an API object"),
+        (
+            "Remember([1])",
+            "mine",
+            "",
+            r"mine.py:3: cannot store \[1\] with Remember; use an immutable value",
+        ),
+        (
+            "Remember((1, [2]))",
+            "mine",
+            "",
+            r"mine.py:3: cannot store \(1, \[2\]\) with Remember; use an immutable value",
+        ),
         (
             "Remember(1); return Reconciled(note=5)",
             "mine",
             "",
-            r"mine.py:2: reconcile returns Reconciled\(.*, note=5\); it returns .* note: a text",
+            r"mine.py:2: reconcile returns Reconciled\(.*, note=5\); expected .* note is a str",
         ),
         (
             "Remember(1); return Reconciled(requeue_after='5s')",
             "mine",
             "",
-            r"mine.py:2: reconcile returns Reconciled\(requeue_after='5s', .* whole seconds",
+            r"mine.py:2: reconcile returns Reconciled\(requeue_after='5s', .* an int \(seconds\)",
         ),
         ("Remember(1)", "kubelet-n1", "", r"mine.py:6: invalid controller name 'kubelet-n1'"),
         (

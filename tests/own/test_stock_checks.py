@@ -291,4 +291,6 @@ def test_a_controller_of_a_kind_that_is_not_there_is_told(
     """Else it would have nothing to do, and everything would hold."""
     done = wavetank("hunt", "--world", "kube", "--with", str(ROOT / "examples/own_controller.py"))
     assert done.returncode == 2
-    assert re.search(r"own_controller.py:\d+: website-controller is for .*Website", done.stderr)
+    assert re.search(
+        r"own_controller.py:\d+: website-controller reconciles Website.* has none", done.stderr
+    )

@@ -90,7 +90,7 @@ def test_a_trace_that_does_not_break_any_more_fails_and_says_how_to_go_on(
     result.assert_outcomes(failed=1, passed=1)
     result.stdout.fnmatch_lines(
         [
-            "*step 2 is no longer possible: member 1 restarts: member 1 is up",
+            "*step 2 is no longer possible: member 1 restarts: member 1 is already running",
             "*wavetank replay *stale.json --rebase",
         ]
     )

@@ -67,8 +67,8 @@ def test_a_watch_of_what_is_to_come_hears_of_nothing_before() -> None:
 @pytest.mark.parametrize(
     "stream, says",
     [
-        ((Progress(1),) * 4, "has 4 responses on its stream"),
-        ((Cancelled(2), Progress(1)), "goes on after it was cancelled"),
+        ((Progress(1),) * 4, "has 4 buffered responses"),
+        ((Cancelled(2), Progress(1)), "sends responses after it was cancelled"),
     ],
 )
 def test_a_stream_that_is_too_long_or_goes_on_is_told(stream, says: str) -> None:

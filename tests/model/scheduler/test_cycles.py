@@ -105,7 +105,9 @@ def test_who_has_waited_too_long_leaves_the_room_to_others() -> None:
 
 
 def test_a_plugin_that_breaks_the_contract_is_told_with_its_line() -> None:
-    with pytest.raises(BadInput, match=r"mine.py:1: .* a function of \(pod, info, snapshot\)"):
+    with pytest.raises(
+        BadInput, match=r"mine.py:1: .* a function with the parameters \(pod, info, snapshot\)"
+    ):
         started(filter=lambda pod: None)
     with pytest.raises(ProgramError, match="filter returns True; expected None, or Refusal"):
         started(*pods("web", "-"), filter=lambda *seen: True).works()

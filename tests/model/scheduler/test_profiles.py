@@ -75,7 +75,7 @@ def test_a_profile_decides(profile: str, where: str, tmp_path: Path) -> None:
         (FIT % "Fullest", "MostAllocated"),
         ("plugins: {score: {disabled: [{name: ImageLocalty}]}}", "did you mean"),
         ("plugins: {multiPoint: {disabled: [{name: '*'}]}}", "bind plugin is required"),
-        ("plugins: 3", "not of the form"),
+        ("plugins: 3", "does not match the KubeSchedulerConfiguration schema"),
     ],
 )
 def test_a_wrong_profile_is_refused(profile: str, said: str, tmp_path: Path) -> None:

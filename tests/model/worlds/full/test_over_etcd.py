@@ -289,4 +289,4 @@ def test_two_stores_are_told_apart_by_the_objects_in_which_they_differ(port: Por
     without = store.delete(key)
     revision = store.keys[key].mod_revision
     assert describe_store(store, without) == f"revision {store.revision}: {key}=uid-0009@{revision}"
-    assert describe_store(without, store) == f"revision {without.revision}: nothing else"
+    assert describe_store(without, store) == f"revision {without.revision}: no differing keys"

@@ -135,7 +135,10 @@ def both_lead(response_delay: int) -> ControlPlane:
 def test_two_leaders_are_told_and_excused_where_an_answer_was_slow() -> None:
     assert list(one_leader_while_answers_are_quick(SETTLED)) == []
     (said,) = one_leader_while_answers_are_quick(both_lead(3))
-    assert said == f"{FIRST} and {SECOND} both lead, and no answer to either was slow"
+    assert (
+        said
+        == f"{FIRST} and {SECOND} are both leader, although no Lease response took longer than 3 s"
+    )
     assert list(one_leader_while_answers_are_quick(both_lead(4))) == []
     assert len(list(one_leader_at_any_time(both_lead(4)))) == 1
 
@@ -164,5 +167,7 @@ def test_writes_of_a_leader_that_was_taken_over_from_are_counted() -> None:
     write = ApiEvent("updated", "Pod", "default/web", "uid-9", 9, FIRST, pod, pod, Update(pod), 0)
     deposed = LeaseHolders(FrozenMap({"replicaset-controller": SECOND}), writes=1)
     (said,) = only_who_has_the_lease_writes(deposed, write)
-    assert said.endswith(f"{SECOND} has the lease: write 2 of this kind")
+    assert said.endswith(
+        f"{SECOND} now holds the leader Lease (writes by a former leader so far: 2)"
+    )
     assert list(only_who_has_the_lease_writes(deposed, evolve(write, by=SECOND))) == []

@@ -69,7 +69,7 @@ def test_a_rollout_that_never_completes_is_told_however_slow_it_may_be() -> None
     stuck = evolve(KUBE, calm=without_deployment_controller)
     verdict = calm_of(world, stuck, "rollout_completes")
     assert verdict.verdict == "livelock"
-    assert "has no ReplicaSet for its template" in verdict.findings[0].evidence[0]
+    assert "has no ReplicaSet for its current pod template" in verdict.findings[0].evidence[0]
     never_the_same = evolve(stuck, shape=lambda _: object())
     late = calm_of(world, never_the_same, "rollout_completes")
     assert (late.verdict, late.rounds) == ("not_reached", rounds_to_converge(world))
