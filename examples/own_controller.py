@@ -1,9 +1,9 @@
 """Example of a custom controller, with bugs. Test it with:
 
-    wavetank hunt --world examples/operator --with examples/own_controller.py
+    wavetank hunt examples/operator --with examples/own_controller.py
 
 Each Website gets a ConfigMap with its settings. No invariants have to be written, because the
-built-in ones apply to every controller. docs/own_controller.md fixes the bugs one by one.
+built-in ones apply to every controller. docs/operators.md has the corrected version.
 """
 
 from wavetank import (

@@ -20,8 +20,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE, PRECONDITIONS_SOURCE
 from wavetank.worlds import layer_named, world_names
 
-PAGE = (ROOT / "docs" / "own_controller.md").read_text(encoding="utf-8")
-VERSIONS = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
+PAGE = (ROOT / "docs" / "operators.md").read_text(encoding="utf-8")
 
 SETTINGS = """
 apiVersion: v1
@@ -243,12 +242,16 @@ def test_a_controller_may_stamp_what_it_makes_and_beat_by_the_clock(tmp_path: Pa
 
 
 def test_the_tutorial_mends_one_mistake_after_the_other(tmp_path: Path) -> None:
-    first, second, third = (first_finding(each, tmp_path) for each in VERSIONS)
-    for found in (first, second):
-        name, *evidence = found.splitlines()
-        assert f"{name} in " in PAGE
-        assert all(sentence in PAGE for sentence in evidence), found
-    assert third == ""
+    example = (ROOT / "examples" / "own_controller.py").read_text(encoding="utf-8")
+    (corrected,) = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
+    without_owner = corrected.replace(", owner_references=(owner_of(website),)", "")
+
+    name, *evidence = first_finding(example, tmp_path).splitlines()
+    assert f"{name} in " in PAGE
+    assert all(sentence in PAGE for sentence in evidence), evidence
+    name, *_ = first_finding(without_owner, tmp_path).splitlines()
+    assert f"`{name}` fails" in PAGE
+    assert first_finding(corrected, tmp_path) == ""
 
 
 def test_what_a_controller_makes_is_looked_after(

@@ -2,7 +2,7 @@
 
 Each line is a JSON object in the format that ``wavetank linearizable`` reads, plus ``time`` in
 seconds on a monotonic clock. Lines other than register operations have the type ``info``;
-docs/live.md lists them.
+docs/linearizability.md lists them.
 """
 
 from __future__ import annotations
