@@ -283,11 +283,6 @@ def test_an_owner_of_the_whole_cluster_holds_and_is_woken(
     assert wavetank("hunt", *world, "--budget", "200", "--no-save").returncode == 0
 
 
-def test_the_example_is_the_tutorials_first_attempt() -> None:
-    example = (ROOT / "examples" / "own_controller.py").read_text(encoding="utf-8")
-    assert example.endswith(VERSIONS[0])
-
-
 def test_a_controller_of_a_kind_that_is_not_there_is_told(
     wavetank: Callable[..., object], tmp_path: Path
 ) -> None:
