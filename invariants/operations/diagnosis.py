@@ -124,6 +124,7 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
         for node in nodes.values()
     )
     reasons = "; ".join(
-        f"{format_count(count, 'node')}: {why}" for why, count in nodes_by_reason.most_common()
+        f"{count} {why}" if why.startswith("node(s)") else f"{format_count(count, 'node')}: {why}"
+        for why, count in nodes_by_reason.most_common()
     )
     yield f"{number} without a node ({reasons})"

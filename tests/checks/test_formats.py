@@ -39,16 +39,16 @@ def test_junit_has_a_failed_case_for_what_is_wrong(capsys) -> None:
 
 def test_faults_are_chosen(capsys) -> None:
     out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1")
-    assert "faults in a run: crash node 2, cut node 1\n" in out
+    assert "faults in a run: crash_node 2, cut_node 1\n" in out
     assert "faults in a run: none" in check(capsys, "--faults", "none")
 
 
 @pytest.mark.parametrize(
     ("options", "complaint"),
     [
-        (("--faults", "crash nod"), "did you mean 'crash node'"),
-        (("--faults", "cut node=many"), "expected a number from 0 to 999"),
-        (("--wishes", "-1"), "--wishes -1: expected a number from 0"),
+        (("--faults", "crash nod"), "did you mean 'crash_node'"),
+        (("--faults", "cut node=many"), "expected a count, as in cut node=2"),
+        (("--wishes", "-1"), "--max-user-operations -1: expected a number from 0"),
         (("--warm-up", "5000"), "--warm-up 5000: expected a number from 0 to 100"),
     ],
 )

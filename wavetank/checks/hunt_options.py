@@ -11,6 +11,7 @@ from attrs import evolve, frozen
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.support.errors import BadInput, did_you_mean
+from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 
 NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
 
@@ -25,15 +26,18 @@ class HuntOptions:
     - ``faults``: the maximum occurrences of each fault in a run, by name.
     - ``wishes``: the maximum number of user operations in a run.
     - ``warm_up``: the number of fair rounds before a run begins.
+    - ``restrictions``: limits on the hunt, which is then the only place where the user's own
+      invariants are checked.
     """
 
     faults: FrozenMap[str, int] | None = None
     wishes: int | None = None
     warm_up: int | None = None
+    restrictions: Restrictions = UNRESTRICTED
 
     def __attrs_post_init__(self) -> None:
         for name, value, most in (
-            ("wishes", self.wishes, MAX_USER_OPERATIONS),
+            ("max-user-operations", self.wishes, MAX_USER_OPERATIONS),
             ("warm-up", self.warm_up, MAX_WARM_UP),
         ):
             if value is not None and not 0 <= value <= most:
@@ -64,7 +68,7 @@ def parse_faults(text: str) -> FrozenMap[str, int]:
             known = ", ".join(NO_FAULTS)
             raise BadInput(
                 f"--faults: unknown fault {name!r}{did_you_mean(name, NO_FAULTS)}; "
-                f"there are: {known}, or none"
+                f"choose from: {known}, or none"
             )
         if number and not (number.isascii() and number.isdigit() and len(number) < 4):
             raise BadInput(f"--faults: {name}={number}: expected a number from 0 to 999")

@@ -132,7 +132,7 @@ def _find_failing_run(
 def _simulate_rollout(config: KubeConfig, owner: Any) -> Run[Any]:
     """Roll the workload out to another image, until convergence or a violation."""
     layer = layer_named("traffic")
-    run = Run(layer, config, build_operations_checker(layer))
+    run = Run(layer, config, build_operations_checker(layer, builtin_only=True))
     if not run.findings and run.try_step(rollout_action(owner)):
         run.settle()
     return run

@@ -124,6 +124,7 @@ class _OperationRunner:
     """Runs the operations, and collects failures by operation type, invariant and object."""
 
     on_progress: Callable[[HuntProgress], None]
+    builtin_only: bool = False
     layer: Layer[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
     outcomes: dict[tuple[OperationKind, str, str], OperationFailure] = field(factory=dict)
     tried: list[RoutineOperation] = field(factory=list)
@@ -140,7 +141,7 @@ class _OperationRunner:
         that.
         """
         config = evolve(config, warm_up=0, wishes=MAX_NODES_PER_OPERATION, rare_wishes=True)
-        checker = build_operations_checker(self.layer)
+        checker = build_operations_checker(self.layer, self.builtin_only)
         while True:
             run = Run(self.layer, config, checker)
             if not run.settle():
@@ -259,11 +260,12 @@ def _without_budgets_of(
     )
 
 
-def build_operations_checker(layer: Layer[Any]) -> Checker[Any]:
+def build_operations_checker(layer: Layer[Any], builtin_only: bool = False) -> Checker[Any]:
     """Return a checker for the invariants that apply to every routine operation."""
-    return Checker.of(
-        layer, [inv for inv in invariants_for(layer) if not is_checked_in_isolation(inv)]
-    )
+    invariants = [inv for inv in invariants_for(layer) if not is_checked_in_isolation(inv)]
+    if builtin_only:
+        invariants = [inv for inv in invariants if inv.check.__module__.startswith("wavetank.")]
+    return Checker.of(layer, invariants)
 
 
 def simulate_operations(
@@ -272,13 +274,14 @@ def simulate_operations(
     on_progress: Callable[[HuntProgress], None],
     alone: Iterable[IsolatedTrial] = (),
     parts: Sequence[ClusterPartition] = (),
+    builtin_only: bool = False,
 ) -> OperationsResult:
     """Simulate all operations, for at most ``seconds`` (None for no limit).
 
     ``alone``: trials in small clusters of their own. ``parts``: the partitions to simulate instead
-    of a cluster that is too large.
+    of a cluster that is too large. ``builtin_only`` leaves out the user's own invariants.
     """
-    day = _OperationRunner(on_progress)
+    day = _OperationRunner(on_progress, builtin_only)
     with time_limit(seconds) as end, hang_watchdog():
         for part in parts:
             day.of_cluster(part.config, part)
@@ -287,7 +290,9 @@ def simulate_operations(
         for trial in alone if day.is_at_rest else ():
             day.possible += 1
             base = Run(
-                day.layer, evolve(trial.config, wishes=1), build_operations_checker(day.layer)
+                day.layer,
+                evolve(trial.config, wishes=1),
+                build_operations_checker(day.layer, builtin_only),
             )
             actions = trial.plan.actions if trial.step is None else tuple(trial.step(base.world))
             day.of_plan(base, evolve(trial.plan, actions=actions), trial)

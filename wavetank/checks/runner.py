@@ -58,6 +58,8 @@ from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.step_failures import hang_watchdog
 from wavetank.support.deadlines import time_limit
+from wavetank.support.errors import BadInput
+from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
 STATIC_CHECKS: tuple[Callable[[Manifests], Iterator[ManifestFinding]], ...] = (
@@ -197,7 +199,7 @@ class CheckResult:
 def check(
     paths: Sequence[str],
     *,
-    budget: str = "20s",
+    budget: str | HuntBudget = "20s",
     seed: int = 0,
     conditions: HuntOptions = DEFAULT_HUNT_OPTIONS,
     on_progress: Callable[[HuntProgress], None] = lambda progress: None,
@@ -210,6 +212,9 @@ def check(
     manifests = as_installed(read_manifests(paths))
     config, made_up = build_kube_config(manifests)
     config = conditions.of(config)
+    layer, restrictions = layer_named(MANIFESTS_WORLD), conditions.restrictions
+    # Reject unknown names before any time is spent.
+    evolve(restrictions, start_converged=False).apply(layer, config)
 
     def share(part: float) -> float | None:
         return None if limit.seconds is None else max(ends - time.monotonic(), 0.1) * part
@@ -228,7 +233,12 @@ def check(
         has_time = (limit.seconds or 0) >= SECONDS_PER_POD * estimate_pods(config)
         isolated = plan_trials(manifests, config)
         days = simulate_operations(
-            config, share(OPERATIONS_SHARE), on_progress, isolated, () if has_time else partitions
+            config,
+            share(OPERATIONS_SHARE),
+            on_progress,
+            isolated,
+            () if has_time else partitions,
+            builtin_only=restrictions != UNRESTRICTED,
         )
         causes = list(adjust_for_generated_nodes(merge_findings(causes, days.outcomes), manifests))
         with time_limit(share(REQUESTS_SHARE)) as asking, hang_watchdog():
@@ -236,13 +246,14 @@ def check(
             causes += check_rollout_traffic(manifests, config, down) if days.is_at_rest else ()
         if suspecting.passed or asking.passed or not days.is_whole:
             causes.append(_report_timeout(limit))
-        left = evolve(limit, seconds=share(1))
         excluded = {cause.about for cause in causes if cause.name.startswith(EXCLUDED_FROM_HUNT)}
         config = evolve(
             config, objects=tuple(o for o in config.objects if kind_and_key_of(o) not in excluded)
         )
-        result = _run_hunt(config, left, seed, on_progress) or result
-        if not result.episodes and not result.interrupted:
+        config, not_hunted = _restrict(config, restrictions, share(1))
+        if not not_hunted:
+            result = _run_hunt(config, evolve(limit, seconds=share(1)), seed, on_progress) or result
+        if not (not_hunted or result.episodes or result.interrupted):
             not_hunted = f"the time was up before a single run of this cluster was over: {limit}"
     traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in result.traces)
     return CheckResult(
@@ -256,6 +267,19 @@ def check(
         not_hunted,
         days,
     )
+
+
+def _restrict(
+    config: KubeConfig, restrictions: Restrictions, seconds: float | None
+) -> tuple[KubeConfig, str]:
+    """Return the hunt's configuration, and why the hunt cannot start or "" if it can."""
+    why = "the time limit was reached before the cluster converged; increase --timeout"
+    with time_limit(seconds if restrictions.start_converged else None):
+        try:
+            config, why = restrictions.apply(layer_named(MANIFESTS_WORLD), config), ""
+        except BadInput as error:
+            why = str(error).partition("; `wavetank check`")[0]
+    return config, why
 
 
 def _keep_confirmed(
@@ -282,7 +306,7 @@ def _reproduce_findings(causes: list[ManifestFinding], config: KubeConfig) -> No
 def _report_timeout(limit: HuntBudget) -> ManifestFinding:
     message = f"the time was up before every rollout and drain had had its run: {limit}"
     return ManifestFinding(
-        "not everything was tried", (message,), "a larger --budget", Severity.UNDECIDED
+        "not everything was tried", (message,), "a larger --timeout", Severity.UNDECIDED
     )
 
 

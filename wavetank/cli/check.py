@@ -13,19 +13,26 @@ from attrs import evolve
 
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.checks.formats import format_junit, format_sarif
-from wavetank.checks.hunt_options import HuntOptions, parse_faults
+from wavetank.checks.hunt_options import HuntOptions
 from wavetank.checks.linters import confirmed_linter_checks, linter_verdicts
 from wavetank.checks.runner import SECONDS_PER_POD, CheckResult, check
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import (
+    add_alias,
     add_extension_option,
+    add_format_option,
+    add_limit_options,
+    add_restriction_options,
     add_save_options,
+    add_seed_option,
+    budget_of,
     format_skipped,
+    restrictions_of,
     trace_folder_of,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import print_line, progress
+from wavetank.cli.terminal import print_line, print_result, progress
 from wavetank.extensions import load_extensions
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
@@ -37,19 +44,21 @@ from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.support.errors import did_you_mean
 from wavetank.traces.saving import SaveResult, save_traces
 from wavetank.traces.trace import Trace
+from wavetank.variants.restrictions import fault_limits
 
 EPILOG = """\
 examples:
   wavetank check examples/port
-  wavetank check k8s/ nodes.yaml --budget 2m
+  wavetank check k8s/ nodes.yaml --timeout 2m
   helm template . | wavetank check - --format sarif > wavetank.sarif
-  wavetank check k8s/ --faults none --wishes 8
+  wavetank check k8s/ --with slo.py --start-converged --faults none --user-operations rollout
   wavetank check k8s/ --strict --accept 'a service selects nobody=Service prod/vault-active'
 
-exit codes: 0 held (a warning changes nothing), 1 a problem was found, 2 bad input, 3 undecided
-within bounds, or not all of it was run: kinds that the model does not know or has no controller
-for, too many pods, nothing that any check looks at
+exit codes: 0 no problem found (warnings are allowed), 1 problem found, 2 bad input,
+3 undecided (time limit reached, kinds that are not modelled, too many pods, or nothing to check)
 """
+
+DEFAULT_TIMEOUT = "20s"
 
 
 def add_to(commands: Any) -> None:
@@ -59,59 +68,45 @@ def add_to(commands: Any) -> None:
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="files, directories, or -")
-    parser.add_argument(
-        "--budget", default="20s", metavar="B", help="20s, 2m, or a number of steps (default 20s)"
-    )
-    parser.add_argument(
-        "--seed", type=int, default=0, metavar="N", help="the same seed, the same hunt (default 0)"
-    )
+    add = parser.add_argument
+    add("paths", nargs="+", metavar="PATH", help="Manifest files, directories, or - for stdin")
+    add_limit_options(parser, DEFAULT_TIMEOUT)
+    add_seed_option(parser)
     add_extension_option(parser)
+    add_format_option(parser, *FORMATS)
     add_save_options(parser)
     add_html_option(parser)
-    parser.add_argument(
-        "--faults",
-        metavar="LIST",
-        help="which may strike in a run, and how often: 'crash node=2, cut node', or none",
-    )
-    parser.add_argument(
-        "--wishes", type=int, metavar="N", help="how much users ask for in a run (default 4)"
-    )
-    parser.add_argument(
-        "--warm-up", type=int, metavar="N", help="fair rounds before a run begins (default 0)"
-    )
-    parser.add_argument(
-        "--format", choices=("text", *FORMATS), default="text", help="what to print (default text)"
-    )
-    parser.add_argument(
-        "--json", action="store_const", const="json", dest="format", help="--format json"
-    )
-    parser.add_argument(
+    add_restriction_options(parser)
+    add_alias(parser, "--warm-up", type=int)
+    add(
         "--linters",
         action="store_true",
-        help="say of each check of kube-linter, kube-score and polaris whether its harm came about",
+        help="Show which kube-linter, kube-score and Polaris checks the simulation confirms",
     )
-    parser.add_argument("--strict", action="store_true", help="a warning is a problem too: exit 1")
-    parser.add_argument(
+    add("--strict", action="store_true", help="Exit with status 1 on warnings too")
+    add(
         "--accept",
         action="append",
         default=[],
-        metavar="FINDING[=OBJECT]",
-        help="this is as you want it, and is not told; may be repeated",
+        metavar="ID[=OBJECT]",
+        help="Suppress findings with this id, for all objects or for one (repeatable)",
     )
     parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
     """Check the manifests, print the findings and save their traces. Static findings count too."""
-    faults = None if options.faults is None else parse_faults(options.faults)
-    conditions = HuntOptions(faults, options.wishes, options.warm_up)
+    conditions = HuntOptions(
+        wishes=options.max_user_operations,
+        warm_up=options.warm_up,
+        restrictions=restrictions_of(options),
+    )
     load_extensions(options.extensions)
     folder, html = trace_folder_of(options), html_path_of(options)
     with progress("check") as on_progress:
         checked = check(
             options.paths,
-            budget=options.budget,
+            budget=budget_of(options, DEFAULT_TIMEOUT),
             seed=options.seed,
             conditions=conditions,
             on_progress=on_progress,
@@ -196,7 +191,7 @@ def _print_report(checked: CheckResult, kept: SaveResult) -> None:
         _print_coverage(checked)
     if checked.unseen:
         print_line(describe_unsimulated_kinds(checked.unseen))
-    print_line(_format_summary(checked))
+    print_result(_format_summary(checked))
 
 
 def group_causes(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFinding]]:
@@ -241,7 +236,7 @@ def _format_headline(cause: ManifestFinding) -> str:
 def _print_coverage(checked: CheckResult) -> None:
     result, config, days = checked.result, checked.config, checked.days
     invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
-    faults = ", ".join(f"{name} {n}" for name, n in config.faults.items() if n)
+    faults = ", ".join(f"{name} {n}" for name, n in fault_limits(config).items())
     faults = faults or "none"
     if days.possible:
         print_line(f"\ntried {days}, each in a cluster at rest in which nothing else happens")
@@ -252,7 +247,7 @@ def _print_coverage(checked: CheckResult) -> None:
         seconds = round(SECONDS_PER_POD * estimate_pods(config)) + 1
         print_line(
             f"a large cluster is tried in parts, one for each sort of workload ({days.parts:,}); "
-            f"whether there is room after a drain or the loss of a zone takes --budget {seconds}s"
+            f"whether there is room after a drain or the loss of a zone takes --timeout {seconds}s"
         )
     print_line(
         f"hunted {format_count(len(config.objects), 'object')} on "

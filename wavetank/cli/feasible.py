@@ -15,7 +15,8 @@ from rich.table import Table
 
 from wavetank.checks.placement import PlacementReport, decide_placement, read_demand
 from wavetank.checks.placing.questions import ALL_WORKLOADS, Question
-from wavetank.cli.terminal import print_line, print_table, status
+from wavetank.cli.options import add_format_option, add_timeout_option
+from wavetank.cli.terminal import print_line, print_result, print_table, status
 from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided
 from wavetank.invariants.feasibility.deadline import OutOfTime, start_deadline
 from wavetank.invariants.feasibility.messages import format_names
@@ -80,16 +81,12 @@ def add_to(commands: Any) -> None:
         action="store_true",
         help="with --lose: lost nodes are not deleted, and still count for topology spread",
     )
-    parser.add_argument(
-        "--timeout",
-        type=float,
-        metavar="SECONDS",
-        help=(
-            "for the whole answer, reading included (default: "
-            f"{DEFAULT_TIMEOUT_SECONDS:g} once all is read)"
-        ),
+    add_timeout_option(
+        parser,
+        "Stop after this time, including reading: 30, 30s or 2m "
+        f"(default: {DEFAULT_TIMEOUT_SECONDS:g}s after reading)",
     )
-    parser.add_argument("--json", action="store_true", help="print the answer as JSON")
+    add_format_option(parser)
     parser.set_defaults(run=run)
 
 
@@ -113,9 +110,13 @@ def run(options: argparse.Namespace) -> int:
             )
     except OutOfTime:
         why = f"the manifests were not read within {seconds:g} s"
-        print(json.dumps({"feasible": None, "why": why}) if options.json else f"undecided: {why}")
+        print(
+            json.dumps({"feasible": None, "why": why})
+            if options.format == "json"
+            else f"undecided: {why}"
+        )
         return 3
-    if options.json:
+    if options.format == "json":
         data = _to_json(placement)
         print(json.dumps(data, indent=2 if len(data.get("steps", ())) < 1000 else None))
     else:
@@ -186,7 +187,7 @@ def _print_placement(placement: PlacementReport, question: Question) -> None:
         size += f" beside {running:,} running" if running else ""
     else:
         size = f"{format_count(running, 'pod')} on {size} and none waiting"
-    print_line(
+    print_result(
         f"{placement.verdict}: {size}"
         + (f", {outcome.when}" if outcome.when else "")
         + (f" ({cases} with a placement)" if outcome.cases else "")
@@ -207,7 +208,11 @@ def _print_reasons(answer: Infeasible, when: str) -> None:
 
 def _print_list(lines: Sequence[str], what: str) -> None:
     if len(lines) > MAX_LINES:
-        lines = [*lines[:8], f"... {len(lines) - 12:,} more {what} (--json has all)", *lines[-4:]]
+        lines = [
+            *lines[:8],
+            f"... {len(lines) - 12:,} more {what} (see --format json)",
+            *lines[-4:],
+        ]
     for line in lines:
         print_line(f"  - {line}")
 
@@ -235,7 +240,7 @@ def _print_nodes(steps: Sequence[PlacementStep]) -> None:
     print_table(table)
     if len(pods_by_node) > MAX_LINES:
         print_line(
-            f"and {format_count(len(pods_by_node) - MAX_LINES, 'more node')} (--json has all)"
+            f"and {format_count(len(pods_by_node) - MAX_LINES, 'more node')} (see --format json)"
         )
 
 

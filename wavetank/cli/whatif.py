@@ -13,12 +13,15 @@ from typing import Any
 import attrs
 
 from wavetank.cli.options import (
+    add_alias,
     add_extension_option,
+    add_format_option,
     add_save_options,
+    add_timeout_option,
     trace_folder_of,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import logged_status, print_line, print_stderr
+from wavetank.cli.terminal import logged_status, print_line, print_result, print_stderr
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.dump import read_dump
@@ -65,7 +68,7 @@ exit codes: 0 it works, 1 it fails, 2 bad input, 3 undecided
 INTERRUPTED = "it was interrupted"
 
 MAX_PRINTED = 10
-"""Number of problems, steps and waves printed without ``--steps``."""
+"""Number of problems, steps and waves printed without ``--verbose``."""
 
 
 def add_to(commands: Any) -> None:
@@ -89,16 +92,10 @@ def add_to(commands: Any) -> None:
     add("--replicas", default="", metavar="N", help="to how many they are scaled")
     add("--force", action="store_true", help="a drain deletes pods that have no controller")
     add("--scheduler-config", metavar="FILE", type=Path, help="a KubeSchedulerConfiguration")
-    add(
-        "--timeout",
-        type=float,
-        default=600.0,
-        metavar="SECONDS",
-        help="give up after (default 600)",
-    )
+    add_timeout_option(parser, "Stop after this time: 30, 30s or 2m (default: 10m)", default=600.0)
     add("--plan-only", action="store_true", help="look ahead, and run no drain in the model")
-    add("--steps", action="store_true", help="print every step and every problem")
-    add("--json", action="store_true", help="print the answer as JSON")
+    add_alias(parser, "--steps", action="store_true")
+    add_format_option(parser)
     add_extension_option(parser)
     add_save_options(parser)
     parser.set_defaults(run=run)
@@ -136,18 +133,23 @@ def run(options: argparse.Namespace) -> int:
     answer, assumed, size = _evaluate(question, paths, options)
     kept = save_traces([answer.trace] if answer.trace else [], folder)
     warn_if_unsaved(kept)
-    if options.json:
+    if options.format == "json":
         print(json.dumps(_to_json(answer, assumed, kept.saved), indent=2))
     else:
         print_line(
             "\n".join(
-                _format_report(answer, assumed, kept.saved, None if options.steps else MAX_PRINTED)
+                _format_report(
+                    answer,
+                    assumed,
+                    kept.saved,
+                    None if options.steps or options.verbose else MAX_PRINTED,
+                )
             )
         )
         figures = "; ".join(
             filter(None, (answer.figures, size, f"{time.monotonic() - began:.1f} s"))
         )
-        print_line(f"{answer.verdict}: {question}: {figures}")
+        print_result(f"{answer.verdict}: {question}: {figures}")
     if answer.undecided == INTERRUPTED:
         return 130
     return {"works": 0, "fails": 1, "undecided": 3}[answer.verdict]
@@ -219,7 +221,7 @@ def _format_report(
         yield f"  try: {problem.advice}"
     if limit and len(answer.problems) > limit:
         yield (
-            f"\nand {format_count(len(answer.problems) - limit, 'more problem')} (--steps, --json)"
+            f"\nand {format_count(len(answer.problems) - limit, 'more problem')} (see --verbose)"
         )
     yield ""
     if answer.run is not None:
@@ -254,7 +256,7 @@ def _format_steps(steps: Sequence[ScheduleStep]) -> list[str]:
 def _number_lines(sentences: Sequence[str], limit: int | None) -> list[str]:
     lines = [f"  {number}. {each}" for number, each in enumerate(sentences, 1)]
     if limit and len(lines) > limit + 1:
-        lines[limit // 2 : -limit // 2] = [f"  ... {len(lines) - limit:,} more (--steps)"]
+        lines[limit // 2 : -limit // 2] = [f"  ... {len(lines) - limit:,} more (see --verbose)"]
     return lines
 
 
