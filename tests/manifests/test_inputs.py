@@ -30,7 +30,9 @@ REFUSED = {
     "15c_replicas_int32_overflow.yaml": "line 5: spec.replicas: expected at most 2147483647",
     "16_replicas_bool.yaml": "line 5: spec.replicas: expected a whole number, found true",
     "17_cpu_nan.yaml": "resources.requests.cpu: expected a valid JSON number, found .nan",
-    "18_cpu_words.yaml": "resources.requests.cpu: 'lots' is no quantity; expected one like 500m",
+    "18_cpu_words.yaml": (
+        "resources.requests.cpu: 'lots' is not a valid quantity; expected a value like 500m"
+    ),
     "19_cpu_negative.yaml": "resources.requests[cpu]: expected at least 0, found -1",
     "21_image_number.yaml": "containers[0].image: expected a string, found 1.0; quote it",
     "22_unknown_kind.yaml": "line 2: kind: unknown kind 'Deploiment' in apps/v1; did you mean",

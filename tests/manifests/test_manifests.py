@@ -83,7 +83,11 @@ def test_limits_are_requests_where_none_are_given() -> None:
         ("replicas: 3", "replicas: three", "line 16: spec.replicas: expected a whole number"),
         ("replicas: 3", "replica: 3", "spec.replica: unknown field; did you mean 'replicas'"),
         ("replicas: 3", "replicas: -1", "spec.replicas: expected at least 0, found -1"),
-        ("cpu: 500m", "cpu: lots", "requests.cpu: 'lots' is no quantity; expected one like 500m"),
+        (
+            "cpu: 500m",
+            "cpu: lots",
+            "requests.cpu: 'lots' is not a valid quantity; expected a value like 500m",
+        ),
         ("minAvailable: 2", "minAvailable: two", "expected a whole number or a percentage"),
         (
             "matchLabels: {app: harbour}\n  template",
@@ -272,5 +276,5 @@ spec:
   maxReplicas: 3
   scaleTargetRef: {apiVersion: v1, kind: Deployment, name: web}
 """
-    with pytest.raises(BadInput, match=r"scaleTargetRef\.apiVersion.*like apps/v1"):
+    with pytest.raises(BadInput, match=r"scaleTargetRef\.apiVersion.*as in apps/v1"):
         read_manifests_text([("web.yaml", text)])

@@ -33,7 +33,7 @@ def test_what_the_api_accepts(text: str, units: int, amount: int) -> None:
     "text", ["", "1.5GiB", "one", "1 Gi", "1Ki m", "--1", "1e", "9Ei999", "0x10"]
 )
 def test_what_is_no_quantity_says_what_one_looks_like(text: str) -> None:
-    with pytest.raises(NotAQuantity, match=r"expected one like|larger than"):
+    with pytest.raises(NotAQuantity, match=r"expected a value like|larger than"):
         parse_quantity(text)
 
 

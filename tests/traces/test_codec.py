@@ -73,7 +73,7 @@ def test_true_is_no_number_and_one_is_not_true(spec: dict[str, int | bool | None
         ),
         (
             {"objects": [{}]},
-            "$.objects[0].apiVersion: the field apiVersion is missing; expected one like",
+            "$.objects[0].apiVersion: the field apiVersion is missing; expected a value like",
         ),
         ({"objects": {}}, "$.objects: expected a list, found {}"),
         ({"faults": {"crash node": "1"}}, "$.faults.crash node: expected a whole number"),

@@ -38,13 +38,13 @@ def test_it_holds_now_when_the_last_step_is_missing(trace: Trace) -> None:
 def test_it_breaks_another_invariant_than_it_says(trace: Trace) -> None:
     now = replay(evolve(trace, invariant="log_matching"))
     assert now.outcome == "other"
-    assert now.why == f"breaks {trace.invariant}"
+    assert now.why == f"{trace.invariant} is violated"
 
 
 def test_a_step_is_not_possible_any_more(trace: Trace) -> None:
     now = replay(evolve(trace, actions=(trace.actions[0], Apply(1)), digests=()))
     assert (now.outcome, now.step) == ("not_enabled", 2)
-    assert "member 1 has applied all" in now.why
+    assert "member 1 has no committed entries to apply" in now.why
 
 
 @pytest.mark.parametrize("action", [Sync(99), Deliver(1, 0), Deliver(-1, 2)])
