@@ -127,7 +127,7 @@ def test_what_was_found_by_looking_keeps_its_words_and_gets_its_run(tmp_path) ->
     (cause,) = merge_findings(tuple(run_static_checks(manifests, config)), day.outcomes)
     assert "minAvailable 2" in cause.story[0]
     assert cause.shown is not None
-    assert list(cause.happened)[:2] == ["a user drains node w1", "node w1 takes no more pods"]
+    assert list(cause.happened)[:2] == ["a user drains node w1", "node w1 is cordoned"]
 
 
 def test_what_only_a_run_shows_is_told_with_what_somebody_asked_for(tmp_path) -> None:
@@ -146,11 +146,14 @@ ONE_A_NODE = "ports: [{containerPort: 80, hostPort: 80}], resources"
 @pytest.mark.parametrize(
     ("text", "names"),
     [
-        (RECREATE % (2, "1"), {"a rollout takes all pods at once": "strategy RollingUpdate"}),
+        (RECREATE % (2, "1"), {"a rollout takes all pods at once": "use strategy RollingUpdate"}),
         (
             DB.replace("replicas: 2", "replicas: 1")
             + SHOP.split("---")[1].replace("shop", "db").join(("---", "")),
-            {"a rollout takes all pods at once": "two replicas", "a drain is an outage": "two"},
+            {
+                "a rollout takes all pods at once": "run at least two replicas",
+                "a drain is an outage": "run at least 2",
+            },
         ),
         (
             SHOP.replace("resources", ONE_A_NODE) % (2, 1, "1"),

@@ -33,14 +33,14 @@ def test_junit_has_a_failed_case_for_what_is_wrong(capsys) -> None:
     suite = Xml.fromstring(check(capsys, "--format", "junit"))
     assert (suite.get("tests"), suite.get("failures")) == ("1", "1")
     (case,) = suite
-    assert case.get("name") == "a budget blocks every drain"
+    assert case.get("name") == "pdb-blocks-drain"
     assert "allows 0 disruptions" in (case.findtext("failure") or "")
 
 
 def test_faults_are_chosen(capsys) -> None:
-    out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1")
-    assert "faults in a run: crash_node 2, cut_node 1\n" in out
-    assert "faults in a run: none" in check(capsys, "--faults", "none")
+    out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1", "-v")
+    assert "faults per run: crash_node 2, cut_node 1\n" in out
+    assert "faults per run: none" in check(capsys, "--faults", "none", "-v")
 
 
 @pytest.mark.parametrize(

@@ -59,8 +59,12 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
     ("container", "pod", "suggestion"),
     [
         ("lifecycle: {preStop: {exec: {command: [drain]}}}", "", None),
-        ("lifecycle: {preStop: {exec: {command: [a]}}}", "terminationGracePeriodSeconds: 0", "let"),
-        ("startupProbe: {tcpSocket: {port: 80}}", "", "let"),
+        (
+            "lifecycle: {preStop: {exec: {command: [a]}}}",
+            "terminationGracePeriodSeconds: 0",
+            "delay",
+        ),
+        ("startupProbe: {tcpSocket: {port: 80}}", "", "delay"),
     ],
 )
 def test_what_helps_is_what_is_missing(tmp_path: Path, container, pod, suggestion) -> None:
@@ -80,7 +84,7 @@ def test_pods_that_are_ready_before_they_listen_cost_requests(tmp_path: Path) ->
     path.write_text(careful.replace("readinessProbe: {tcpSocket: {port: 80}}", "") + SERVICE)
     manifests = read_manifests([str(path)])
     (cause,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
-    assert cause.suggestion.startswith("a readinessProbe")
+    assert cause.suggestion.startswith("add a readinessProbe")
 
 
 def test_a_rollout_that_is_an_outage_anyhow_is_not_told_here(tmp_path: Path) -> None:

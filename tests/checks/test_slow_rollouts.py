@@ -28,4 +28,4 @@ def test_it_is_undecided_only_beyond_an_hour(
     path.write_text(DEPLOYMENT % seconds)
     assert main(["check", str(path), "--budget", "60", "--no-save"]) == code
     said = capsys.readouterr().out
-    assert ("a rollout is not followed to its end" in said) == (code == 3)
+    assert ("[rollout-too-slow]" in said) == (code == 3)

@@ -65,10 +65,10 @@ def _report_shared_target(
     return ManifestFinding(
         TWO_SCALERS,
         (
-            f"{target.title} is scaled by {first.metadata.name} and by {other.metadata.name}: "
-            "neither goes by its metrics then, and each insists on its own bounds",
+            f"{target.title} is scaled by both {first.metadata.name} and {other.metadata.name}: "
+            "each ignores its metrics and enforces its own replica limits",
         ),
-        "one HorizontalPodAutoscaler with all the metrics",
+        "use one HorizontalPodAutoscaler with all the metrics",
         about=kind_and_key_of(other),
         experiment=evolve(alone, objects=(*alone.objects, first)),
     )
@@ -91,10 +91,10 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
             yield ManifestFinding(
                 "an autoscaler cannot measure",
                 (
-                    f"{kind_and_key_of(scaler)} measures container {only}, "
-                    f"and {target.title} has no such",
+                    f"{kind_and_key_of(scaler)} measures container {only}, which {target.title} "
+                    "does not have",
                 ),
-                f"name one of its containers: {target.spec.containers[0].name}, say",
+                f"name one of its containers, such as {target.spec.containers[0].name}",
                 about=kind_and_key_of(target.template_of),
                 experiment=_load_experiment(scaler, target, resource),
             )
@@ -113,12 +113,11 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
             yield ManifestFinding(
                 "an autoscaler cannot measure",
                 (
-                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
-                    "wants to know which share of "
-                    f"the requested {resource} is used, and container {without_request[0]} of "
-                    f"{target.title} requests none: it never scales",
+                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} scales on "
+                    f"{resource} utilization, but container {without_request[0]} of "
+                    f"{target.title} has no {resource} request, so it never scales",
                 ),
-                f"let every container request {resource}",
+                f"set resources.requests.{resource} on every container",
                 about=kind_and_key_of(target.template_of),
                 blames=(f"requests.{resource}",),
                 experiment=_load_experiment(scaler, target, resource),

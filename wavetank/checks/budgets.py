@@ -66,10 +66,10 @@ def _report_overlap(workload: Workload, budgets: Sequence[Any]) -> ManifestFindi
     return ManifestFinding(
         "two budgets select one pod",
         (
-            f"the pods of {workload.title} are selected by {names}: every "
-            "eviction is refused with an error, so no drain of their nodes ever ends",
+            f"the pods of {workload.title} are selected by {names}: every eviction fails, so a "
+            "drain of their nodes never completes",
         ),
-        "let one PodDisruptionBudget select each pod",
+        "change the selectors so that only one PodDisruptionBudget selects each pod",
         about=kind_and_key_of(workload.template_of),
         experiment=Experiment(
             a_drain_ends, (workload.as_scaled, *budgets), (drain_first_node,), whole=True
@@ -94,7 +94,7 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
             "manifests: it protects nothing",
             *map(describe_labels, near),
         ),
-        "let its selector match the labels of the pod template",
+        "make its selector match the labels of the pod template",
         about=kind_and_key_of(budget),
         experiment=Experiment(
             a_budget_guards_somebody, (budget, *(each.template_of for each in near))
@@ -122,7 +122,7 @@ def _check_allowed_disruptions(
         yield ManifestFinding(
             "a budget guards nothing",
             (f"{kind_and_key_of(budget)} ({limit}) lets all {expected:,} pods be evicted at once",),
-            "maxUnavailable 1",
+            "set maxUnavailable: 1",
             Severity.WARNING,
             about=kind_and_key_of(budget),
             experiment=Experiment(a_budget_keeps_a_pod, (*(w.as_scaled for w in guarded), budget)),
@@ -143,11 +143,11 @@ def _check_allowed_disruptions(
     yield ManifestFinding(
         "a budget blocks every drain",
         (
-            f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} "
-            f"({limit}) allows 0 "
-            f"disruptions although {pods} of {of} {healthy}: a drain of {where} waits for ever",
+            f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} ({limit}) "
+            f"allows 0 disruptions although {pods} of {of} {healthy}: a drain of {where} never "
+            "completes",
             *(
-                f"HorizontalPodAutoscaler {w.scaled_by} leaves so few while there is little to do"
+                f"HorizontalPodAutoscaler {w.scaled_by} scales down to this number under low load"
                 for w in guarded
                 if w.scaled_by
             ),

@@ -32,7 +32,7 @@ from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.world import Action
 
 NO_VOLUME = "a claim never gets a volume"
-ADD_CLASS_OR_VOLUME = "name a StorageClass that makes volumes, or add a PersistentVolume that fits"
+ADD_CLASS_OR_VOLUME = "use a StorageClass with a provisioner, or add a matching PersistentVolume"
 SHARED_VOLUME = "pods share a volume of one node"
 
 SINGLE_NODE_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
@@ -118,7 +118,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                     f"go, and maxUnavailable {strategy.max_unavailable} of {workload.replicas:,} "
                     "does not let it go before the new one is ready",
                 ),
-                "strategy Recreate, or a StatefulSet with a claim for each pod",
+                "use strategy Recreate, or a StatefulSet with volumeClaimTemplates",
                 Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
                 experiment=_second_pod_experiment(
@@ -136,7 +136,7 @@ def _report_shared_claim(
             f"the {workload.replicas:,} pods of {workload.title} share the claim "
             f"{claims[0].metadata.name}: those on another node than the first never start",
         ),
-        "ReadWriteMany, or a StatefulSet with a claim for each pod",
+        "use ReadWriteMany, or a StatefulSet with volumeClaimTemplates",
         Severity.WARNING,
         about=kind_and_key_of(workload.template_of),
         experiment=_second_pod_experiment(workload, claims, Scale(key_of(workload.template_of), 2)),

@@ -77,7 +77,8 @@ def _check_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
                 yield ManifestFinding(
                     "a node is not well",
                     (f"Node {node.metadata.name} {what}" + (f": {message}" if message else ""),),
-                    "kubectl describe node tells since when; in the runs here it works",
+                    "inspect it with kubectl describe node; the simulation assumes that it is "
+                    "healthy",
                     Severity.WARNING,
                     about=kind_and_key_of(node),
                 )
@@ -94,7 +95,7 @@ def _check_deletions(manifests: Manifests) -> Iterator[ManifestFinding]:
                     "and stays until somebody has done the work of its "
                     f"{'finalizers' if len(obj.metadata.finalizers) > 1 else 'finalizer'} {names}",
                 ),
-                "look whether the controller that owns the finalizer runs, and what it says",
+                "check that the finalizer's controller is running, and read its logs",
                 Severity.WARNING,
                 about=kind_and_key_of(obj),
             )

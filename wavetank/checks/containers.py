@@ -65,8 +65,8 @@ def _suspect_declared_behaviour(
     if any(each.hangs_after is not None for each in behaviours.values()):
         yield ManifestFinding(
             "a container that hangs stays",
-            (f"a container of {workload.title} ceases to answer, and nothing starts it again",),
-            "a livenessProbe",
+            (f"a container of {workload.title} stops responding and is never restarted",),
+            "add a livenessProbe",
             about=kind_and_key_of(owner),
             experiment=Experiment(
                 a_container_that_hangs_is_restarted, (owner,), OBSERVATION_STEPS, "", settings

@@ -8,6 +8,7 @@ from enum import Enum
 from attrs import field, frozen
 
 from wavetank.checks.experiment import Experiment
+from wavetank.checks.finding_types import FindingType, finding_type
 from wavetank.invariants.plurals import format_count
 from wavetank.traces.trace import Trace
 
@@ -24,7 +25,7 @@ class Severity(Enum):
 class ManifestFinding:
     """One finding.
 
-    - ``name``: the headline, which is the same for all findings of its type.
+    - ``name``: the key of its type, which has the id and the headline (see :attr:`type`).
     - ``story``: the explanation, one line each.
     - ``suggestion``: how to fix it.
     - ``weight``: its severity.
@@ -45,6 +46,11 @@ class ManifestFinding:
     happened: tuple[str, ...] = ()
     blames: tuple[str, ...] = ()
     experiment: Experiment | None = field(default=None, eq=False, repr=False)
+
+    @property
+    def type(self) -> FindingType:
+        """The id and headline of this type of finding."""
+        return finding_type(self.name)
 
     @property
     def undecided(self) -> bool:

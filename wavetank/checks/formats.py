@@ -10,6 +10,7 @@ from xml.etree import ElementTree as Xml
 
 from attrs import frozen
 
+from wavetank.checks.finding_types import finding_type
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.runner import CheckResult
@@ -26,7 +27,7 @@ SARIF_LEVELS = {Severity.WRONG: "error", Severity.WARNING: "warning", Severity.U
 class ReportEntry:
     """A finding or a counterexample, in a common form.
 
-    - ``name``: the headline, which is the same for all of its type.
+    - ``name``: the name of its type of finding, or of the violated invariant.
     - ``lines``: the description.
     - ``place``: the source location of its object, or None if there is no single object.
     """
@@ -53,7 +54,7 @@ def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
 
 
 def _finding_entry(cause: ManifestFinding, place: SourceLocation | None) -> ReportEntry:
-    lines = (*cause.story, f"try: {cause.suggestion}", *cause.happened)
+    lines = (*cause.story, f"fix: {cause.suggestion}", *cause.happened)
     return ReportEntry(cause.name, lines, cause.weight, place)
 
 
@@ -66,7 +67,7 @@ def _trace_entry(trace: Trace) -> ReportEntry:
 def format_sarif(checked: CheckResult) -> str:
     """Return a log in the Static Analysis Results Interchange Format, version 2.1.0."""
     found = tuple(report_entries(checked))
-    rules = [_sarif_rule(name) for name in dict.fromkeys(each.name for each in found)]
+    rules = list({finding_type(each.name).id: _sarif_rule(each.name) for each in found}.values())
     driver = {"name": "wavetank", "version": __version__, "rules": rules}
     log = {
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
@@ -78,21 +79,18 @@ def format_sarif(checked: CheckResult) -> str:
 
 def _sarif_rule(name: str) -> dict[str, Any]:
     """Return the SARIF rule for a type of finding, with the names that linters have for it."""
-    rule: dict[str, Any] = {"id": _slug(name), "name": name}
+    kind = finding_type(name)
+    rule: dict[str, Any] = {"id": kind.id, "name": kind.headline}
     if known := linter_checks_for(name):
         rule["properties"] = {"linted_as": list(known)}
     return rule
 
 
-def _slug(name: str) -> str:
-    return name.replace(",", "").replace(" ", "-").replace("_", "-")
-
-
 def _sarif_result(found: ReportEntry) -> dict[str, Any]:
     result: dict[str, Any] = {
-        "ruleId": _slug(found.name),
+        "ruleId": finding_type(found.name).id,
         "level": SARIF_LEVELS[found.weight],
-        "message": {"text": f"{found.name}: {found.text}"},
+        "message": {"text": f"{finding_type(found.name).headline}: {found.text}"},
     }
     if found.place is not None:
         file, line = found.place.file, found.place.line
@@ -111,7 +109,7 @@ def format_junit(checked: CheckResult) -> str:
     suite = Xml.Element("testsuite", name="wavetank check", time=f"{checked.result.seconds:.3f}")
     for each in found:
         where = each.place.file if each.place is not None else ", ".join(checked.paths)
-        case = Xml.SubElement(suite, "testcase", classname=where, name=each.name)
+        case = Xml.SubElement(suite, "testcase", classname=where, name=finding_type(each.name).id)
         tag = {Severity.WRONG: "failure", Severity.UNDECIDED: "skipped"}.get(each.weight)
         if tag is None:
             Xml.SubElement(case, "system-out").text = each.text

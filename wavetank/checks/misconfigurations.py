@@ -101,16 +101,16 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
             for w in workloads_of(manifests)
             if w.namespace == space and OPERATOR_NAME.search(w.name)
         ]
-        stays = f"{kind_and_key_of(obj)} stays until somebody takes its finalizer {foreign[0]} off"
+        stays = f"{kind_and_key_of(obj)} is not deleted until its finalizer {foreign[0]} is removed"
         if beside and space in spaces:
             deleted, operator = spaces[space], beside[0]
             yield ManifestFinding(
                 "a namespace is never gone",
                 (
-                    f"{stays}; if that is {operator.title}, nobody does once namespace {space} is "
-                    "deleted, for its pods go first",
+                    f"{stays}; if {operator.title} removes it, deleting namespace {space} hangs, "
+                    "because the operator's pods are deleted first",
                 ),
-                "run the operator in another namespace, or delete what it looks after first",
+                "run the operator in another namespace, or delete its resources first",
                 about=kind_and_key_of(obj),
                 experiment=Experiment(
                     a_deletion_ends,
@@ -121,8 +121,8 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
         elif not obj.metadata.uid:  # in a dump, a running controller has added it
             yield ManifestFinding(
                 "a deletion does not end",
-                (f"{stays}, and nothing that is run here does",),
-                "see that its controller runs when it is deleted, or leave the finalizer out",
+                (f"{stays}, and no simulated controller removes it",),
+                "keep its controller running during deletion, or remove the finalizer",
                 Severity.WARNING,
                 about=kind_and_key_of(obj),
                 experiment=Experiment(
@@ -160,11 +160,10 @@ def _suspect_webhook_deadlock(manifests: Manifests) -> Iterator[ManifestFinding]
                     yield ManifestFinding(
                         "a webhook keeps its own pods out",
                         (
-                            f"webhook {hook['name']} has to answer before a pod of "
-                            f"{workload.title} is made, and those are the pods that answer: once "
-                            "they are lost together none comes back",
+                            f"webhook {hook['name']} must admit the pods of {workload.title}, "
+                            "which also serve it: if all are lost at once, none can be recreated",
                         ),
-                        "leave its own namespace out with a namespaceSelector",
+                        "exclude the webhook's own namespace with a namespaceSelector",
                         about=kind_and_key_of(obj),
                         experiment=Experiment(
                             pods_are_let_in,
@@ -198,7 +197,7 @@ def _suspect_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator
                     f"{toleration.key}, "
                     f"and evicted from there after {toleration.toleration_seconds:,} seconds",
                 ),
-                "leave tolerationSeconds out, or give the nodes the same taint with NoSchedule too",
+                "remove tolerationSeconds, or also taint the nodes with NoSchedule",
                 about=kind_and_key_of(workload.template_of),
                 experiment=Experiment(
                     pods_are_not_replaced_without_end,

@@ -14,6 +14,7 @@ from attrs import evolve, frozen
 from wavetank.checks.claims import ADD_CLASS_OR_VOLUME, NO_VOLUME, SHARED_VOLUME
 from wavetank.checks.cluster_health import CONTAINERS_FAILING
 from wavetank.checks.dependencies import MISSING_KEY
+from wavetank.checks.finding_types import VIOLATION_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.routine_operations import OperationFailure
@@ -48,47 +49,48 @@ ROLLOUT_OUTAGE = "a rollout takes all pods at once"
 WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     (OperationKind.DRAIN, "a_service_keeps_a_ready_pod"): _Wording(
         "a drain is an outage",
-        "two replicas, and a PodDisruptionBudget with maxUnavailable 1",
+        "run at least 2 replicas, and add a PodDisruptionBudget with maxUnavailable: 1",
         Severity.WARNING,
     ),
     (OperationKind.ROLLOUT, "a_service_keeps_a_ready_pod"): _Wording(
-        ROLLOUT_OUTAGE, "set maxUnavailable to fewer pods than there are"
+        ROLLOUT_OUTAGE, "set maxUnavailable below the number of replicas"
     ),
     (OperationKind.DRAIN, "a_drain_ends"): _Wording(
-        DRAIN_BLOCKED, "let the budget allow one disruption: maxUnavailable 1"
+        DRAIN_BLOCKED, "allow one disruption: set maxUnavailable: 1"
     ),
     (OperationKind.REST, "a_workload_has_its_pods"): _Wording(
-        NEVER_READY, "see in the run what they wait for", about_nodes=True
+        NEVER_READY, "replay the trace to see what the pods are waiting for", about_nodes=True
     ),
     (OperationKind.ROLLOUT, "a_workload_has_its_pods"): _Wording(
         "a rollout never completes",
-        "let maxUnavailable be 1, or make room for one more pod: on a node, and in its quota",
+        "set maxUnavailable: 1, or add node capacity and quota for one more pod",
         about_nodes=True,
     ),
     (OperationKind.DRAIN, "a_workload_has_its_pods"): _Wording(
         "a drain leaves pods without a place",
-        "add a node, or relax what keeps them off the others: requests, ports, affinity, spread",
+        "add a node, or relax the pods' requests, host ports, affinity or topology spread",
         Severity.WARNING,
         about_nodes=True,
     ),
     (OperationKind.DRAIN, "who_is_evicted_comes_again"): _Wording(
         "a drain loses pods for good",
-        "let a Deployment make them: kubectl drain refuses to touch such pods without --force",
+        "manage the pods with a Deployment: kubectl drain deletes bare pods only with --force",
         Severity.WARNING,
     ),
     (OperationKind.DRAINS, "a_service_keeps_a_ready_pod"): _Wording(
         "a drain of two nodes at once is an outage",
-        "a PodDisruptionBudget with maxUnavailable 1: upgrades often drain several nodes at once",
+        "add a PodDisruptionBudget with maxUnavailable: 1; upgrades often drain several nodes at "
+        "once",
         Severity.WARNING,
     ),
     (OperationKind.ZONE, "a_service_keeps_a_ready_pod"): _Wording(
         "the loss of a zone is an outage",
-        "two pods or more, with topologySpreadConstraints over topology.kubernetes.io/zone",
+        "run at least 2 replicas, with topologySpreadConstraints over topology.kubernetes.io/zone",
         Severity.WARNING,
     ),
     (OperationKind.ZONE, "a_workload_has_its_pods"): _Wording(
         "the loss of a zone leaves pods without a place",
-        "keep so much room in the other zones, or relax what ties the pods to this one",
+        "keep spare capacity in the other zones, or relax the pods' zone constraints",
         Severity.WARNING,
         about_nodes=True,
     ),
@@ -111,22 +113,22 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     ),
     (OperationKind.NODE, "a_workload_has_its_pods"): _Wording(
         "the loss of a node leaves pods without a place",
-        "keep so much room on the other nodes, or relax what ties the pods to this one",
+        "keep spare capacity on the other nodes, or relax the pods' node constraints",
         Severity.WARNING,
         about_nodes=True,
     ),
     (OperationKind.APPLY, "an_apply_takes_no_pod_away"): _Wording(
         "an autoscaler fights the manifest",
-        "leave replicas out of the manifest: the autoscaler decides",
+        "remove spec.replicas from the manifest",
     ),
     (OperationKind.FAILING, "a_drain_ends"): _Wording(
         "a drain waits for pods that fail",
-        "unhealthyPodEvictionPolicy AlwaysAllow: pods that are not ready guard nothing",
+        "set unhealthyPodEvictionPolicy: AlwaysAllow on the PodDisruptionBudget",
         Severity.WARNING,
     ),
     (OperationKind.RUN, "a_run_that_hangs_is_ended"): _Wording(
         "nothing ends a run that hangs",
-        "set activeDeadlineSeconds of the Job to more than a run ever takes",
+        "set the Job's activeDeadlineSeconds above its longest expected run time",
         Severity.WARNING,
     ),
 }
@@ -134,7 +136,7 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
 
 BUDGET_WAITS_FOR_PODS = _Wording(
     "a drain never ends",
-    "see in the run which pods are missing elsewhere: without a place they need one more node",
+    "replay the trace to see which pods are unavailable; add a node if they are unschedulable",
     Severity.WARNING,
     about_nodes=True,
 )
@@ -143,7 +145,7 @@ BUDGET_WAITS_FOR_PODS = _Wording(
 
 BUDGET_WITHOUT_SCALE = _Wording(
     DRAIN_BLOCKED,
-    "a number for minAvailable, below that of its pods: all else needs an owner with replicas",
+    "set minAvailable to an integer below the pod count; other forms need an owner with replicas",
 )
 
 
@@ -213,7 +215,7 @@ def _wording_of(outcome: OperationFailure) -> _Wording:
     if outcome.invariant == "pods_are_not_replaced_without_end":
         return _Wording(
             CHURN,
-            "leave nodeName out, so that the scheduler keeps them off a node that cannot have them",
+            "remove nodeName, so that the scheduler chooses a node that can admit the pods",
             Severity.WRONG
             if outcome.plan.kind in (OperationKind.REST, OperationKind.ROLLOUT)
             else Severity.WARNING,
@@ -227,7 +229,10 @@ def _wording_of(outcome: OperationFailure) -> _Wording:
 
 def _generic_wording(invariant: str) -> _Wording:
     """Return the wording for an invariant that is not in the table, such as a user's own."""
-    return _Wording(invariant.replace("_", " ") + ": not so", "see in the run how it comes about")
+    return _Wording(
+        invariant.replace("_", " ") + VIOLATION_SUFFIX,
+        "replay the trace to see how the invariant is violated",
+    )
 
 
 def _adapt_to_strategy(owner: Any, words: _Wording) -> _Wording:
@@ -235,10 +240,12 @@ def _adapt_to_strategy(owner: Any, words: _Wording) -> _Wording:
     if isinstance(owner, Deployment):
         if owner.spec.strategy.type != "Recreate":
             return words
-        suggestion = "strategy RollingUpdate, if old and new pods may run side by side"
+        suggestion = "use strategy RollingUpdate, if old and new pods can run side by side"
         return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
     if isinstance(owner, StatefulSet) and owner.spec.replicas == 1:
-        suggestion = "two replicas: a StatefulSet stops a pod before it starts the next"
+        suggestion = (
+            "run at least two replicas: a StatefulSet stops a pod before it starts the replacement"
+        )
         return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
     if isinstance(owner, DaemonSet) and owner.status.desired_number_scheduled == 1:
         suggestion = "maxSurge 1 and maxUnavailable 0, if two of its pods may share a node"

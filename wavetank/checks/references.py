@@ -55,7 +55,7 @@ def _check_scale_targets(manifests: Manifests) -> Iterator[ManifestFinding]:
                     f"targets {target.kind} "
                     f"{target.name}, which is not among the manifests",
                 ),
-                "let scaleTargetRef name a workload that is there",
+                "set scaleTargetRef to an existing workload",
                 about=kind_and_key_of(scaler),
                 experiment=Experiment(more_load_brings_more_pods, (scaler,)),
             )
@@ -81,12 +81,12 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
         yield ManifestFinding(
             "a service selects nobody",
             (
-                f"{format_object_name('Service', meta.namespace, meta.name)} "
-                f"selects pods with {labels}, and no "
-                f"workload of its namespace has such pods: nobody answers its requests{unless}",
+                f"{format_object_name('Service', meta.namespace, meta.name)} selects pods with "
+                f"{labels}, but no workload in its namespace has these labels, so it has no "
+                f"endpoints{unless}",
                 *map(describe_labels, near),
             ),
-            "let its selector match the labels of a pod template",
+            "make its selector match the labels of a pod template",
             Severity.WARNING if unless else Severity.WRONG,
             about=kind_and_key_of(service),
             experiment=Experiment(
@@ -157,11 +157,10 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "an ingress leads nowhere",
                 (
-                    f"{format_object_name('Ingress', space, ingress.metadata.name)} "
-                    "sends requests to Service "
-                    f"{name}, {why}: whoever asks is told 503",
+                    f"{format_object_name('Ingress', space, ingress.metadata.name)} sends "
+                    f"requests to Service {name}, {why}: clients get HTTP 503",
                 ),
-                "let its backend name a Service that is there, and one of its ports",
+                "point the backend at an existing Service and one of its ports",
                 weight,
                 about=kind_and_key_of(ingress),
                 experiment=Experiment(

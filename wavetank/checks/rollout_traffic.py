@@ -202,13 +202,12 @@ def _report_failed_requests(
 
 
 STOPS_TOO_SOON = (
-    "a pod that is told to stop has stopped before all nodes have taken its address out of their "
-    "rules",
-    "let it answer for some seconds more, in each container: "
-    "lifecycle: {preStop: {sleep: {seconds: 10}}}, within terminationGracePeriodSeconds",
+    "a terminating pod exits before kube-proxy has removed its endpoint on every node",
+    "delay shutdown in each container with lifecycle: {preStop: {sleep: {seconds: 10}}}, within "
+    "terminationGracePeriodSeconds",
 )
 READY_TOO_EARLY = (
     "a new pod counts as ready as soon as it runs, and is sent requests before it listens",
-    "a readinessProbe that asks the port to which the Service sends",
+    "add a readinessProbe on the Service's targetPort",
 )
 """The two causes of failed requests, each as (explanation, suggestion)."""

@@ -98,7 +98,7 @@ def _report_timeout(remaining: Sequence[Workload]) -> ManifestFinding:
     return ManifestFinding(
         "a rollout is undecided",
         (f"{names}{more}: no time was left to look for room for one more pod",),
-        "try again with more time",
+        "increase --timeout",
         Severity.UNDECIDED,
         about=kind_and_key_of(remaining[0].template_of),
     )
@@ -174,11 +174,10 @@ def _check_full_unavailability(
             "a rollout takes all pods at once",
             (
                 f"{workload.title}: maxUnavailable {unavailable} of "
-                f"{format_count(workload.replicas, 'pod')} lets all of them go before a new one is "
-                f"ready; Service {serving[0].metadata.name} has nobody to send requests to "
-                "meanwhile",
+                f"{format_count(workload.replicas, 'pod')} lets all of them stop before a new one "
+                f"is ready, so Service {serving[0].metadata.name} has no ready endpoints",
             ),
-            "set maxUnavailable to fewer pods than there are",
+            "set maxUnavailable below the number of replicas",
             Severity.WRONG if workload.replicas > 1 else Severity.WARNING,
             about=kind_and_key_of(serving[0]),
             experiment=_outage_experiment(
@@ -226,10 +225,10 @@ def check_single_replicas(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "a drain is an outage",
                 (
-                    f"{workload.title} has one pod, to which Service {serving[0].metadata.name} "
-                    "sends its requests: while the node of that pod is drained nobody answers",
+                    f"{workload.title} has one pod, so Service {serving[0].metadata.name} has no "
+                    "ready endpoints while that pod's node is drained",
                 ),
-                "two replicas, and a PodDisruptionBudget with maxUnavailable 1",
+                "run at least 2 replicas, and add a PodDisruptionBudget with maxUnavailable: 1",
                 Severity.WARNING,
                 about=kind_and_key_of(serving[0]),
                 blames=("minReplicas",) if workload.scaled_by else (),
@@ -246,7 +245,7 @@ def check_paused(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "a deployment is paused",
                 (f"{workload.title} has paused: true, and so {what}",),
-                "take paused out, or kubectl rollout resume",
+                "remove spec.paused, or run kubectl rollout resume",
                 Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
                 experiment=Experiment(what_is_asked_for_runs, (workload.template_of,)),

@@ -193,7 +193,7 @@ class _OperationRunner:
             left = [inv for inv in base.checker.invariants if inv is not broken.invariant]
             base = Run(self.layer, base.config, Checker.of(self.layer, left))
         self.tried.append(plan)
-        doing = f"trying what people do, {len(self.tried):,} of {self.possible:,}"
+        doing = f"simulating user operations, {len(self.tried):,} of {self.possible:,}"
         self.on_progress(HuntProgress(len(self.tried), 0, time.monotonic() - self.began, doing))
 
     def _without(self, base: Run[Any], names: set[str]) -> Run[Any]:

@@ -18,6 +18,7 @@ from wavetank.checks.budgets import check_budgets
 from wavetank.checks.claims import NO_VOLUME, check_claims
 from wavetank.checks.cluster_health import check_cluster_health
 from wavetank.checks.dependencies import check_dependencies
+from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.hunt_options import DEFAULT_HUNT_OPTIONS, HuntOptions
 from wavetank.checks.isolated_trials import plan_trials
@@ -128,12 +129,12 @@ def _check_placement(
             yield ManifestFinding(
                 "not everything can be placed",
                 reasons,
-                "lower a request, add a node that fits, or relax what the reasons name",
+                "lower a request, add a suitable node, or relax one of the listed constraints",
                 about_nodes=True,
             )
     elif isinstance(answer, Undecided):
         yield ManifestFinding(
-            "placement is undecided", (answer.why,), "try again with more time", Severity.UNDECIDED
+            "placement is undecided", (answer.why,), "increase --timeout", Severity.UNDECIDED
         )
     else:
         yield from check_rollouts(wanted, ends)
@@ -147,7 +148,7 @@ def _downgrade_for_generated_nodes(cause: ManifestFinding) -> ManifestFinding:
         return cause
     return evolve(
         cause,
-        name=f"{cause.name}, on the nodes that were made up",
+        name=f"{cause.name}{GENERATED_NODES_SUFFIX}",
         suggestion="add your own nodes: kubectl get nodes -o yaml",
         weight=Severity.UNDECIDED,
     )
@@ -306,7 +307,7 @@ def _reproduce_findings(causes: list[ManifestFinding], config: KubeConfig) -> No
 def _report_timeout(limit: HuntBudget) -> ManifestFinding:
     message = f"the time was up before every rollout and drain had had its run: {limit}"
     return ManifestFinding(
-        "not everything was tried", (message,), "a larger --timeout", Severity.UNDECIDED
+        "not everything was tried", (message,), "increase --timeout", Severity.UNDECIDED
     )
 
 

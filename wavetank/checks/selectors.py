@@ -36,8 +36,8 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "a workload selects the pods of another",
                 (
-                    f"{owner.title} selects the pods of {others[0].title} too: autoscalers, "
-                    "budgets and whoever else goes by its selector take them for its own",
+                    f"{owner.title} also selects the pods of {others[0].title}: autoscalers and "
+                    "budgets that use its selector count them too",
                 ),
                 "give each workload a label of its own, in its selector and its template",
                 Severity.WARNING,

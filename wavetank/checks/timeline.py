@@ -60,7 +60,7 @@ def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, .
     for is_user_action, group in groupby(lines[:-FINAL_LINES], key=itemgetter(1)):
         texts = [line for line, _ in group]
         summary += (
-            texts if is_user_action or len(texts) == 1 else [f"... {len(texts):,} things later"]
+            texts if is_user_action or len(texts) == 1 else [f"... {len(texts):,} events later"]
         )
     summary += [line for line, _ in lines[-FINAL_LINES:]]
     if run.calm is not None:
@@ -112,7 +112,7 @@ def _describe_event(seen: ApiEvent) -> str:
         and seen.verb != "deleted"
         and now.spec.unschedulable > was.spec.unschedulable
     ):
-        return f"node {seen.key} takes no more pods"
+        return f"node {seen.key} is cordoned"
     if seen.kind in SCALED_KINDS and was is not None and now.spec.replicas != was.spec.replicas:
         return f"{seen.kind} {seen.key} goes from {was.spec.replicas} to {now.spec.replicas} pods"
     return ""
@@ -125,14 +125,14 @@ def _describe_pod_change(seen: ApiEvent) -> str:
     if was is None:
         return "is created"
     if now.metadata.deletion_timestamp is not None and was.metadata.deletion_timestamp is None:
-        return f"is told to stop by {seen.by}"
+        return f"is marked for deletion by {seen.by}"
     if now.spec.node_name != was.spec.node_name:
-        return f"goes to {now.spec.node_name}"
+        return f"is scheduled to {now.spec.node_name}"
     if now.status.phase == "Failed" != was.status.phase and now.status.reason:
         return f"fails: {now.status.reason}"
     for old, new in zip(container_statuses_of(was), container_statuses_of(now), strict=False):
         if new.restart_count > old.restart_count:
-            return f"has its container {new.name} started again"
+            return f"restarts container {new.name}"
     if now.status.ready != was.status.ready:
-        return "is ready" if now.status.ready else "is not ready any more"
+        return "is ready" if now.status.ready else "is no longer ready"
     return ""

@@ -32,7 +32,7 @@ from wavetank.cli.options import (
     trace_folder_of,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import print_line, print_result, progress
+from wavetank.cli.terminal import print_detail, print_line, print_result, progress
 from wavetank.extensions import load_extensions
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
@@ -52,7 +52,7 @@ examples:
   wavetank check k8s/ nodes.yaml --timeout 2m
   helm template . | wavetank check - --format sarif > wavetank.sarif
   wavetank check k8s/ --with slo.py --start-converged --faults none --user-operations rollout
-  wavetank check k8s/ --strict --accept 'a service selects nobody=Service prod/vault-active'
+  wavetank check k8s/ --strict --accept 'service-selects-no-pods=Service prod/vault-active'
 
 exit codes: 0 no problem found (warnings are allowed), 1 problem found, 2 bad input,
 3 undecided (time limit reached, kinds that are not modelled, too many pods, or nothing to check)
@@ -134,10 +134,13 @@ def run(options: argparse.Namespace) -> int:
 def _apply_accept(checked: CheckResult, accepted: str) -> CheckResult:
     """Remove the findings that an ``--accept`` value matches, and print how many it matched."""
     name, _, object_name = accepted.partition("=")
-    same_name = [cause for cause in checked.causes if cause.name == name and not cause.undecided]
+    same_name = [
+        cause for cause in checked.causes if cause.type.is_called(name) and not cause.undecided
+    ]
     matched = [cause for cause in same_name if object_name in ("", cause.about)]
     candidates = (
-        f"{cause.name}={cause.about}" if object_name else cause.name for cause in checked.causes
+        f"{cause.type.id}={cause.about}" if object_name else cause.type.id
+        for cause in checked.causes
     )
     hint = "" if matched else did_you_mean(accepted, candidates)
     print(f"--accept {accepted!r}: {format_count(len(matched), 'finding')}{hint}", file=sys.stderr)
@@ -191,6 +194,8 @@ def _print_report(checked: CheckResult, kept: SaveResult) -> None:
         _print_coverage(checked)
     if checked.unseen:
         print_line(describe_unsimulated_kinds(checked.unseen))
+    if checked.causes or result.traces:
+        print_line()
     print_result(_format_summary(checked))
 
 
@@ -214,10 +219,10 @@ def _print_causes(causes: Sequence[ManifestFinding], saved: Mapping[Trace, Path 
         omitted = [cause.about or cause.story[0] for cause in same_fix[limit:]]
         for line in describe_similar(omitted, MAX_LISTED_FINDINGS):
             print_line(f"  {line}")
-        print_line(f"  try: {suggestion}")
+        print_line(f"  fix: {suggestion}")
         first = next((cause for cause in same_fix if cause.shown is not None), same_fix[0])
         if first.shown is not None:
-            print_line("  seen in a run in which nothing else happens:")
+            print_line("  steps to reproduce:")
             for line in first.happened:
                 print_line(f"    {line}")
             _print_saved_trace(first.shown, saved[first.shown])
@@ -230,7 +235,8 @@ def _print_saved_trace(trace: Trace, path: Path | None) -> None:
 
 
 def _format_headline(cause: ManifestFinding) -> str:
-    return f"{cause.name} (a warning)" if cause.weight is Severity.WARNING else cause.name
+    label = "error" if cause.weight is Severity.WRONG else cause.weight.value
+    return f"{label}: {cause.type.headline} [{cause.type.id}]"
 
 
 def _print_coverage(checked: CheckResult) -> None:
@@ -239,25 +245,27 @@ def _print_coverage(checked: CheckResult) -> None:
     faults = ", ".join(f"{name} {n}" for name, n in fault_limits(config).items())
     faults = faults or "none"
     if days.possible:
-        print_line(f"\ntried {days}, each in a cluster at rest in which nothing else happens")
+        print_detail(f"simulated {days}, each in an otherwise idle cluster")
     else:
-        why = "there was nothing to ask for" if days.is_at_rest else "the cluster did not come up"
-        print_line(f"\ntried no rollout or drain: {why}")
+        why = (
+            "the manifests have nothing to roll out or drain"
+            if days.is_at_rest
+            else "the cluster did not converge"
+        )
+        print_line(f"\nno rollout or drain was simulated: {why}")
     if days.parts:
         seconds = round(SECONDS_PER_POD * estimate_pods(config)) + 1
         print_line(
-            f"a large cluster is tried in parts, one for each sort of workload ({days.parts:,}); "
-            f"whether there is room after a drain or the loss of a zone takes --timeout {seconds}s"
+            f"this large cluster was simulated in parts, one per workload type ({days.parts:,}); "
+            f"to check capacity after a drain or a zone loss, use --timeout {seconds}s"
         )
-    print_line(
-        f"hunted {format_count(len(config.objects), 'object')} on "
-        f"{format_count(len(config.nodes), 'node')}; {format_count(len(invariants), 'invariant')}; "
-        f"faults in a run: {faults}"
+    print_detail(
+        f"random simulation: {format_count(len(config.objects), 'object')} on "
+        f"{format_count(len(config.nodes), 'node')}; "
+        f"{format_count(len(invariants), 'invariant')}; faults per run: {faults}"
     )
     if result.unreached:
-        print_line(
-            f"no run of the hunt came to where {'; '.join(result.unreached).replace('_', ' ')}"
-        )
+        print_detail(f"coverage targets not reached: {', '.join(result.unreached)}")
 
 
 def _format_summary(checked: CheckResult) -> str:
@@ -313,6 +321,8 @@ def _format_json(checked: CheckResult, kept: SaveResult) -> str:
         "tried": [plan.sentence() for plan in checked.days.tried],
         "causes": [
             {
+                "id": cause.type.id,
+                "headline": cause.type.headline,
                 "name": cause.name,
                 "story": list(cause.story),
                 "suggestion": cause.suggestion,

@@ -56,30 +56,38 @@ def add_to(commands: Any) -> None:
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="files, directories, or -")
+    parser.add_argument(
+        "paths", nargs="+", metavar="PATH", help="Manifest files, directories, or - for stdin"
+    )
     add_exclusive = parser.add_mutually_exclusive_group().add_argument
     add_exclusive(
-        "--lose", metavar="K|zone|LABEL", help="after losing any K nodes, or any one zone"
+        "--lose",
+        metavar="K|zone|LABEL",
+        help="Check after the loss of any K nodes, any one zone, or any one value of a node label",
     )
     add_exclusive(
-        "--drain", nargs="+", action="extend", metavar="NODE", help="in every state of a drain"
+        "--drain",
+        nargs="+",
+        action="extend",
+        metavar="NODE",
+        help="Check every state of a drain of these nodes",
     )
     add_exclusive(
         "--rollout",
         nargs="*",
         action="extend",
         metavar="NAME",
-        help="in every state of a rolling update (default: of each workload)",
+        help="Check every state of a rolling update (default: of each workload)",
     )
     parser.add_argument(
         "--preempt",
         action="store_true",
-        help="pods may push out pods of lower priority, also after --lose",
+        help="Allow preemption of lower-priority pods, also with --lose",
     )
     parser.add_argument(
         "--not-ready",
         action="store_true",
-        help="with --lose: lost nodes are not deleted, and still count for topology spread",
+        help="With --lose: keep lost nodes as NotReady, so they still count for topology spread",
     )
     add_timeout_option(
         parser,

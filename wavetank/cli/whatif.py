@@ -80,20 +80,39 @@ def add_to(commands: Any) -> None:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
-    add("words", nargs="+", metavar="QUESTION PATH", help="see below; files, directories, or -")
-    add("-f", "--filename", action="append", metavar="PATH", help="then no other word is a path")
-    add("-l", "--selector", default="", metavar="LABELS", help="the nodes with these labels")
     add(
-        "--wave", default="", metavar="N|P%", help="nodes drained at once (default 1, or the surge)"
+        "words",
+        nargs="+",
+        metavar="QUESTION PATH",
+        help="A question (see below), then manifest files, directories, or - for stdin",
     )
-    add("--surge", default="", metavar="N|P%", help="of a wave, those that get a new node first")
-    add("--like", default="", metavar="NODE", help="which node those that are added are like")
-    add("-n", "--namespace", default="", help="of the workloads that are scaled")
-    add("--replicas", default="", metavar="N", help="to how many they are scaled")
-    add("--force", action="store_true", help="a drain deletes pods that have no controller")
-    add("--scheduler-config", metavar="FILE", type=Path, help="a KubeSchedulerConfiguration")
+    add(
+        "-f",
+        "--filename",
+        action="append",
+        metavar="PATH",
+        help="Read this path, and treat no positional argument as a path (repeatable)",
+    )
+    add("-l", "--selector", default="", metavar="LABELS", help="Select nodes by label")
+    add(
+        "--wave",
+        default="",
+        metavar="N|P%",
+        help="Drain this many nodes at once (default: 1, or the surge)",
+    )
+    add(
+        "--surge",
+        default="",
+        metavar="N|P%",
+        help="Add this many replacement nodes before each wave",
+    )
+    add("--like", default="", metavar="NODE", help="Use this node as the template for added nodes")
+    add("-n", "--namespace", default="", help="Namespace of the workloads to scale")
+    add("--replicas", default="", metavar="N", help="Scale to this number of replicas")
+    add("--force", action="store_true", help="Let a drain delete pods that have no controller")
+    add("--scheduler-config", metavar="FILE", type=Path, help="Use this KubeSchedulerConfiguration")
     add_timeout_option(parser, "Stop after this time: 30, 30s or 2m (default: 10m)", default=600.0)
-    add("--plan-only", action="store_true", help="look ahead, and run no drain in the model")
+    add("--plan-only", action="store_true", help="Compute the plan without simulating the drains")
     add_alias(parser, "--steps", action="store_true")
     add_format_option(parser)
     add_extension_option(parser)
