@@ -20,6 +20,7 @@ test: $(READY)  ## Run all tests and saved traces, on all cores
 
 docs: $(READY)  ## Generate docs/reference/
 	@for generator in tools/*_reference.py; do echo $$generator; $(BIN)/python $$generator || exit 1; done
+	$(BIN)/python -m tests.docs.linters
 
 mutants: $(READY)  ## Run mutation testing on the Kubernetes model (about 15 minutes)
 	$(BIN)/wavetank bench mutants --sample 600 --seed 2612 --timeout 4s --until-detected \

@@ -1,4 +1,4 @@
-"""Decides whether pods can be placed on nodes, and explains why not. See docs/feasibility.md."""
+"""Decides whether pods can be placed on nodes, and explains why not. See docs/planning.md."""
 
 from wavetank.invariants.feasibility.drains import DisruptionBudget as DisruptionBudget
 from wavetank.invariants.feasibility.drains import check_drain as check_drain
