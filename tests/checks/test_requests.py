@@ -51,8 +51,8 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
     assert "preStop" in cause.suggestion
     assert cause.shown is not None
     told = list(cause.happened)
-    assert told[0].startswith("a user rolls Deployment default/web out")
-    assert "nobody has the address" in told[-1]
+    assert told[0].startswith("a user rolls out image shop/web:1-next to Deployment default/web")
+    assert "no longer exists" in told[-1]
 
 
 @pytest.mark.parametrize(

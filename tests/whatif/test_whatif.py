@@ -201,10 +201,10 @@ def test_what_a_dump_leaves_open_is_said_once(tmp_path: Path, capsys: Any) -> No
     assert whatif(tmp_path, "lose 1", *TWO, bare, alien, *mute, *pods("web", "gone gone")) == 0
     said = capsys.readouterr().out
     for words in (
-        "no status.allocatable",
+        "without status.allocatable",
         "Rollout",
-        "tells no conditions",
-        "node that is not there",
+        "without status.conditions",
+        "bound to a missing node",
     ):
         assert said.count(words) == 1
 
@@ -220,7 +220,7 @@ def test_devices_that_are_not_looked_at_leave_it_undecided() -> None:
         ("drian n1", TWO, "did you mean 'drain'"),
         ("drain", TWO, "drain what?"),
         ("drain n11", TWO, "no node 'n11'"),
-        ("drain n1 --surge 1", TWO, "--surge goes with upgrade"),
+        ("drain n1 --surge 1", TWO, "--surge applies to upgrade"),
         ("upgrade --wave 0", TWO, "at least 1"),
         ("upgrade -l pool=x", TWO, "no node has such labels"),
         ("lose 3", TWO, "the 2 nodes"),

@@ -81,7 +81,7 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     if not volumes:
         if wanted and of_class is None:
             return f"there is no StorageClass {wanted}, only {', '.join(classes)}"
-        return f"nobody makes volumes {what}, and there is none"
+        return f"no provisioner creates volumes {what}, and none exists"
     asked = claim.spec.resources.requests.get("storage", 0)
     if all(each.spec.capacity.get("storage", 0) < asked for each in volumes):
         return f"no volume {what} is as large"

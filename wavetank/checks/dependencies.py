@@ -145,8 +145,8 @@ def _report_hook_dependency(workload: Workload, needed: Reference) -> ManifestFi
         _report_missing(workload, needed),
         name="an installation waits for its own hook",
         story=(
-            f"{workload.title} is a pre-install hook and needs {needed.name}, which Helm makes "
-            "only when the hook is through",
+            f"{workload.title} is a pre-install hook and needs {needed.name}, which Helm creates "
+            "only after the hook completes",
         ),
         suggestion=f"make the {needed.kind} a pre-install hook too, with a lower hook-weight",
         weight=Severity.WRONG,

@@ -152,7 +152,7 @@ def _reapply_trials(
     yield IsolatedTrial(
         evolve(small, edits=(busy,), warm_up=WARM_UP_ROUNDS),
         RoutineOperation(
-            OperationKind.APPLY, (Apply(f"{name}#2"),), "somebody applies its manifest again"
+            OperationKind.APPLY, (Apply(f"{name}#2"),), "its manifest is applied again"
         ),
     )
 

@@ -75,7 +75,7 @@ def _check_objects(admission: Admission, quota: Any) -> Iterator[ManifestFinding
         yield ManifestFinding(
             "a quota refuses manifests",
             (f"{kind_and_key_of(quota)} allows {name} {quota.spec.rest['hard'][name]}: too few",),
-            "raise the quota, or want less",
+            "raise the quota, or create fewer objects",
             about=kind_and_key_of(quota),
             experiment=Experiment(
                 manifests_are_let_in, (quota,), tuple(steps), "quota", {"edits": edits}
@@ -107,7 +107,7 @@ def _check_pods(
                 f"{title} bounds {' and '.join(missing)}, and not every container of "
                 f"{workload.title} says how much it wants: its pods are never created",
             ),
-            "let each container say it, or add a LimitRange with defaults",
+            "set it on every container, or add a LimitRange with defaults",
             about=kind_and_key_of(workload.template_of),
             blames=tuple(name if "." in name else f"requests.{name}" for name in missing),
             experiment=_apply_under_quota(quota, workload),
@@ -125,7 +125,7 @@ def _check_pods(
                 f"{format_quota_amount(name, ledger.used(quota, name))}: some of their pods are "
                 "never created",
             ),
-            "raise the quota, or want less",
+            "raise the quota, or create fewer objects",
             about=kind_and_key_of(quota),
             experiment=_apply_under_quota(quota, *(workload for workload, _ in valid)),
         )

@@ -135,7 +135,7 @@ def run(options: argparse.Namespace) -> int:
 def _build_query(options: argparse.Namespace) -> Question:
     lose = options.lose
     if options.not_ready and lose is None:
-        raise BadInput("--not-ready says how nodes are lost; add --lose 1 or --lose zone")
+        raise BadInput("--not-ready requires --lose; add --lose 1 or --lose zone")
     if options.preempt and (options.drain or options.rollout is not None):
         raise BadInput("--preempt goes alone or with --lose; whatif drain runs one with preemption")
     return Question(
@@ -175,7 +175,7 @@ def _print_placement(placement: PlacementReport, question: Question) -> None:
     elif isinstance(answer, Infeasible):
         _print_reasons(answer, outcome.when)
         if placement.might_preempt and question == Question():
-            print_line("pods of lower priority run here: --preempt lets them be pushed out")
+            print_line("lower-priority pods are running: use --preempt to allow their preemption")
     elif any(step.count < 0 for step in answer.steps):
         _print_list([_format_step(step) for step in answer.steps], "steps")
     elif answer.steps:

@@ -197,7 +197,9 @@ def _evaluate(
             inquiry.announce = lambda words: print_stderr(f"provisional: {words}")
             work(inquiry)
         except CannotRun as error:
-            answer.undecided = f"the run cannot go on (--plan-only needs none): {error}"
+            answer.undecided = (
+                f"the simulation cannot continue (use --plan-only to skip it): {error}"
+            )
         except NoProgram as error:
             raise BadInput(str(error)) from None
         except (KeyboardInterrupt, TooSlow) as interruption:
@@ -237,7 +239,7 @@ def _format_report(
     for problem in answer.problems[:limit]:
         yield f"\n{problem.title}\n  {problem.why}"
         yield from _number_lines(_format_steps(problem.schedule), limit)
-        yield f"  try: {problem.advice}"
+        yield f"  fix: {problem.advice}"
     if limit and len(answer.problems) > limit:
         yield (
             f"\nand {format_count(len(answer.problems) - limit, 'more problem')} (see --verbose)"

@@ -81,7 +81,7 @@ class Evaluation:
         ``CannotRun``.
         """
         if self.runs and self._running is None:
-            self.tell("taking the cluster over")
+            self.tell("loading the cluster into the model")
             self._running = SimulatedCluster(self.base, self._has_come)
         return self._running or self.base
 
@@ -103,7 +103,7 @@ class Evaluation:
             return planned
         self.answer.plan = "works" if has_succeeded(self.base, planned) else "fails"
         if sum(each.verb == "evict" for each in planned.steps) > SLOW_RUN_PODS:
-            self.expect("looking ahead", planned)
+            self.expect("planning", planned)
         return apply_to_fork(self.running(), event, planned.order)
 
     def expect(self, grounds: str, after: PlannedCluster) -> None:
@@ -131,7 +131,8 @@ class Evaluation:
             )
             if answer.plan == ("fails" if has_succeeded(self.base, after) else "works"):
                 answer.warnings.append(
-                    f"it may hang on the order of events: looking ahead, it {answer.plan}"
+                    "the result may depend on the order of events: according to the plan, it "
+                    f"{answer.plan}"
                 )
 
     def record(self, after: PlannedCluster) -> None:
@@ -141,7 +142,7 @@ class Evaluation:
             and isinstance(after, SimulatedCluster)
             and not has_succeeded(self.base, after)
         ):
-            self.tell("making the trace")
+            self.tell("recording the trace")
             record_trace(self.base, after, self.answer)
 
     def play(

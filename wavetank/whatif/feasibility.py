@@ -95,7 +95,7 @@ def check_placement_exists(inquiry: Evaluation, after: PlannedCluster) -> bool:
         return True  # it sets nodeName or never reaches the scheduler: not a placement problem
     if _has_other_filters(after):
         return True
-    inquiry.tell("looking for any placement")
+    inquiry.tell("searching for a placement")
     loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
     problem = _build_problem(inquiry.base, after, loose)
     found = decide_feasibility(problem, int(1000 * min(MAX_SOLVER_SECONDS, inquiry.left() / 2)))
@@ -106,9 +106,9 @@ def check_placement_exists(inquiry: Evaluation, after: PlannedCluster) -> bool:
         where = abbreviate_names(
             (f"{e.count} of {e.group.name} on {e.node}" for e in found.steps), 8
         )
-        remark = f"a placement exists, but the pods do not come to it by themselves: {where}"
+        remark = f"a placement exists, but the scheduler does not find it: {where}"
     else:
-        remark = f"whether any placement exists is open: {found.why}"
+        remark = f"undecided whether a placement exists: {found.why}"
     inquiry.answer.remarks.append(remark)
     inquiry.answer.placement_exists = {Feasible: True, Infeasible: False}.get(type(found))
     return not isinstance(found, Infeasible)
@@ -128,7 +128,6 @@ def find_infeasible_loss(inquiry: Evaluation, lose: int | str) -> tuple[str, ...
     if not isinstance(found.answer, Feasible):
         return found.nodes or None
     inquiry.answer.remarks.append(
-        f"a placement exists {found.when}; "
-        "that the scheduler finds one was played for the fullest only"
+        f"a placement exists {found.when}; scheduling was evaluated only for the fullest nodes"
     )
     return ()

@@ -71,9 +71,9 @@ def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Pla
     if hooks:
         facts.assume("Helm hooks that are not part of an installation do not exist", *hooks)
     if manifests.skipped:
-        facts.assume("objects of kinds that are not known do nothing", *sorted(manifests.skipped))
+        facts.assume("objects of unknown kinds have no effect", *sorted(manifests.skipped))
     if manifests.passed_over:
-        facts.assume("files that are no manifests do not matter", *manifests.passed_over)
+        facts.assume("files that are not manifests are ignored", *manifests.passed_over)
     facts.workloads = {_as_owner(obj): obj for kind in WORKLOAD_KINDS for obj in objects[kind]}
     others = tuple(obj for obj in manifests.objects if obj.kind not in (Pod.kind, Node.kind))
     workloads = [each for each in all_workloads(manifests) if _is_top_level(each)]
@@ -111,7 +111,7 @@ def _note_rollouts(facts: PodIndex) -> None:
     for owner, keys in facts.members.items():
         versions = {facts.pods[key].metadata.labels.get("pod-template-hash") for key in keys}
         if owner.kind == "Deployment" and len(versions) > 1:
-            facts.assume("a rollout that is under way stands still meanwhile", str(owner))
+            facts.assume("rollouts in progress do not advance", str(owner))
 
 
 def _as_owner(obj: Any) -> Owner:
@@ -129,15 +129,17 @@ def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
     for node in given:
         meta, spec, allocatable = node.metadata, node.spec, node.status.allocatable
         if not allocatable.keys() - {"pods"}:
-            facts.assume("a node that tells no status.allocatable has no room", meta.name)
+            facts.assume("a node without status.allocatable has no capacity", meta.name)
         elif "pods" not in allocatable:
-            facts.assume(f"a node that tells no number of pods takes {PODS_PER_NODE}", meta.name)
+            facts.assume(
+                f"a node without allocatable.pods has capacity for {PODS_PER_NODE} pods", meta.name
+            )
             allocatable = allocatable.set("pods", PODS_PER_NODE)
         if HOSTNAME not in meta.labels:
             facts.assume(f"a node without the label {HOSTNAME} has its name there", meta.name)
             meta = evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name))
         if _is_down(node):
-            facts.assume("a node that is not ready stays so", meta.name)
+            facts.assume("NotReady nodes stay NotReady", meta.name)
             if all((t.key, t.effect) != (NOT_READY.key, NOT_READY.effect) for t in spec.taints):
                 spec = evolve(spec, taints=(*spec.taints, NOT_READY))
         found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=allocatable))
@@ -183,7 +185,9 @@ def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
         pod = evolve(pod, spec=admitted_spec_of(facts, pod))
     key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
     if is_deleting(pod) and node in nodes and is_silent(nodes[node]):
-        facts.assume("a pod that is terminating on a silent node stays as long as the Node", key)
+        facts.assume(
+            "a Terminating pod on an unreachable node stays until the Node is deleted", key
+        )
         pod = Pod(evolve(pod.metadata, deletion_timestamp=None), pod.spec, UNREADY_STATUS)
         if owner.kind not in (
             *NODE_BOUND_OWNERS,
@@ -201,7 +205,7 @@ def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
         meta = evolve(pod.metadata, deletion_timestamp=None)
         pod = Pod(meta, evolve(pod.spec, node_name=""), PENDING_STATUS)
     elif node and node not in nodes:
-        facts.assume("a pod on a node that is not there is gone, and its owner makes it anew", key)
+        facts.assume("a pod bound to a missing node is deleted and recreated by its owner", key)
         if owner.kind in (*NODE_BOUND_OWNERS, Pod.kind):
             return
         pod = Pod(pod.metadata, evolve(pod.spec, node_name=""), PENDING_STATUS)
@@ -210,7 +214,7 @@ def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
             facts.assume(ASSUME_STAYS_UNREADY, key)
             facts.unwell.add(key)
         else:
-            facts.assume("a pod that has a node and tells no conditions is ready", key)
+            facts.assume("a scheduled pod without status.conditions is ready", key)
             pod = Pod(pod.metadata, pod.spec, READY_STATUS)
     facts.enrol(pod, owner)
 
@@ -241,7 +245,8 @@ def _owner_of(facts: PodIndex, pod: Pod) -> Owner:
         for other, obj in facts.workloads.items():
             if other.namespace == meta.namespace and matches(obj.spec.selector, meta.labels):
                 facts.assume(
-                    "a pod without a known owner is of the workload that selects it", key_of(pod)
+                    "a pod without a known owner belongs to the workload that selects it",
+                    key_of(pod),
                 )
                 return other
     return owner
@@ -305,7 +310,7 @@ def _note_assumptions(cluster: PlannedCluster) -> None:
     if cron_jobs := facts.objects["CronJob"]:
         facts.assume("CronJobs start no Job meanwhile", *map(key_of, cron_jobs))
     if not facts.pods:
-        facts.assume("the nodes are empty, for the input has neither pods nor workloads")
+        facts.assume("the nodes are empty, because the input has no pods or workloads")
     for kind, names in facts.admission.missing.items():
         facts.assume(f"a {kind} that is not in the input adds nothing to its pods", *sorted(names))
     for owner, creation in facts.rejected.items():
@@ -324,7 +329,8 @@ def _note_assumptions(cluster: PlannedCluster) -> None:
         allowed = cluster.budget(key_of(budget)).status.disruptions_allowed
         if budget.status.observed_generation and budget.status.disruptions_allowed != allowed:
             facts.assume(
-                "a budget allows what its pods say, not what its status does", key_of(budget)
+                "allowed disruptions are computed from the pods, not from the budget's status",
+                key_of(budget),
             )
     if len(cluster.snapshot.nodes) > AT_LEAST:
         facts.assume(

@@ -24,8 +24,11 @@ from wavetank.whatif.result import Blocker, ScheduleStep, abbreviate_names
 WITHIN_LIMIT_RANGE = "set requests and limits that the LimitRange of the namespace allows"
 
 ADVICE = (
-    ("exceeded quota", "raise the quota: the pods that run use more than it lets in"),
-    ("failed quota", "say in its template what the quota asks for, or in a LimitRange"),
+    ("exceeded quota", "raise the quota: the running pods already exceed it"),
+    (
+        "failed quota",
+        "set the resources that the quota requires, in the pod template or a LimitRange",
+    ),
     *((words, WITHIN_LIMIT_RANGE) for words in ("usage per", "ratio per", ".resources.")),
     ("cannot be created", "change the pod template so that the API server admits its pods"),
     (
@@ -39,8 +42,8 @@ ADVICE = (
     ("max volume count", "add a node: the others cannot attach more volumes"),
     ("volume", "a node with room where its volume is"),
     ("insufficient", "add a node, or lower requests"),
-    ("orderedready", "mend that pod first, or podManagementPolicy Parallel"),
-    ("", "add a node that fits, or relax what keeps it off the others"),
+    ("orderedready", "fix that pod first, or use podManagementPolicy Parallel"),
+    ("", "add a suitable node, or relax the pod's scheduling constraints"),
 )
 """The advice for a pending pod, by the first of these phrases that its reason contains."""
 
@@ -140,7 +143,7 @@ def _describe_blocked_drain(
     nodes = [cluster.refused[key].spec.node_name for key in keys]
     if not budgets:
         title = f"the drain of {abbreviate_names(nodes)} never ends"
-        why = "its kubelet is silent, so evicted pods stay Terminating"
+        why = "its kubelet is unreachable, so evicted pods stay Terminating"
         advice = "kubectl drain --skip-wait-for-delete-timeout, or delete the node (whatif lose)"
         return Blocker("unreachable", f"Node {nodes[0]}", title, why, advice, tuple(keys))
     about = f"PodDisruptionBudget {' and '.join(budgets)}"
@@ -148,7 +151,7 @@ def _describe_blocked_drain(
     if len(budgets) > 1:
         response = "500, the pod has more than one PodDisruptionBudget"
         why = "the Eviction API refuses a pod that several budgets select, whatever they allow"
-        advice = "let one budget select each pod"
+        advice = "change the selectors so that only one PodDisruptionBudget selects each pod"
     else:
         status, guards = cluster.budget(budgets[0]).status, cluster.facts.guards
         response = f"429, the budget needs {status.desired_healthy} healthy"
@@ -195,7 +198,7 @@ def _explain_blocking_budget(
         if unwell
         else "are gone, or on nodes that are down"
     )
-    return f"{rule} is used up by pods that {which}", f"mend those pods first{policy}"
+    return f"{rule} is used up by pods that {which}", f"fix those pods first{policy}"
 
 
 def find_unmanaged_evictions(facts: PodIndex, steps: Iterable[ScheduleStep]) -> Iterator[Blocker]:
@@ -207,7 +210,7 @@ def find_unmanaged_evictions(facts: PodIndex, steps: Iterable[ScheduleStep]) -> 
             f"Pod {bare[0].pod}",
             f"kubectl refuses to drain {abbreviate_names(each.node for each in bare)}",
             f"no controller would replace {abbreviate_names(each.pod for each in bare)}",
-            "--force, which deletes such pods for good",
+            "use --force, which deletes such pods permanently",
             tuple(each.pod for each in bare),
         )
 

@@ -68,7 +68,7 @@ def validate_question(question: WhatIfQuestion) -> None:
         )
     for option, verbs in VERBS_BY_OPTION.items():
         if getattr(question, option) and verb not in verbs:
-            raise BadInput(f"--{option} goes with {', '.join(verbs)}, not with {verb}")
+            raise BadInput(f"--{option} applies to {', '.join(verbs)}, not to {verb}")
     if not (question.words or question.selector or verb in ("upgrade", "add")):
         example = {"lose": "1, zone or a node", "scale": "deployment/web=10"}.get(verb, "a node")
         raise BadInput(f"{verb} what? expected {example}")
@@ -150,8 +150,8 @@ def _select_nodes(cluster: PlannedCluster, words: Sequence[str], selector: str) 
         )
         if not found:
             raise BadInput(
-                f"no node {truncate_name(word)!r}{did_you_mean(word, all_names)}; "
-                f"there are: {abbreviate_names(all_names)}"
+                f"no node {truncate_name(word)!r}{did_you_mean(word, all_names)}; choose from: "
+                f"{abbreviate_names(all_names)}"
             )
         names += found
     if selector:
@@ -197,7 +197,9 @@ def _parse_scale_targets(question: WhatIfQuestion, cluster: PlannedCluster) -> d
                 f"{o.kind.lower()}/{o.namespace}/{o.name}" for o in found or known
             )
             how = "several workloads" if found else "no workload"
-            raise BadInput(f"scale: {how} {truncate_name(target)!r}; there are: {names or 'none'}")
+            raise BadInput(
+                f"scale: {how} {truncate_name(target)!r}; choose from: {names or 'none'}"
+            )
         wanted[found[0]] = _parse_number(
             f"scale {target} to", replicas or question.replicas, MAX_NEW_PODS
         )

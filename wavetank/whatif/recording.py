@@ -63,7 +63,7 @@ def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfRe
     for action in after.driver.actions:
         run.step(action)
     if not run.settle():
-        answer.remarks.append(f"no trace: {name} does not tell of it")
+        answer.remarks.append(f"no trace: {name} does not detect this problem")
         return
     short.follow(each for each in after.driver.actions if isinstance(each, Cordon | Drain))
     if [e.evidence for e in short.settle()] == [e.evidence for e in run.findings]:

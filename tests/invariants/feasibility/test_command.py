@@ -123,7 +123,7 @@ def test_preemption_by_the_class_of_a_template(ask: Ask) -> None:
         pod("batch", "3", nodeName="n0"),
         web(spec("2", priorityClassName="high")),
     ]
-    says(ask([*cluster, high]), 1, "--preempt lets them be pushed out")
+    says(ask([*cluster, high]), 1, "use --preempt to allow their preemption")
     says(ask([*cluster, high], "--preempt"), 0, "n0 loses pod batch")
     says(ask([*cluster, high | {"preemptionPolicy": "Never"}], "--preempt"), 1)
 
