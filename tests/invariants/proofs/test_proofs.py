@@ -61,7 +61,7 @@ def test_a_weaker_invariant_is_refuted(name, invariant):
 @pytest.mark.parametrize(
     ("name", "action", "dropped"),
     [
-        ("raft", "vote", "the candidate is up to date"),
+        ("raft", "commit", "a quorum acknowledged it in that term"),
         ("replicas", "observe_creation", "expected"),
         ("rolling_update", "scale_old", "exactly the spare available pods are removed"),
         ("rolling_update", "scale_old", "some pod is removed"),
