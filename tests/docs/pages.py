@@ -8,26 +8,7 @@ from attrs import frozen
 from tests.paths import ROOT
 
 README = ROOT / "README.md"
-_NAMES = [
-    "getting-started",
-    "concepts",
-    "pytest",
-    "invariants",
-    "search",
-    "check",
-    "planning",
-    "operators",
-    "serve",
-    "linearizability",
-    "kubernetes-model",
-    "raft-etcd-model",
-    "conformance",
-    "measurements",
-    "architecture",
-    "traces",
-    "proofs",
-]
-MANUAL = [path for path in sorted((ROOT / "docs").glob("*.md")) if path.stem in _NAMES]
+MANUAL = sorted((ROOT / "docs").glob("*.md"))
 PAGES = [README, *MANUAL]
 REFERENCE = sorted((ROOT / "docs" / "reference").glob("*.md"))
 
