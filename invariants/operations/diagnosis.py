@@ -27,7 +27,7 @@ MAX_NODE_POD_PAIRS = 50_000
 """Number of nodes times pods above which the per-node reasons are not computed."""
 
 
-REJECTION_PREFIX = "the API server refuses"
+REJECTION_PREFIX = "the API server rejects"
 """The start of the message that reports a rejected create request."""
 
 RejectionsByWorkload = FrozenMap[Uid, str]
@@ -83,8 +83,8 @@ def _explain_unready(pod: Pod) -> str:
     for status in container_statuses_of(pod):
         waiting = status.state.waiting
         if waiting is not None and waiting.rest.get("message"):
-            return f"waits: {waiting.reason}: {waiting.rest['message']}"
-    return "was started and is not ready"
+            return f"is waiting: {waiting.reason}: {waiting.rest['message']}"
+    return "has started but is not ready"
 
 
 def _explain_unbound(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
@@ -93,8 +93,11 @@ def _explain_unbound(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
     if claim.status.phase == "Bound" or waits_for_a_pod(storage_class):
         return ""
     name = class_name(claim)
-    lacking = f"there is no StorageClass {name}" if name else "it has no StorageClass"
-    return f"none that is free suits it, and {lacking if storage_class is None else 'none is made'}"
+    lacking = f"StorageClass {name} does not exist" if name else "it has no StorageClass"
+    return (
+        "no available PersistentVolume matches it, and "
+        f"{(lacking if storage_class is None else 'none is provisioned')}"
+    )
 
 
 def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
@@ -103,28 +106,28 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
     for key in claims_of(pod) if binds_claims(plane.config) else ():
         claim = plane.object(PersistentVolumeClaim.kind, key)
         if claim is not None and (why := _explain_unbound(plane, claim)):
-            yield f"PersistentVolumeClaim {key} gets no volume: {why}"
+            yield f"PersistentVolumeClaim {key} cannot be bound: {why}"
             return
         if claim is None:
-            yield f"{number} without a node: there is no PersistentVolumeClaim {key}"
+            yield f"{number} cannot be scheduled: PersistentVolumeClaim {key} does not exist"
             return
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
     all_pods = plane.objects(Pod.kind)
     if len(nodes) * len(all_pods) > MAX_NODE_POD_PAIRS:
-        yield f"{number} without a node"
+        yield f"{number} cannot be scheduled"
         return
     placed = [
         (p, str(p.spec.node_name)) for p in all_pods if p.spec.node_name and not is_terminal(p)
     ]
     nodes_by_reason = Counter(
-        "it is cordoned"
+        "node(s) were unschedulable"
         if node.spec.unschedulable
         else find_unfit_reason(pod, node, nodes, placed)
-        or ("its volume cannot be there" if any(claims_of(pod)) else "it fits")
+        or ("the pod's volume is not accessible" if any(claims_of(pod)) else "the pod fits")
         for node in nodes.values()
     )
     reasons = "; ".join(
         f"{count} {why}" if why.startswith("node(s)") else f"{format_count(count, 'node')}: {why}"
         for why, count in nodes_by_reason.most_common()
     )
-    yield f"{number} without a node ({reasons})"
+    yield f"{number} cannot be scheduled ({reasons})"

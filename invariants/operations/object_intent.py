@@ -45,11 +45,11 @@ def what_is_asked_for_runs(plane: ControlPlane) -> Iterator[str]:
         yield from describe_missing_pods(plane, owner)
     for job in plane.objects(Job.kind):
         if not (job.status.active or job.status.succeeded or job.status.failed):
-            yield f"Job {key_of(job)} gets no pod"
+            yield f"Job {key_of(job)} has no pods"
     for pod in plane.objects(Pod.kind):
         pod_owner = controller_of(pod)
         if pod.status.phase == "Pending" and (pod_owner is None or pod_owner.kind == Job.kind):
-            yield f"Pod {key_of(pod)} is not started"
+            yield f"Pod {key_of(pod)} does not start"
             yield from explain_missing_pods(plane, (pod,))
 
 
@@ -61,7 +61,7 @@ def pods_are_let_in(
     for seen in observed:
         request, answer = seen.request, seen.response
         if isinstance(request, Create) and isinstance(request.obj, Pod) and answer.code >= 400:
-            yield f"{seen.process} is refused a pod: {answer.message}"
+            yield f"the API server rejects a pod from {seen.process}: {answer.message}"
 
 
 @transition("operations", source="Kubernetes documentation: Resource Quotas", sees=(Answered,))
@@ -71,7 +71,7 @@ def manifests_are_let_in(
     """The API server admits the objects that users apply."""
     for seen in observed:
         if seen.process == KUBECTL and seen.response.code == 403:
-            yield f"the user is told: {seen.response.message}"
+            yield f"the user's request is rejected: {seen.response.message}"
 
 
 @transition(
@@ -88,7 +88,7 @@ def containers_keep_running(
             if status.restart_count > 1:
                 last = status.last_state.terminated
                 why = " (OOMKilled)" if last is not None and last.reason == "OOMKilled" else ""
-                yield f"container {status.name} of pod {seen.key} is killed again and again{why}"
+                yield f"container {status.name} of pod {seen.key} is restarted repeatedly{why}"
 
 
 @eventually(
@@ -104,7 +104,7 @@ def a_container_that_hangs_is_restarted(plane: ControlPlane) -> Iterator[str]:
             behaviour = plane.config.behaviours.get(each.image)
             hangs = behaviour is not None and behaviour.hangs_after is not None
             if hangs and restarts.get(each.name) == 0:
-                yield f"container {each.name} of pod {key_of(pod)} hangs, and is left running"
+                yield f"container {each.name} of pod {key_of(pod)} hangs and is not restarted"
 
 
 @eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
@@ -112,7 +112,7 @@ def a_budget_guards_somebody(plane: ControlPlane) -> Iterator[str]:
     """A PodDisruptionBudget selects at least one pod."""
     for budget in plane.objects(PodDisruptionBudget.kind):
         if not budget.status.expected_pods:
-            yield f"PodDisruptionBudget {key_of(budget)} counts 0 pods: no eviction asks it"
+            yield f"PodDisruptionBudget {key_of(budget)} selects 0 pods, so it limits no eviction"
 
 
 @eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
@@ -133,7 +133,7 @@ def more_load_brings_more_pods(plane: ControlPlane) -> Iterator[str]:
     for scaler in plane.objects(HorizontalPodAutoscaler.kind):
         if scaler.status.desired_replicas <= scaler.spec.min_replicas:
             why = "".join(f": {c.message}" for c in scaler.status.conditions if c.status == "False")
-            yield f"HorizontalPodAutoscaler {key_of(scaler)} adds no pod under full load{why}"
+            yield f"HorizontalPodAutoscaler {key_of(scaler)} does not scale up under full load{why}"
 
 
 @transition("operations", source="kubernetes/kubernetes issues 72775 and 84142", sees=(ApiEvent,))
@@ -144,7 +144,10 @@ def the_same_load_needs_no_more_pods(
     for seen in observed:
         is_scaled = seen.by == "horizontal-pod-autoscaler" and seen.kind == Deployment.kind
         if is_scaled and seen.obj.spec.replicas > seen.before.spec.replicas:
-            yield f"the autoscaler has made Deployment {seen.key} larger, and the load is the same"
+            yield (
+                f"the HorizontalPodAutoscaler scaled up Deployment {seen.key} although the load "
+                "is unchanged"
+            )
 
 
 @eventually(
@@ -154,7 +157,7 @@ def a_claim_gets_a_volume(plane: ControlPlane) -> Iterator[str]:
     """Every PersistentVolumeClaim is eventually bound."""
     for claim in plane.objects(PersistentVolumeClaim.kind):
         if claim.status.phase != "Bound":
-            yield f"PersistentVolumeClaim {key_of(claim)} is still pending"
+            yield f"PersistentVolumeClaim {key_of(claim)} is still Pending"
 
 
 @eventually(
@@ -170,7 +173,10 @@ def a_selector_finds_its_own_pods(plane: ControlPlane) -> Iterator[str]:
         )
         if found > getattr(owner.spec, "replicas", found):
             wanted = format_count(owner.spec.replicas, "pod")
-            yield f"{owner.kind} {key_of(owner)} asks for {wanted}, and its selector finds {found}"
+            yield (
+                f"{owner.kind} {key_of(owner)} has replicas={wanted}, but its selector matches "
+                f"{found} pods"
+            )
 
 
 @eventually(
@@ -182,7 +188,7 @@ def a_deletion_ends(plane: ControlPlane) -> Iterator[str]:
         obj = stored.value
         if is_deleting(obj) and obj.metadata.finalizers:
             held_by = " and ".join(obj.metadata.finalizers)
-            yield f"{obj.kind} {key_of(obj)} is still there, held by {held_by}"
+            yield f"{obj.kind} {key_of(obj)} is stuck in Terminating, blocked by {held_by}"
 
 
 @eventually("operations", source="Kubernetes documentation: DaemonSet", within=ROUNDS_PER_MINUTE)
@@ -190,7 +196,7 @@ def a_daemon_runs_somewhere(plane: ControlPlane) -> Iterator[str]:
     """A DaemonSet has at least one eligible node."""
     for owner in plane.objects("DaemonSet"):
         if not owner.status.desired_number_scheduled:
-            yield f"DaemonSet {key_of(owner)} wants 0 pods"
+            yield f"DaemonSet {key_of(owner)} has desiredNumberScheduled=0"
 
 
 @transition(
@@ -205,7 +211,7 @@ def a_rollout_keeps_its_deadline(
     for seen in observed:
         for condition in seen.obj.status.conditions if seen.kind == Deployment.kind else ():
             if condition.reason == "ProgressDeadlineExceeded":
-                yield f"Deployment {seen.key} says {condition.reason}"
+                yield f"Deployment {seen.key} reports {condition.reason}"
 
 
 @transition("traffic", source="Kubernetes documentation: Service; Ingress", sees=(Requested,))
@@ -227,7 +233,7 @@ def a_stateful_pod_is_found_by_name(plane: ControlPlane) -> Iterator[str]:
         meta, spec = owner.metadata, owner.spec
         name = f"{meta.name}-{spec.start}.{spec.service_name}.{meta.namespace}.svc"
         if looked_up(plane.view(CLUSTER_DNS), name) is None:
-            yield f"cluster DNS knows no {name}"
+            yield f"cluster DNS cannot resolve {name}"
 
 
 def is_checked_in_isolation(invariant: Invariant) -> bool:

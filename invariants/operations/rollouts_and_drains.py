@@ -38,7 +38,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.sorts import NodeName
 from wavetank.model.world import Action
 
-LACKS_PODS_SUFFIX = "does not get its pods ready"
+LACKS_PODS_SUFFIX = "has too few ready pods"
 """The end of the first evidence message for a workload that lacks ready pods."""
 
 PER_POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
@@ -91,8 +91,8 @@ def a_service_keeps_a_ready_pod(
                 _can_receive_traffic(pod) and matches(selector, pod.metadata.labels)
                 for pod in others
             ):
-                yield f"Service {key_of(service)} has nobody to send requests to"
-                yield f"pod {seen.key} was the last that was ready"
+                yield f"Service {key_of(service)} has no ready endpoints"
+                yield f"pod {seen.key} was its last ready pod"
 
 
 def _is_per_pod_service(plane: ControlPlane, service: Service, pod: Pod) -> bool:
@@ -125,11 +125,11 @@ def a_drain_ends(plane: ControlPlane) -> Iterator[str]:
         for budget in plane.objects(PodDisruptionBudget.kind):
             guarded = [pod for pod in remaining if _budget_selects(budget, pod)]
             if guarded:
-                yield f"PodDisruptionBudget {key_of(budget)} lets no pod go"
+                yield f"PodDisruptionBudget {key_of(budget)} allows 0 disruptions"
                 yield from _describe_budget_wait(plane, budget)
         names = ", ".join(key_of(pod) for pod in remaining[:3])
         more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
-        yield f"still on {node}: {names or 'no pod'}{more}"
+        yield f"pods still on node {node}: {names or 'none'}{more}"
 
 
 def _pods_to_evict(plane: ControlPlane, node: NodeName) -> list[Pod]:
@@ -151,9 +151,9 @@ def _describe_budget_wait(plane: ControlPlane, budget: PodDisruptionBudget) -> I
         pod for pod in pods if pod.spec.node_name and not (is_terminal(pod) or is_ready(pod))
     ]
     if unready:
-        yield f"it waits for {format_count(len(unready), 'pod')} to get ready"
+        yield f"it is waiting for {format_count(len(unready), 'pod')} to become ready"
     elif waiting:
-        yield f"it waits for {format_count(len(waiting), 'pod')} without a node"
+        yield f"it is waiting for {format_count(len(waiting), 'pod')} to be scheduled"
 
 
 def _budget_selects(budget: PodDisruptionBudget, pod: Pod) -> bool:
@@ -224,5 +224,5 @@ def describe_missing_pods(
     ready = sum(map(_can_receive_traffic, new))
     if ready < wanted:
         yield f"{owner.kind} {key_of(owner)} {LACKS_PODS_SUFFIX}"
-        yield f"{ready} of {wanted:,} pods are ready with its current template"
+        yield f"{ready} of {wanted:,} pods are up to date and ready"
         yield from (refused,) if refused else explain_missing_pods(plane, pods)

@@ -35,7 +35,7 @@ def no_request_fails(
         if service is None or seen.outcome.fate == ANSWERED:
             continue
         if next(serving_pod_keys(after, service), None) is not None:
-            yield f"Service {seen.service} loses requests"
+            yield f"Service {seen.service} drops requests"
             yield seen.sentence()
 
 
@@ -49,4 +49,4 @@ def what_was_asked_for_is_over(plane: ControlPlane) -> Iterator[str]:
     yield from a_workload_has_its_pods(plane, FrozenMap())
     for pod in plane.objects(Pod.kind):
         if is_deleting(pod):
-            yield f"pod {pod.metadata.name} is still on its way out"
+            yield f"pod {pod.metadata.name} is still terminating"

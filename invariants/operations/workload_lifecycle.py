@@ -51,7 +51,7 @@ def an_apply_takes_no_pod_away(
                 (target.kind, target.name) == (seen.kind, seen.obj.metadata.name)
             ):
                 yield f"{seen.kind} {seen.key} loses {had - has:,} of {had:,} pods under full load"
-                yield f"HorizontalPodAutoscaler {key_of(scaler)} had found that it needs {had:,}"
+                yield f"HorizontalPodAutoscaler {key_of(scaler)} had scaled it to {had:,} replicas"
 
 
 @transition(
@@ -67,8 +67,8 @@ def who_is_evicted_comes_again(
         if seen.kind != Pod.kind or seen.by != KUBECTL or seen.before is None:
             continue
         if controller_of(seen.obj) is None and not is_terminal(seen.before):
-            yield f"Pod {seen.key} does not come back"
-            yield "it has no controller that would make a new one"
+            yield f"Pod {seen.key} is not recreated"
+            yield "it has no controller"
 
 
 @eventually(
@@ -90,23 +90,23 @@ def a_run_that_hangs_is_ended(plane: ControlPlane) -> Iterator[str]:
             continue
         owner = controller_of(job)
         if owner is None:
-            yield f"Job {key_of(job)} runs for ever once a container of it hangs"
+            yield f"Job {key_of(job)} runs indefinitely if one of its containers hangs"
         else:
             by_owner.setdefault(owner.uid, []).append(job)
     for cron_job in hanging:
         if not isinstance(cron_job, CronJob):
             continue
         if plane.clock - cron_job.metadata.creation_timestamp < CRON_JOB_OBSERVATION_SECONDS:
-            yield f"CronJob {key_of(cron_job)} has not been at work for long enough"
+            yield f"CronJob {key_of(cron_job)} has not been simulated for long enough"
             continue
         running = by_owner.get(cron_job.metadata.uid, ())
         policy = cron_job.spec.concurrency_policy
         if policy == "Allow" and len(running) > 2:
-            yield f"CronJob {key_of(cron_job)} starts one run after the other while none ends"
-            yield f"{format_count(len(running), 'run')} are at work side by side"
+            yield f"CronJob {key_of(cron_job)} keeps starting Jobs while none finishes"
+            yield f"{format_count(len(running), 'Job')} are running concurrently"
         elif policy == "Forbid" and any(_is_old(plane, job) for job in running):
-            yield f"CronJob {key_of(cron_job)} never runs again once a run of it hangs"
-            yield "concurrencyPolicy Forbid lets no run begin before the last one has ended"
+            yield f"CronJob {key_of(cron_job)} never runs again if one of its Jobs hangs"
+            yield "concurrencyPolicy: Forbid skips new Jobs until the previous one finishes"
 
 
 def _hanging_jobs(plane: ControlPlane) -> tuple[Job | CronJob, ...]:
@@ -173,6 +173,9 @@ def pods_are_not_replaced_without_end(
             continue
         owner_object = after.stored_object(owner.kind, f"{space}/{owner.name}")
         top = (owner_object and controller_of(owner_object)) or owner
-        fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is driven out"
-        yield f"{top.kind} {space}/{top.name} makes pod after pod, and none stays"
-        yield f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, as those before it"
+        fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is evicted"
+        yield f"{top.kind} {space}/{top.name} replaces its pods in an endless loop"
+        yield (
+            f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, like the pods that it "
+            "replaced"
+        )

@@ -47,9 +47,9 @@ def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "an autoscaler never scales",
                 (
-                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
-                    f"has {spec.min_replicas} for "
-                    "minReplicas and for maxReplicas: whatever the load, nothing changes",
+                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} has "
+                    f"minReplicas and maxReplicas both set to {spec.min_replicas}, so it cannot "
+                    "scale",
                 ),
                 "raise maxReplicas",
                 Severity.WARNING,
@@ -94,7 +94,8 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
                     f"{kind_and_key_of(scaler)} measures container {only}, which {target.title} "
                     "does not have",
                 ),
-                f"name one of its containers, such as {target.spec.containers[0].name}",
+                "set the metric's container to an existing one, such as "
+                f"{target.spec.containers[0].name}",
                 about=kind_and_key_of(target.template_of),
                 experiment=_load_experiment(scaler, target, resource),
             )

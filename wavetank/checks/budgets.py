@@ -89,9 +89,9 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
     yield ManifestFinding(
         "a budget guards nobody",
         (
-            f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} "
-            "selects no pod of these "
-            "manifests: it protects nothing",
+            "the selector of "
+            f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} matches no "
+            "pods in these manifests",
             *map(describe_labels, near),
         ),
         "make its selector match the labels of the pod template",
@@ -121,7 +121,10 @@ def _check_allowed_disruptions(
     if expected > 1 and desired == 0:
         yield ManifestFinding(
             "a budget guards nothing",
-            (f"{kind_and_key_of(budget)} ({limit}) lets all {expected:,} pods be evicted at once",),
+            (
+                f"{kind_and_key_of(budget)} ({limit}) allows all {expected:,} pods to be evicted "
+                "at once",
+            ),
             "set maxUnavailable: 1",
             Severity.WARNING,
             about=kind_and_key_of(budget),
@@ -135,9 +138,9 @@ def _check_allowed_disruptions(
         f" and {format_count(len(guarded) - 3, 'other')}" if len(guarded) > 3 else ""
     )
     healthy = "is healthy" if expected == 1 else "are healthy"
-    where = "its node" if expected == 1 else "any node with one of them"
-    more = f", or more than {format_count(least, 'replica')}" if isinstance(least, int) else ""
-    suggestion = f"allow one disruption: maxUnavailable 1{more}"
+    where = "its node" if expected == 1 else "any node that runs one of them"
+    more = f", or run more than {format_count(least, 'replica')}" if isinstance(least, int) else ""
+    suggestion = f"allow one disruption: set maxUnavailable: 1{more}"
     if any(each.kind in (*KINDS_WITHOUT_SCALE, "Pod") for each in guarded) and desired is None:
         suggestion = BUDGET_WITHOUT_SCALE.suggestion
     yield ManifestFinding(
@@ -147,7 +150,8 @@ def _check_allowed_disruptions(
             f"allows 0 disruptions although {pods} of {of} {healthy}: a drain of {where} never "
             "completes",
             *(
-                f"HorizontalPodAutoscaler {w.scaled_by} scales down to this number under low load"
+                f"HorizontalPodAutoscaler {w.scaled_by} scales down to this replica count under "
+                "low load"
                 for w in guarded
                 if w.scaled_by
             ),

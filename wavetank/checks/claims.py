@@ -11,6 +11,7 @@ from wavetank.invariants.operations.object_intent import (
     a_claim_gets_a_volume,
     what_is_asked_for_runs,
 )
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.inventory.workloads import (
     Workload,
@@ -80,11 +81,11 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     what = f"of class {wanted}" if wanted else "without a class"
     if not volumes:
         if wanted and of_class is None:
-            return f"there is no StorageClass {wanted}, only {', '.join(classes)}"
-        return f"no provisioner creates volumes {what}, and none exists"
+            return f"StorageClass {wanted} does not exist (found: {', '.join(classes)})"
+        return f"no PersistentVolume {what} exists, and no provisioner creates one"
     asked = claim.spec.resources.requests.get("storage", 0)
     if all(each.spec.capacity.get("storage", 0) < asked for each in volumes):
-        return f"no volume {what} is as large"
+        return f"no PersistentVolume {what} is large enough"
     return ""
 
 
@@ -113,10 +114,11 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "a rollout waits for a volume",
                 (
-                    f"the pods of {workload.title} share the claim {names[0]}, which one node at a "
-                    "time can have: a new pod that comes to another node waits for the old one to "
-                    f"go, and maxUnavailable {strategy.max_unavailable} of {workload.replicas:,} "
-                    "does not let it go before the new one is ready",
+                    f"the pods of {workload.title} share PersistentVolumeClaim {names[0]}, which "
+                    "attaches to one node at a time: a new pod on another node waits for the old "
+                    f"pod to terminate, but maxUnavailable {strategy.max_unavailable} of "
+                    f"{format_count(workload.replicas, 'replica')} keeps the old pod until the "
+                    "new one is ready",
                 ),
                 "use strategy Recreate, or a StatefulSet with volumeClaimTemplates",
                 Severity.WARNING,
@@ -133,8 +135,9 @@ def _report_shared_claim(
     return ManifestFinding(
         SHARED_VOLUME,
         (
-            f"the {workload.replicas:,} pods of {workload.title} share the claim "
-            f"{claims[0].metadata.name}: those on another node than the first never start",
+            f"the {workload.replicas:,} pods of {workload.title} share PersistentVolumeClaim "
+            f"{claims[0].metadata.name}, which attaches to one node at a time: pods on other "
+            "nodes never start",
         ),
         "use ReadWriteMany, or a StatefulSet with volumeClaimTemplates",
         Severity.WARNING,

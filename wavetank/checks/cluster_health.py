@@ -20,7 +20,7 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 
-OUT_OF_MEMORY_ADVICE = "raise the memory limit, or find what uses so much"
+OUT_OF_MEMORY_ADVICE = "raise the memory limit, or reduce the container's memory usage"
 
 
 def check_cluster_health(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -40,8 +40,8 @@ def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
         groups.setdefault((workload, each.name, each.why), []).append(each)
     for (workload, name, why), alike in groups.items():
         worst = max(alike, key=lambda each: each.restarts)
-        again = f", started {worst.restarts:,} times again" if worst.restarts else ""
-        last = f", last ended with {worst.last}" if worst.last else ""
+        again = f", {format_count(worst.restarts, 'restart')}" if worst.restarts else ""
+        last = f", last terminated with {worst.last}" if worst.last else ""
         pods = format_count(len(alike), "pod")
         of = f"{pods} of {workload}" if workload != kind_and_key_of(worst.pod) else workload
         yield ManifestFinding(
@@ -91,9 +91,9 @@ def _check_deletions(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "a deletion does not end",
                 (
-                    f"{kind_and_key_of(obj)} was deleted, "
-                    "and stays until somebody has done the work of its "
-                    f"{'finalizers' if len(obj.metadata.finalizers) > 1 else 'finalizer'} {names}",
+                    f"{kind_and_key_of(obj)} is stuck in Terminating, blocked by "
+                    f"{('finalizers' if len(obj.metadata.finalizers) > 1 else 'finalizer')} "
+                    f"{names}",
                 ),
                 "check that the finalizer's controller is running, and read its logs",
                 Severity.WARNING,

@@ -75,9 +75,9 @@ def _suspect_declared_behaviour(
         return
     yield ManifestFinding(
         "containers do not stay up",
-        (f"a container of {workload.title} that does what its annotation says is killed",),
-        "a startupProbe that waits long enough, probes of an open port with a longer "
-        "timeoutSeconds, or for OOMKilled a higher memory limit",
+        (f"a container of {workload.title} is killed when it behaves as its annotation declares",),
+        "add a startupProbe that covers the startup time, probe an open port with a longer "
+        "timeoutSeconds, or raise the memory limit if it is OOMKilled",
         about=kind_and_key_of(owner),
         experiment=Experiment(containers_keep_running, (owner,), OBSERVATION_STEPS, "", settings),
     )
@@ -93,10 +93,10 @@ def _suspect_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "containers do not stay up",
                 (
-                    f"container {each.name} of {workload.title} "
-                    f"may use {format_count(limit, 'byte')}",
+                    f"container {each.name} of {workload.title} has a memory limit of "
+                    f"{format_count(limit, 'byte')}",
                 ),
-                "write the memory limit in Mi or Gi: m is a thousandth of a byte",
+                "write the memory limit in Mi or Gi: the suffix m means a thousandth of a byte",
                 about=kind_and_key_of(owner),
                 experiment=Experiment(containers_keep_running, (owner,), fair_rounds(6), "", uses),
             )
@@ -118,8 +118,9 @@ def _suspect_progress_deadline(
         yield ManifestFinding(
             "a rollout is declared failed",
             (
-                f"the pods of {workload.title} need {max(waits):,} seconds to be ready, and its "
-                f"progressDeadlineSeconds are {deadline:,}: kubectl rollout status gives up first",
+                f"the pods of {workload.title} need {max(waits):,} seconds to become ready, but "
+                f"progressDeadlineSeconds is {deadline:,}: kubectl rollout status fails with "
+                "ProgressDeadlineExceeded",
             ),
             "raise progressDeadlineSeconds",
             about=kind_and_key_of(owner),

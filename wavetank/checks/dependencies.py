@@ -122,8 +122,8 @@ def _report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
     return ManifestFinding(
         MISSING_DEPENDENCY,
         (
-            f"the pods of {workload.title} need {kind} {name}, which is not among the "
-            "manifests: without it they do not start",
+            f"the pods of {workload.title} cannot start without {kind} {name}, which is not in "
+            "the manifests",
         ),
         f"add the {kind}" + (", or mark the reference optional" if is_data else ""),
         Severity.WARNING,
@@ -161,11 +161,10 @@ def _check_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[Man
             yield ManifestFinding(
                 MISSING_KEY,
                 (
-                    f"the pods of {workload.title} do not start without the key {key!r} of "
-                    f"{obj.kind} {obj.metadata.name}, "
-                    f"which has no such key{did_you_mean(key, keys)}",
+                    f"the pods of {workload.title} cannot start: {obj.kind} {obj.metadata.name} "
+                    f"has no key {key!r}{did_you_mean(key, keys)}",
                 ),
-                "add the key, name one that is there, or mark the reference optional",
+                "add the key, reference an existing key, or mark the reference optional",
                 Severity.WRONG if keys else Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
                 experiment=Experiment(

@@ -61,4 +61,4 @@ class ManifestFinding:
 def describe_similar(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     """Return a line that names other objects with the same finding, or () if there are none."""
     more = f" and {format_count(len(others) - most, 'other')}" if len(others) > most else ""
-    return (f"the same of {', '.join(others[:most])}{more}",) if others else ()
+    return (f"also affects {', '.join(others[:most])}{more}",) if others else ()

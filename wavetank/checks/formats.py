@@ -119,7 +119,7 @@ def format_junit(checked: CheckResult) -> str:
         name = "no problem found"
         case = Xml.SubElement(suite, "testcase", classname=", ".join(checked.paths), name=name)
         if checked.is_undecided:
-            Xml.SubElement(case, "skipped", message="not all of it was run")
+            Xml.SubElement(case, "skipped", message="the check is incomplete")
     suite.set("tests", str(max(len(found), 1)))
     suite.set("failures", str(checked.problems))
     suite.set("skipped", str(len(suite.findall("testcase/skipped"))))

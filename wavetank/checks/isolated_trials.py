@@ -125,7 +125,7 @@ def _unready_drain_trial(config: KubeConfig, budget: Any, workload: Workload) ->
     images = {container.image for container in workload.spec.containers}
     small = evolve(small, bad_images=tuple(sorted(images)), warm_up=WARM_UP_ROUNDS)
     description = (
-        f"a node is drained while the pods of {kind_and_key_of(workload.template_of)} fail"
+        f"a node is drained while the pods of {kind_and_key_of(workload.template_of)} are unready"
     )
     return IsolatedTrial(
         small, RoutineOperation(OperationKind.FAILING, said=description), step=drain_first_node
@@ -151,9 +151,7 @@ def _reapply_trials(
     name = kind_and_key_of(wanted)
     yield IsolatedTrial(
         evolve(small, edits=(busy,), warm_up=WARM_UP_ROUNDS),
-        RoutineOperation(
-            OperationKind.APPLY, (Apply(f"{name}#2"),), "its manifest is applied again"
-        ),
+        RoutineOperation(OperationKind.APPLY, (Apply(f"{name}#2"),), "its manifest is reapplied"),
     )
 
 

@@ -193,9 +193,9 @@ def _suspect_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator
             yield ManifestFinding(
                 CHURN,
                 (
-                    f"the pods of {workload.title} are let onto nodes with the taint "
-                    f"{toleration.key}, "
-                    f"and evicted from there after {toleration.toleration_seconds:,} seconds",
+                    f"the pods of {workload.title} can be scheduled to nodes with the taint "
+                    f"{toleration.key}, and are evicted from them after "
+                    f"{toleration.toleration_seconds:,} seconds",
                 ),
                 "remove tolerationSeconds, or also taint the nodes with NoSchedule",
                 about=kind_and_key_of(workload.template_of),
@@ -217,11 +217,11 @@ def _suspect_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterat
     yield ManifestFinding(
         "a bad version cannot be rolled back",
         (
-            f"{workload.title} waits for a pod that never gets ready before it replaces any, that "
-            "one included: after a bad version no good one arrives",
+            f"{workload.title} replaces no pod while one is unready, not even the unready pod: a "
+            "rollback from a revision that never becomes ready gets stuck",
             *describe_similar(others),
         ),
-        "delete that pod by hand after the rollback, or podManagementPolicy Parallel",
+        "delete the unready pod manually after the rollback, or set podManagementPolicy: Parallel",
         Severity.WARNING,
         about=kind_and_key_of(owner),
         experiment=Experiment(
@@ -232,7 +232,7 @@ def _suspect_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterat
                 *fair_rounds(3),
                 fixed_actions(rollout_action(owner, good)),
             ),
-            "was started and is not ready",
+            "has started but is not ready",
             {"bad_images": (bad,)},
         ),
     )
@@ -260,12 +260,12 @@ def _suspect_autoscaler_surge(
     yield ManifestFinding(
         "an autoscaler fights a rollout",
         (
-            f"HorizontalPodAutoscaler {scaler.metadata.name} counts the extra pods of a rollout of "
-            f"{workload.title} too: if each stays at {USAGE_PERCENT} "
-            f"% of the target for {steady[0]}, "
-            "as memory and averages over minutes do, it adds pods that nobody needs",
+            f"HorizontalPodAutoscaler {scaler.metadata.name} counts the surge pods during a "
+            f"rollout of {workload.title}: if each pod stays at {USAGE_PERCENT}% of the target "
+            f"for {steady[0]}, as is typical of memory and of long averages, it scales up "
+            "unnecessarily",
         ),
-        "behavior.scaleUp.stabilizationWindowSeconds longer than a rollout, or a smaller maxSurge",
+        "set behavior.scaleUp.stabilizationWindowSeconds longer than a rollout, or lower maxSurge",
         Severity.WARNING,
         about=kind_and_key_of(scaler),
         experiment=Experiment(

@@ -57,7 +57,7 @@ def _suspect_rejected_job(manifests: Manifests, workload: Workload) -> Iterator[
         owner = workload.template_of
         yield ManifestFinding(
             PODS_REJECTED,
-            (f"{workload.title} never runs: the API server refuses its pods",),
+            (f"{workload.title} never runs: the API server rejects its pods",),
             WITHIN_LIMITS,
             about=kind_and_key_of(owner),
             experiment=Experiment(
@@ -77,13 +77,13 @@ def _suspect_no_eligible_node(
     is_daemon = workload.kind == "DaemonSet"
     yield ManifestFinding(
         "no node is for these pods",
-        (f"none of the nodes takes a pod of {workload.title}, so it runs nowhere",),
-        "look at its nodeSelector, affinity, tolerations and requests, or add a node that suits it",
+        (f"no node is eligible for the pods of {workload.title}, so it never runs",),
+        "check its nodeSelector, affinity, tolerations and requests, or add a matching node",
         Severity.WARNING if is_daemon else Severity.WRONG,
         about=kind_and_key_of(owner),
         experiment=Experiment(a_daemon_runs_somewhere, (owner,))
         if is_daemon
-        else Experiment(what_is_asked_for_runs, (owner,), says="without a node"),
+        else Experiment(what_is_asked_for_runs, (owner,), says="cannot be scheduled"),
     )
 
 
@@ -100,11 +100,9 @@ def _suspect_unserved_service(
     if not any(each.replicas for each in serving):
         yield ManifestFinding(
             "a service has no pods",
-            (
-                f"{kind_and_key_of(service)} sends its requests to "
-                f"{serving[0].title}, which has 0 replicas",
-            ),
-            "scale it up, unless something does that on demand; an autoscaler does not",
+            (f"{kind_and_key_of(service)} selects {serving[0].title}, which has 0 replicas",),
+            "scale it up, unless it is scaled on demand; a HorizontalPodAutoscaler does not "
+            "scale from 0",
             Severity.WARNING,
             about=kind_and_key_of(service),
             experiment=service_request_experiment(service, port, *serving),
@@ -113,10 +111,10 @@ def _suspect_unserved_service(
         yield ManifestFinding(
             "requests from some nodes are dropped",
             (
-                f"{kind_and_key_of(service)} answers only on nodes "
-                f"that have a pod of {serving[0].title}",
+                f"{kind_and_key_of(service)} is reachable only from nodes that run a pod of "
+                f"{serving[0].title}",
             ),
-            "internalTrafficPolicy Cluster, or a DaemonSet",
+            "set internalTrafficPolicy: Cluster, or use a DaemonSet",
             Severity.WARNING,
             about=kind_and_key_of(service),
             experiment=evolve(

@@ -90,30 +90,32 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     ),
     (OperationKind.ZONE, "a_workload_has_its_pods"): _Wording(
         "the loss of a zone leaves pods without a place",
-        "keep spare capacity in the other zones, or relax the pods' zone constraints",
+        "add spare capacity in the other zones, or relax the pods' affinity and topology "
+        "constraints",
         Severity.WARNING,
         about_nodes=True,
     ),
     (OperationKind.NODE, "a_service_keeps_a_ready_pod"): _Wording(
         "the loss of a node is an outage",
-        "keep the pods apart: podAntiAffinity or topologySpreadConstraints over "
+        "spread the pods with podAntiAffinity or topologySpreadConstraints over "
         "kubernetes.io/hostname",
         Severity.WARNING,
     ),
     (OperationKind.SCALE, "a_service_keeps_a_ready_pod"): _Wording(
         "a scale-down is an outage",
-        "let the Service select all pods of its workload, or delete it with its pod",
+        "make the Service select all pods of its workload, or delete it together with its pod",
         Severity.WARNING,
     ),
     (OperationKind.PEAK, "a_workload_has_its_pods"): _Wording(
         "an autoscaler asks for more than there is room for",
-        "add nodes or raise the quota, unless that happens by itself; or lower maxReplicas",
+        "add nodes (unless the cluster autoscales), raise the quota, or lower maxReplicas",
         Severity.WARNING,
         about_nodes=True,
     ),
     (OperationKind.NODE, "a_workload_has_its_pods"): _Wording(
         "the loss of a node leaves pods without a place",
-        "keep spare capacity on the other nodes, or relax the pods' node constraints",
+        "add spare capacity on the other nodes, or relax the pods' affinity and topology "
+        "constraints",
         Severity.WARNING,
         about_nodes=True,
     ),
@@ -123,7 +125,8 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     ),
     (OperationKind.FAILING, "a_drain_ends"): _Wording(
         "a drain waits for pods that fail",
-        "set unhealthyPodEvictionPolicy: AlwaysAllow on the PodDisruptionBudget",
+        "set unhealthyPodEvictionPolicy: AlwaysAllow on the PodDisruptionBudget, so that unready "
+        "pods can be evicted",
         Severity.WARNING,
     ),
     (OperationKind.RUN, "a_run_that_hangs_is_ended"): _Wording(
@@ -201,13 +204,13 @@ def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
         is_its_quota = "quota" in text and cause.about.startswith(f"ResourceQuota {space}/")
         return cause.name == QUOTA_REJECTS and (is_same or is_its_quota)
     if cause.name == NO_VOLUME:
-        return f"{cause.about} gets no volume" in text
+        return f"{cause.about} cannot be bound" in text
     if cause.name == SHARED_VOLUME:
         return is_same
     return (
         kind is OperationKind.REST
         and cause.name.startswith(UNPLACEABLE)
-        and "without a node" in text
+        and "cannot be scheduled" in text
     )
 
 
@@ -248,7 +251,7 @@ def _adapt_to_strategy(owner: Any, words: _Wording) -> _Wording:
         )
         return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
     if isinstance(owner, DaemonSet) and owner.status.desired_number_scheduled == 1:
-        suggestion = "maxSurge 1 and maxUnavailable 0, if two of its pods may share a node"
+        suggestion = "set maxSurge: 1 and maxUnavailable: 0, if two of its pods can share a node"
         return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
     return words
 
@@ -257,18 +260,18 @@ def _adapt_to_evidence(outcome: OperationFailure, words: _Wording) -> _Wording:
     """Adapt the wording to what the pods wait for, which often does not depend on the nodes."""
     text = "\n".join(outcome.evidence)
     if words.name == DRAIN_BLOCKED:
-        return BUDGET_WAITS_FOR_PODS if "it waits for" in text else BUDGET_WITHOUT_SCALE
+        return BUDGET_WAITS_FOR_PODS if "is waiting for" in text else BUDGET_WITHOUT_SCALE
     is_at_rest = outcome.plan.kind is OperationKind.REST
     if REJECTION_PREFIX in text and "quota" in text:
-        more = ", or let maxUnavailable be 1" if outcome.plan.kind is OperationKind.ROLLOUT else ""
+        more = ", or set maxUnavailable: 1" if outcome.plan.kind is OperationKind.ROLLOUT else ""
         if "count/replicasets" in text:
-            more = ": a Deployment needs revisionHistoryLimit ReplicaSets and two more"
+            more = ": a Deployment needs revisionHistoryLimit + 2 ReplicaSets"
         return _Wording(
             QUOTA_REJECTS if is_at_rest else words.name, f"raise the quota{more}", words.weight
         )
     if REJECTION_PREFIX in text:
         return _Wording(PODS_REJECTED, WITHIN_LIMITS)
-    if "gets no volume" in text:
+    if "cannot be bound" in text:
         return _Wording(NO_VOLUME, ADD_CLASS_OR_VOLUME)
     return words
 
@@ -279,7 +282,7 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
     operation = outcome.plan.sentence()
     when = f" when {operation}" if operation else ""
     if outcome.plan.kind is OperationKind.RUN and outcome.about.startswith("CronJob"):
-        when += " (in the run it is due each minute, to be brief)"
+        when += " (simulated with a schedule of once a minute)"
     return ManifestFinding(
         words.name,
         (f"{first}{when}", *outcome.evidence[1:], *describe_similar(outcome.others)),

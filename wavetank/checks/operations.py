@@ -38,17 +38,17 @@ MAX_PEAK_REPLICAS = 30
 class OperationKind(Enum):
     """The type of an operation, with its singular and plural name."""
 
-    REST = "start", "starts"
+    REST = "startup", "startups"
     ROLLOUT = "rollout", "rollouts"
     DRAIN = "drain", "drains"
-    DRAINS = "drain of two nodes at once", "drains of two nodes at once"
-    ZONE = "loss of a zone", "losses of a zone"
-    NODE = "loss of a node", "losses of a node"
+    DRAINS = "two-node drain", "two-node drains"
+    ZONE = "zone failure", "zone failures"
+    NODE = "node failure", "node failures"
     SCALE = "scale-down", "scale-downs"
-    PEAK = "peak of load", "peaks of load"
-    APPLY = "manifest applied again", "manifests applied again"
-    FAILING = "drain of pods that fail", "drains of pods that fail"
-    RUN = "run that hangs", "runs that hang"
+    PEAK = "load peak", "load peaks"
+    APPLY = "reapplied manifest", "reapplied manifests"
+    FAILING = "drain with unready pods", "drains with unready pods"
+    RUN = "hung Job", "hung Jobs"
 
 
 @frozen
@@ -115,7 +115,7 @@ def _plan_scaling(plane: ControlPlane) -> Iterator[RoutineOperation]:
         name, replicas = rollout_action(owner).deployment, owner.spec.replicas
         peak = min(max_replicas.get(kind_and_key_of(owner), 0), MAX_PEAK_REPLICAS)
         if peak > replicas:
-            description = f"its autoscaler asks for {peak} pods"
+            description = f"its HorizontalPodAutoscaler scales it to {peak} replicas"
             yield RoutineOperation(OperationKind.PEAK, (Scale(name, peak),), description)
         elif replicas > 1 and not peak:
             fewer.append(Scale(name, replicas - 1))
@@ -141,7 +141,7 @@ def _plan_zone_losses(
         if len(nodes) <= MAX_NODES_PER_OPERATION and any(alike) and alike not in seen:
             seen.add(alike)
             names = ", ".join(nodes[:3]) + (" and others" if len(nodes) > 3 else "")
-            description = f"zone {zone} is lost for good, with {names}"
+            description = f"zone {zone} fails permanently (nodes: {names})"
             yield RoutineOperation(OperationKind.ZONE, tuple(map(SwitchOff, nodes)), description)
 
 
@@ -157,7 +157,7 @@ def _plan_service_disruptions(plane: ControlPlane) -> Iterator[RoutineOperation]
             continue
         seen.add(nodes)
         if len(nodes) == 2:
-            description = f"users drain {nodes[0]} and {nodes[1]} at once"
+            description = f"nodes {nodes[0]} and {nodes[1]} are drained at once"
             yield RoutineOperation(OperationKind.DRAINS, tuple(map(Drain, nodes)), description)
         else:
             yield RoutineOperation(OperationKind.NODE, (SwitchOff(nodes[0]),))

@@ -144,25 +144,25 @@ def _report_probe(
         probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold
     )
     if name == "readiness" or (is_name and name == "startup"):
-        effect = "it never gets ready"
+        effect = "the pod never becomes ready"
         experiment = Experiment(what_is_asked_for_runs, owner, patience, "not ready", opened)
     elif is_name:
-        effect = "the probe is never made, and a container that hangs stays"
+        effect = "the probe never runs, so a hung container is not restarted"
         hanging = {"behaviours": FrozenMap({container.image: Behaviour(hangs_after=1)})}
         experiment = Experiment(a_container_that_hangs_is_restarted, owner, patience, "", hanging)
     else:
-        effect = "it is killed again and again"
+        effect = "the container is restarted repeatedly"
         experiment = Experiment(containers_keep_running, owner, patience * 4, "", opened)
     listed = [f"{each.container_port} {each.name}".strip() for each in container.ports]
     probes = f"{' and '.join(names)} probe{'s' * (len(names) > 1)}"
     return ManifestFinding(
         UNLISTED_PROBE_PORT,
         (
-            f"container {container.name} of {workload.title} has its {probes} on port "
-            f"{port}, and lists {', '.join(listed) or 'none'}: "
-            + (effect if is_name else f"if it opens no other, {effect}"),
+            f"container {container.name} of {workload.title} has its {probes} on undeclared port "
+            f"{port} (declared: {', '.join(listed) or 'none'}): "
+            + (effect if is_name else f"unless it listens on that port, {effect}"),
         ),
-        "list the port if the container listens on it, or let the probe ask another",
+        "declare the port if the container listens on it, or probe a declared port",
         Severity.WRONG if is_name else Severity.WARNING,
         about=kind_and_key_of(workload.template_of),
         blames=tuple(f"{each}Probe" for each in names),
@@ -193,12 +193,11 @@ def _check_target_port(
     yield ManifestFinding(
         "a service names a port that nobody has",
         (
-            f"{format_object_name('Service', meta.namespace, meta.name)} "
-            "sends its requests to the port "
-            f"{target!r} ({port.protocol}), which no container of {serving[0].title} lists; "
-            f"they list {listed or 'none'}",
+            f"{format_object_name('Service', meta.namespace, meta.name)} has targetPort "
+            f"{target!r} ({port.protocol}), which no container of {serving[0].title} declares "
+            f"(declared: {listed or 'none'})",
         ),
-        "let targetPort be the name or the number of a container's port of that protocol",
+        "set targetPort to the name or number of a container port with the same protocol",
         Severity.WARNING if isinstance(target, int) else Severity.WRONG,
         about=kind_and_key_of(service),
         experiment=service_request_experiment(service, port, serving[0]),

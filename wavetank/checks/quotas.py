@@ -74,7 +74,10 @@ def _check_objects(admission: Admission, quota: Any) -> Iterator[ManifestFinding
         steps = [fixed_actions(Apply(kind_and_key_of(obj)), CatchUp(KUBECTL)) for obj in edits]
         yield ManifestFinding(
             "a quota refuses manifests",
-            (f"{kind_and_key_of(quota)} allows {name} {quota.spec.rest['hard'][name]}: too few",),
+            (
+                f"{kind_and_key_of(quota)} limits {name} to {quota.spec.rest['hard'][name]}, "
+                "which the manifests exceed",
+            ),
             "raise the quota, or create fewer objects",
             about=kind_and_key_of(quota),
             experiment=Experiment(
@@ -104,8 +107,8 @@ def _check_pods(
         yield ManifestFinding(
             QUOTA_REJECTS,
             (
-                f"{title} bounds {' and '.join(missing)}, and not every container of "
-                f"{workload.title} says how much it wants: its pods are never created",
+                f"{title} limits {' and '.join(missing)}, which not every container of "
+                f"{workload.title} specifies: its pods are never created",
             ),
             "set it on every container, or add a LimitRange with defaults",
             about=kind_and_key_of(workload.template_of),
@@ -116,14 +119,14 @@ def _check_pods(
         ledger.charge([pod], workload.active_replicas)
     for name in sorted({name for _, pod in valid for name in _exceeded_resources(ledger, pod)}):
         users = [w for w, pod in valid if (key_of(quota), name) in ledger.usage_of(pod)]
-        want = "wants" if len(users) == 1 else "together want"
+        want = "needs" if len(users) == 1 else "together need"
         yield ManifestFinding(
             QUOTA_REJECTS,
             (
-                f"{title} allows {name} {format_quota_amount(name, ledger.hard(quota)[name])}, "
-                f"and {' and '.join(each.title for each in users)} {want} "
-                f"{format_quota_amount(name, ledger.used(quota, name))}: some of their pods are "
-                "never created",
+                f"{title} limits {name} to {format_quota_amount(name, ledger.hard(quota)[name])}, "
+                f"but {' and '.join(each.title for each in users)} {want} "
+                f"{format_quota_amount(name, ledger.used(quota, name))}: some pods are never "
+                "created",
             ),
             "raise the quota, or create fewer objects",
             about=kind_and_key_of(quota),

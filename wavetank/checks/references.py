@@ -51,9 +51,8 @@ def _check_scale_targets(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "an autoscaler scales nothing",
                 (
-                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} "
-                    f"targets {target.kind} "
-                    f"{target.name}, which is not among the manifests",
+                    f"{format_object_name(scaler.kind, meta.namespace, meta.name)} targets "
+                    f"{target.kind} {target.name}, which is not in the manifests",
                 ),
                 "set scaleTargetRef to an existing workload",
                 about=kind_and_key_of(scaler),
@@ -103,15 +102,15 @@ def _describe_exception(manifests: Manifests, service: Any, near: Sequence[Workl
     """Return a clause on how the Service may still get pods, or "" if it cannot."""
     wanted, space = service.spec.selector, service.metadata.namespace
     if manifests.may_make_more_pods:
-        return ", unless an operator makes pods for it"
+        return ", unless an operator creates matching pods"
     if space == "kube-system" and not near:
-        return ", unless they are the cluster's own"
+        return ", unless it selects the cluster's system pods"
     for each in near:
         lacking = [key for key in wanted if each.labels.get(key) != wanted[key]]
         if lacking and all(
             k not in each.labels and _ROLE_LABEL.search(k + wanted[k]) for k in lacking
         ):
-            return f", unless pods get {lacking[0]} while they run"
+            return f", unless pods are labelled {lacking[0]} at runtime"
     return ""
 
 
@@ -130,7 +129,7 @@ def find_closest_workload(
 def describe_labels(workload: Workload) -> str:
     """Describe the labels of the workload's pods."""
     labels = ", ".join(f"{key}={value}" for key, value in workload.labels.items())
-    return f"the pods of {workload.title} have {labels or 'no label'}"
+    return f"the pods of {workload.title} have {labels or 'no labels'}"
 
 
 # -- references to missing Services --------------------------------------------------------------
@@ -145,7 +144,7 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
             if port == "use-annotation" or (service and service.spec.type == "ExternalName"):
                 continue  # the Ingress controller resolves these
             if service is None:
-                why, weight = "which is not among the manifests", Severity.WARNING
+                why, weight = "which is not in the manifests", Severity.WARNING
             elif all(port not in (each.port, each.name) for each in service.spec.ports):
                 why, weight = f"which has no port {port}", Severity.WRONG
             else:
@@ -195,11 +194,10 @@ def _check_governing_services(manifests: Manifests) -> Iterator[ManifestFinding]
                 "pods cannot be found by name",
                 (
                     f"the pods of {format_object_name('StatefulSet', meta.namespace, meta.name)} "
-                    "have names "
-                    f"like {meta.name}-0.{name}, and Service {name}, which makes them known, is "
-                    "not among the manifests",
+                    f"get no DNS names such as {meta.name}-0.{name}, because the headless Service "
+                    f"{name} is not in the manifests",
                 ),
-                f"add a Service {name} with clusterIP None",
+                f"add a Service {name} with clusterIP: None",
                 Severity.WARNING,
                 about=kind_and_key_of(owner),
                 experiment=Experiment(a_stateful_pod_is_found_by_name, (owner,)),

@@ -183,10 +183,10 @@ def _report_failed_requests(
     why, suggestion = READY_TOO_EARLY if is_early else STOPS_TOO_SOON
     hooks = (each.rest.get("lifecycle") or () for each in alike[0].spec.containers)
     if is_early and not any("preStop" in each for each in hooks):
-        suggestion += f"; and when a pod stops, {STOPS_TOO_SOON[1]}"
+        suggestion += f"; also {STOPS_TOO_SOON[1]}"
     story = [
-        f"{alike[0].title}: while it is rolled out, some requests to Service "
-        f"{service.metadata.name} fail, though other pods could answer: {why}",
+        f"{alike[0].title}: during a rollout, some requests to Service {service.metadata.name} "
+        f"fail although other pods could serve them: {why}",
     ]
     story += describe_similar([each.title for each in alike[1:]])
     return ManifestFinding(
@@ -203,11 +203,11 @@ def _report_failed_requests(
 
 STOPS_TOO_SOON = (
     "a terminating pod exits before kube-proxy has removed its endpoint on every node",
-    "delay shutdown in each container with lifecycle: {preStop: {sleep: {seconds: 10}}}, within "
-    "terminationGracePeriodSeconds",
+    "add a preStop sleep to each container, shorter than terminationGracePeriodSeconds: "
+    "lifecycle: {preStop: {sleep: {seconds: 10}}}",
 )
 READY_TOO_EARLY = (
-    "a new pod counts as ready as soon as it runs, and is sent requests before it listens",
+    "a new pod is ready as soon as it starts, and receives requests before it listens",
     "add a readinessProbe on the Service's targetPort",
 )
 """The two causes of failed requests, each as (explanation, suggestion)."""

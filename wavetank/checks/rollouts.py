@@ -97,7 +97,7 @@ def _report_timeout(remaining: Sequence[Workload]) -> ManifestFinding:
     more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
     return ManifestFinding(
         "a rollout is undecided",
-        (f"{names}{more}: no time was left to look for room for one more pod",),
+        (f"{names}{more}: the time limit was reached before capacity for a surge pod was checked",),
         "increase --timeout",
         Severity.UNDECIDED,
         about=kind_and_key_of(remaining[0].template_of),
@@ -114,12 +114,12 @@ def _check_surge_capacity(
         yield ManifestFinding(
             "a rollout never completes",
             (
-                f"{workload.title}: maxUnavailable {unavailable} of {workload.replicas:,} lets no "
-                "old pod go before a new one is ready, and there is no room for a pod number "
-                f"{workload.replicas + 1:,}:",
+                f"{workload.title}: maxUnavailable {unavailable} of "
+                f"{format_count(workload.replicas, 'replica')} allows 0 unavailable pods, so the "
+                "rollout needs a surge pod, which cannot be scheduled:",
                 *answer.reasons,
             ),
-            "set maxUnavailable to 1, or add a node that fits",
+            "set maxUnavailable: 1, or add a node that fits the surge pod",
             about_nodes=True,
             blames=_host_port_fields(workload),
             about=kind_and_key_of(workload.template_of),
@@ -127,7 +127,7 @@ def _check_surge_capacity(
                 what_is_asked_for_runs,
                 (workload.as_scaled,),
                 (fixed_actions(rollout_action(workload.template_of)),),
-                "without a node",
+                "cannot be scheduled",
                 whole=True,
             ),
         )
@@ -142,9 +142,9 @@ def suspect_daemon_surge(manifests: Manifests) -> Iterator[ManifestFinding]:
                 "a rollout never completes",
                 (
                     f"{workload.title} starts a new pod before it stops the old one (maxSurge), "
-                    f"and with {by[0]} both want the same port of their node",
+                    f"but with {by[0]} both need the same host port",
                 ),
-                "maxSurge 0 and maxUnavailable 1",
+                "set maxSurge: 0 and maxUnavailable: 1",
                 about=kind_and_key_of(owner),
                 blames=by,
                 experiment=Experiment(
@@ -174,8 +174,8 @@ def _check_full_unavailability(
             "a rollout takes all pods at once",
             (
                 f"{workload.title}: maxUnavailable {unavailable} of "
-                f"{format_count(workload.replicas, 'pod')} lets all of them stop before a new one "
-                f"is ready, so Service {serving[0].metadata.name} has no ready endpoints",
+                f"{format_count(workload.replicas, 'replica')} allows all pods to stop before a "
+                f"new one is ready, so Service {serving[0].metadata.name} has no ready endpoints",
             ),
             "set maxUnavailable below the number of replicas",
             Severity.WRONG if workload.replicas > 1 else Severity.WARNING,
@@ -241,10 +241,10 @@ def check_paused(manifests: Manifests) -> Iterator[ManifestFinding]:
     for workload in workloads_of(manifests):
         if workload.kind == "Deployment" and workload.template_of.spec.paused:
             is_new = not workload.template_of.status.replicas
-            what = "it never gets a pod" if is_new else "no change of it is rolled out"
+            what = "it never creates pods" if is_new else "changes to it are not rolled out"
             yield ManifestFinding(
                 "a deployment is paused",
-                (f"{workload.title} has paused: true, and so {what}",),
+                (f"{workload.title} has paused: true, so {what}",),
                 "remove spec.paused, or run kubectl rollout resume",
                 Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
@@ -261,11 +261,10 @@ def check_slow_rollouts(manifests: Manifests) -> Iterator[ManifestFinding]:
                 "a rollout is not followed to its end",
                 (
                     f"Deployment {deployment.metadata.name}: with minReadySeconds "
-                    f"{spec.min_ready_seconds:,} for "
-                    f"{format_count(spec.replicas, 'replica')} it takes "
-                    "more than an hour, and no run waits for so long",
+                    f"{spec.min_ready_seconds:,} and {format_count(spec.replicas, 'replica')}, a "
+                    "rollout takes more than an hour, which exceeds the simulated time",
                 ),
-                "check it with a lower minReadySeconds: all else is the same",
+                "run the check with a lower minReadySeconds; the rollout is otherwise the same",
                 Severity.UNDECIDED,
                 about=kind_and_key_of(deployment),
             )

@@ -115,7 +115,7 @@ class OperationsResult:
             if numbers[each] or each in (OperationKind.ROLLOUT, OperationKind.DRAIN)
         ]
         *most, last = (format_count(numbers[kind], *kind.value) for kind in kinds)
-        of = "" if len(self.tried) == self.possible else f" (of {self.possible:,} in all)"
+        of = "" if len(self.tried) == self.possible else f" (of {self.possible:,} planned)"
         return f"{', '.join(most)} and {last}{of}"
 
 

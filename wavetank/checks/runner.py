@@ -255,7 +255,10 @@ def check(
         if not not_hunted:
             result = _run_hunt(config, evolve(limit, seconds=share(1)), seed, on_progress) or result
         if not (not_hunted or result.episodes or result.interrupted):
-            not_hunted = f"the time was up before a single run of this cluster was over: {limit}"
+            not_hunted = (
+                f"fault injection did not complete a run within the limit of {limit}; increase "
+                "--timeout"
+            )
     traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in result.traces)
     return CheckResult(
         tuple(paths),
@@ -275,11 +278,16 @@ def _restrict(
 ) -> tuple[KubeConfig, str]:
     """Return the hunt's configuration, and why the hunt cannot start or "" if it can."""
     why = "the time limit was reached before the cluster converged; increase --timeout"
+    timely_heartbeats = config.timely_heartbeats
     with time_limit(seconds if restrictions.start_converged else None):
         try:
             config, why = restrictions.apply(layer_named(MANIFESTS_WORLD), config), ""
         except BadInput as error:
             why = str(error).partition("; `wavetank check`")[0]
+    if not restrictions.start_converged and restrictions.user_operations is None:
+        # With ``--faults`` alone, a seed must make the same runs as in release c07ea808, in which
+        # healthy nodes can miss heartbeats.
+        config = evolve(config, timely_heartbeats=timely_heartbeats)
     return config, why
 
 
@@ -305,7 +313,7 @@ def _reproduce_findings(causes: list[ManifestFinding], config: KubeConfig) -> No
 
 
 def _report_timeout(limit: HuntBudget) -> ManifestFinding:
-    message = f"the time was up before every rollout and drain had had its run: {limit}"
+    message = f"not every rollout and drain was simulated within the limit of {limit}"
     return ManifestFinding(
         "not everything was tried", (message,), "increase --timeout", Severity.UNDECIDED
     )
@@ -354,5 +362,5 @@ def why_not_simulated(manifests: Manifests) -> str:
     """Return why these manifests are not simulated, or "" if they are."""
     only = describe_unchecked_input(manifests)
     if only:
-        return f"nothing in it is run, or looked at by a check: {only}; nothing was hunted"
+        return f"the input has only kinds that are neither simulated nor checked: {only}"
     return describe_excess_pods(manifests)

@@ -36,10 +36,11 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "a workload selects the pods of another",
                 (
-                    f"{owner.title} also selects the pods of {others[0].title}: autoscalers and "
-                    "budgets that use its selector count them too",
+                    f"{owner.title} also selects the pods of {others[0].title}: "
+                    "HorizontalPodAutoscalers and PodDisruptionBudgets that use its selector "
+                    "count them too",
                 ),
-                "give each workload a label of its own, in its selector and its template",
+                "give each workload a unique label in its selector and pod template",
                 Severity.WARNING,
                 about=kind_and_key_of(owner.template_of),
                 experiment=Experiment(
@@ -63,10 +64,9 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                 yield ManifestFinding(
                     "a service sends requests to pods that do not listen",
                     (
-                        f"{format_object_name('Service', meta.namespace, meta.name)} "
-                        "selects the pods of "
-                        f"{with_port[0].title}, and those of {without_port[0].title} too, "
-                        f"which have no port {target}: part of its requests fails while they run",
+                        f"{format_object_name('Service', meta.namespace, meta.name)} selects the "
+                        f"pods of both {with_port[0].title} and {without_port[0].title}, but the "
+                        f"latter have no port {target}: requests routed to them fail",
                     ),
                     "add a label to the selector that only the pods with the port have",
                     Severity.WARNING,

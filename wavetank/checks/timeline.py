@@ -60,7 +60,9 @@ def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, .
     for is_user_action, group in groupby(lines[:-FINAL_LINES], key=itemgetter(1)):
         texts = [line for line, _ in group]
         summary += (
-            texts if is_user_action or len(texts) == 1 else [f"... {len(texts):,} events later"]
+            texts
+            if is_user_action or len(texts) == 1
+            else [f"... {format_count(len(texts), 'event')} omitted"]
         )
     summary += [line for line, _ in lines[-FINAL_LINES:]]
     if run.calm is not None:
@@ -114,14 +116,17 @@ def _describe_event(seen: ApiEvent) -> str:
     ):
         return f"node {seen.key} is cordoned"
     if seen.kind in SCALED_KINDS and was is not None and now.spec.replicas != was.spec.replicas:
-        return f"{seen.kind} {seen.key} goes from {was.spec.replicas} to {now.spec.replicas} pods"
+        return (
+            f"{seen.kind} {seen.key} is scaled from {was.spec.replicas} to {now.spec.replicas} "
+            "replicas"
+        )
     return ""
 
 
 def _describe_pod_change(seen: ApiEvent) -> str:
     was, now = seen.before, seen.obj
     if seen.verb == "deleted":
-        return "is gone"
+        return "is deleted"
     if was is None:
         return "is created"
     if now.metadata.deletion_timestamp is not None and was.metadata.deletion_timestamp is None:

@@ -14,7 +14,7 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.checks.formats import format_junit, format_sarif
 from wavetank.checks.hunt_options import HuntOptions
-from wavetank.checks.linters import confirmed_linter_checks, linter_verdicts
+from wavetank.checks.linters import HARMLESS, confirmed_linter_checks, linter_verdicts
 from wavetank.checks.runner import SECONDS_PER_POD, CheckResult, check
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
@@ -59,6 +59,9 @@ exit codes: 0 no problem found (warnings are allowed), 1 problem found, 2 bad in
 """
 
 DEFAULT_TIMEOUT = "20s"
+
+_VERDICT_LABELS = {HARMLESS: "no failure in the simulations"}
+"""Text for linter verdicts whose JSON value is kept for compatibility."""
 
 
 def add_to(commands: Any) -> None:
@@ -116,7 +119,7 @@ def run(options: argparse.Namespace) -> int:
     kept = save_traces((*reproductions_of(checked), *checked.result.traces), folder)
     if options.format == "text":
         for name, verdict in _linter_verdicts(checked).items() if options.linters else ():
-            print_line(f"{name}: {verdict}")
+            print_line(f"{name}: {_VERDICT_LABELS.get(verdict, verdict)}")
         _print_report(checked, kept)
     else:
         print(FORMATS[options.format](checked, kept))
@@ -222,7 +225,7 @@ def _print_causes(causes: Sequence[ManifestFinding], saved: Mapping[Trace, Path 
         print_line(f"  fix: {suggestion}")
         first = next((cause for cause in same_fix if cause.shown is not None), same_fix[0])
         if first.shown is not None:
-            print_line("  steps to reproduce:")
+            print_line("  steps to reproduce (no random faults):")
             for line in first.happened:
                 print_line(f"    {line}")
             _print_saved_trace(first.shown, saved[first.shown])
@@ -242,10 +245,10 @@ def _format_headline(cause: ManifestFinding) -> str:
 def _print_coverage(checked: CheckResult) -> None:
     result, config, days = checked.result, checked.config, checked.days
     invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
-    faults = ", ".join(f"{name} {n}" for name, n in fault_limits(config).items())
+    faults = ", ".join(f"{name}={n}" for name, n in fault_limits(config).items())
     faults = faults or "none"
     if days.possible:
-        print_detail(f"simulated {days}, each in an otherwise idle cluster")
+        print_detail(f"simulated without random faults, one at a time: {days}")
     else:
         why = (
             "the manifests have nothing to roll out or drain"
@@ -260,9 +263,9 @@ def _print_coverage(checked: CheckResult) -> None:
             f"to check capacity after a drain or a zone loss, use --timeout {seconds}s"
         )
     print_detail(
-        f"random simulation: {format_count(len(config.objects), 'object')} on "
-        f"{format_count(len(config.nodes), 'node')}; "
-        f"{format_count(len(invariants), 'invariant')}; faults per run: {faults}"
+        f"fault injection: {format_count(len(config.objects), 'object')}, "
+        f"{format_count(len(config.nodes), 'node')}, "
+        f"{format_count(len(invariants), 'invariant')}; maximum faults per run: {faults}"
     )
     if result.unreached:
         print_detail(f"coverage targets not reached: {', '.join(result.unreached)}")
@@ -275,9 +278,11 @@ def _format_summary(checked: CheckResult) -> str:
     if checked.problems:
         found = format_count(checked.problems, "problem")
     elif open_questions:
-        found = f"undecided, {format_count(open_questions, 'question')} left open: no problem found"
+        found = (
+            f"undecided, {format_count(open_questions, 'inconclusive result')}: no problem found"
+        )
     elif checked.is_undecided:
-        found = "undecided, not all of it was run: no problem found"
+        found = "undecided, the check is incomplete: no problem found"
     else:
         found = "no problem found"
     suffix = ", interrupted" if result.interrupted else ""
@@ -287,7 +292,9 @@ def _format_summary(checked: CheckResult) -> str:
         # Do not claim "no problem found" when no hunt ran.
         found = found.removesuffix(": no problem found")
         done = (
-            f"tried {checked.days}, nothing was hunted" if checked.days.tried else "nothing was run"
+            f"simulated {checked.days}, no fault injection"
+            if checked.days.tried
+            else "nothing was simulated"
         )
         return f"{found}; {done}, seed {result.seed}{suffix}"
     return (

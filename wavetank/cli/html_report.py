@@ -50,7 +50,7 @@ def write_html_report(
     findings = [
         ReportedFinding(
             _SEVERITY_LABELS.get(each.weight.value, each.weight.value),
-            each.name,
+            each.type.headline,
             (*each.story, f"Fix: {each.suggestion}"),
             each.shown,
         )

@@ -18,9 +18,9 @@ from wavetank.model.api.pod_requests import requests_of
 
 RESIZE_CONDITIONS = ("PodResizePending", "PodResizeInProgress")
 
-ASSUME_TERMINATED = "a pod that is terminating is gone in time"
-ASSUME_UNMANAGED_MOVE = "pods without an owner need a new place too"
-ASSUME_STAYS_UNREADY = "a pod that is not ready stays so, and so does its replacement"
+ASSUME_TERMINATED = "terminating pods finish terminating in time"
+ASSUME_UNMANAGED_MOVE = "pods without a controller must be rescheduled too"
+ASSUME_STAYS_UNREADY = "unready pods and their replacements stay unready"
 
 
 def is_more_demanding(template: PodSpec, spec: PodSpec) -> bool:
@@ -54,11 +54,11 @@ def find_assumptions(nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[tup
         lacking = [n for n in nodes if n.status.allocatable and name not in n.status.allocatable]
         if lacking and any(name in each.requests for pod in pods for each in pod.spec.containers):
             for node in lacking:
-                yield f"a node whose allocatable names no {name} has none", node.metadata.name
+                yield f"a node without {name} in status.allocatable has none", node.metadata.name
     if not any(requests_of(pod.spec).keys() - {"pods"} for pod in pods):
         for pod in pods:
-            yield "pods request nothing, for none of them says resources", key_of(pod)
+            yield "pods have no resource requests, because none has a resources field", key_of(pod)
     for pod in pods:
         for condition in pod.status.conditions:
             if condition.type in RESIZE_CONDITIONS and condition.status == "True":
-                yield "a pod that is being resized has the size of its spec", key_of(pod)
+                yield "a pod that is being resized uses the resources in its spec", key_of(pod)

@@ -110,9 +110,9 @@ def build_disruption_budgets(wanted: PodDemand) -> Iterator[DisruptionBudget]:
             if may_evict_unready
             else unstarted,
             unstarted=unstarted,
-            why=f"it needs {status.desired_healthy} healthy and has {healthy}"
+            why=f"it needs {status.desired_healthy} healthy pods and has {healthy}"
             if status.expected_pods
-            else "it cannot tell how many to expect",
+            else "its expected pod count cannot be determined",
         )
 
 

@@ -97,18 +97,18 @@ def load_manifest_world(paths: Sequence[str]) -> ManifestWorld:
         left_out=(
             *((describe_unsimulated_kinds(unseen),) if unseen else ()),
             *((_describe_unknown_kinds(unknown),) if unknown else ()),
-            *((f"nothing in it is run: {only}",) if only else ()),
+            *((f"the input has only kinds that are not simulated: {only}",) if only else ()),
         ),
     )
 
 
 def describe_unsimulated_kinds(unseen: Sequence[str]) -> str:
     """Return the message for workload kinds that the model has no controller for."""
-    return f"not run, the model has no controller for these kinds: {', '.join(unseen)}"
+    return f"not simulated (the model has no controller for these kinds): {', '.join(unseen)}"
 
 
 def _describe_unknown_kinds(unknown: Sequence[str]) -> str:
-    return f"not run, the model does not know these kinds: {', '.join(unknown)}"
+    return f"not simulated (unknown kinds): {', '.join(unknown)}"
 
 
 def describe_excess_pods(manifests: Manifests) -> str:
@@ -116,8 +116,7 @@ def describe_excess_pods(manifests: Manifests) -> str:
     pods = sum(each.replicas for each in workloads_of(manifests) if each.kind in SIMULATED_KINDS)
     if pods > MAX_SIMULATED_PODS:
         return (
-            f"{format_count(pods, 'pod')} are asked for, "
-            f"and at most {MAX_SIMULATED_PODS:,} are run: nothing was "
-            "hunted; lower the replicas to see how the controllers get on"
+            f"not simulated: the manifests need {format_count(pods, 'pod')}, and the limit is "
+            f"{MAX_SIMULATED_PODS:,}; lower the replica counts"
         )
     return ""

@@ -314,9 +314,8 @@ class PodDemand:
                 refused[group.name].append((step.node, error))
         self.problem = apply_steps(self.problem, placed, (*self.problem.groups, *waiting))
         self.refused = [
-            f"the pods of {name} must be on "
-            f"{format_names([node for node, _ in failures], 'more nodes')}, "
-            f"and {failures[0][1]}"
+            f"the pods of {name} must run on "
+            f"{format_names([node for node, _ in failures], 'more nodes')}, but {failures[0][1]}"
             for name, failures in refused.items()
         ]
 

@@ -11,13 +11,13 @@ from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.pod import Pod, is_terminal
 
 ADVICE_BY_REASON = {
-    "CrashLoopBackOff": "kubectl logs --previous tells what the container said before it ended",
-    "ImagePullBackOff": "look for a slip in the image's name, or for a missing imagePullSecret",
-    "ErrImagePull": "look for a slip in the image's name, or for a missing imagePullSecret",
-    "InvalidImageName": "look for a slip in the image's name",
-    "CreateContainerConfigError": "add the ConfigMap, the Secret or the key that it names",
-    "CreateContainerError": "kubectl describe pod tells what the container runtime says",
-    "RunContainerError": "kubectl describe pod tells what the container runtime says",
+    "CrashLoopBackOff": "read the logs of the crashed container with kubectl logs --previous",
+    "ImagePullBackOff": "check the image name and imagePullSecrets",
+    "ErrImagePull": "check the image name and imagePullSecrets",
+    "InvalidImageName": "correct the image name",
+    "CreateContainerConfigError": "add the ConfigMap, Secret or key that the container references",
+    "CreateContainerError": "read the container runtime's error with kubectl describe pod",
+    "RunContainerError": "read the container runtime's error with kubectl describe pod",
 }
 """The waiting reasons from which a container does not recover by itself, with advice."""
 

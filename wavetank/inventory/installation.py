@@ -80,7 +80,7 @@ def _describe_idle_hook(obj: Any) -> str:
     """Return a remark if the object is a Helm hook for tests, rollback or deletion, else ""."""
     hook = obj.metadata.annotations.get(HELM_HOOK)
     if hook and "install" not in hook and "upgrade" not in hook:
-        return f"{kind_and_key_of(obj)}: Helm makes it only for {hook}"
+        return f"{kind_and_key_of(obj)}: Helm creates it only for the hook {hook}"
     return ""
 
 
@@ -103,8 +103,8 @@ def _check_node_ports(manifests: Manifests) -> None:
             number = port.get("nodePort")
             if number and taken.setdefault(number, obj) is not obj:
                 why = (
-                    f"nodePort {number} is that of {kind_and_key_of(taken[number])}; "
-                    "expected a free one"
+                    f"nodePort {number} is already allocated to {kind_and_key_of(taken[number])}; "
+                    "choose a free port"
                 )
                 raise evolve(place, path="spec.ports").error(why)
 

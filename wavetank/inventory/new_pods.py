@@ -41,7 +41,9 @@ def create_replicas(facts: PodIndex, owner: Owner, number: int) -> list[Pod]:
     input has only pods.
     """
     if number > MAX_NEW_PODS:
-        raise BadInput(f"{owner}: {number:,} more pods; expected at most {MAX_NEW_PODS:,}")
+        raise BadInput(
+            f"{owner}: {number:,} additional pods requested; expected at most {MAX_NEW_PODS:,}"
+        )
     if number <= 0:
         if owner.kind == "Deployment" and owner in facts.workloads:  # it still gets a ReplicaSet
             facts.creator.create_replica_set(facts.workloads[owner], owner in facts.members)
@@ -122,7 +124,9 @@ def _template_metadata(facts: PodIndex, owner: Owner) -> ObjectMeta:
 def _generate_members(facts: PodIndex, owner: Owner) -> tuple[Iterator[Pod], str]:
     """Return the missing members of a StatefulSet by ordinal, and the reason for rejecting them."""
     if owner not in facts.workloads:
-        raise BadInput(f"{owner}: only its pods are known; add statefulsets to the dump")
+        raise BadInput(
+            f"{owner}: the dump has its pods but not the StatefulSet; add statefulsets to the dump"
+        )
     workload, (spec, rejection) = facts.workloads[owner], _review_template(facts, owner)
     template = evolve(workload.spec.template, spec=spec)
     pods = (members.new_pod(workload, template, owner.name, n) for n in count(workload.spec.start))
@@ -165,7 +169,10 @@ def review_replacement(facts: PodIndex, pod: Pod, *, is_made: bool = True) -> Ad
         spec, rejection = facts.creator.review_copy(pod, workload)
         return AdmissionReview(evolve(spec, node_name=""), rejection)
     if is_made:
-        facts.assume("pods are made anew from their template, which is not as they are", str(owner))
+        facts.assume(
+            "replacement pods use the current template, which differs from the running pods",
+            str(owner),
+        )
     spec, rejection = _review_template(facts, owner)
     return AdmissionReview(evolve(spec, rest=pod.spec.rest), rejection)
 

@@ -145,17 +145,23 @@ def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int]) -> No
 def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     """Return the message that the nodes are generated, with their size and special labels."""
     room = nodes[0].status.allocatable
-    names = "three, n1, n2, n3" if len(nodes) == 3 else f"{len(nodes)}, n1 to n{len(nodes)}"
     cpu, memory, disk = (format_amount(name, room[name]) for name in SMALLEST_NODE)
-    size = f"{cpu} cpu, {memory} of memory, {disk} of ephemeral storage, {PODS_PER_NODE} pods"
+    size = f"{cpu} cpu, {memory} memory, {disk} ephemeral storage, {PODS_PER_NODE} pods"
     special = {name for name in room if name not in (*SMALLEST_NODE, "pods")} | {
         f"{key}={value}"
         for nth, node in enumerate(nodes)
         for key, value in node.metadata.labels.items()
         if _generate_node(nth, {}, {}).metadata.labels.get(key) != value
     }
-    more = f"; yours need what pods ask for too: {', '.join(sorted(special))}" if special else ""
-    return f"no Node among the manifests: made up {names} (each {size}){more}"
+    more = (
+        f"; your nodes also need these labels and resources: {', '.join(sorted(special))}"
+        if special
+        else ""
+    )
+    return (
+        f"no Nodes in the manifests: generated {len(nodes)} nodes, n1 to n{len(nodes)} (each "
+        f"{size}){more}"
+    )
 
 
 def build_scheduler_configs(manifests: Manifests) -> tuple[SchedulerConfig, ...]:

@@ -25,7 +25,7 @@ from wavetank.model.scheduler.storage import Storage
 from wavetank.model.sorts import Uid
 
 ASSUME_VOLUME_ANYWHERE = (
-    "a claim whose volume is not known can be had on every node (add pvc,pv,storageclasses)"
+    "a claim with an unknown volume can be mounted on any node (add pvc,pv,storageclasses)"
 )
 
 
