@@ -1,7 +1,7 @@
 """wavetank: a simulator and model checker for Kubernetes.
 
-Import everything from here, except the Hypothesis state machines (``wavetank.stateful``) and
-strategies (``wavetank.strategies``). Other modules are internal and may move::
+Import everything from here, except the Hypothesis state machines (``wavetank.stateful``). Other
+modules are internal and may move::
 
     from wavetank import ControlPlane, Pod, always
 
