@@ -206,7 +206,7 @@ def test_a_custom_resource_beside_its_operator_is_not_run_and_leaves_it_undecide
     path = str(FOUND / "report-custom-resource-and-operator.yaml")
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3
     told = capsys.readouterr().out
-    assert "does not know these kinds: SearchCluster.search.example.org (1)" in told
+    assert "not modelled): SearchCluster.search.example.org (1)" in told
     assert told.splitlines()[-1].startswith("undecided, not all of it was run: no problem found in")
     assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
     assert "not know these kinds: SearchCluster.search.example.org (1)" in capsys.readouterr().err

@@ -64,7 +64,7 @@ SHOWN = [
             "hostNetwork: true",
             kind="DaemonSet",
         ),
-        "that it wants is taken",
+        "free ports for the requested pod ports",
     ),
     ("a service selects nobody", "", "knows of no pod that could answer"),
     (
