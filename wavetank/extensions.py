@@ -295,13 +295,13 @@ def invariant_named(layer: Layer[Any], name: str) -> Invariant:
             *others, last = elsewhere
             worlds = f"{', '.join(others)} and {last}" if others else last
             raise BadInput(
-                f"invariant {name!r} is not of the {layer.name} world, but of {worlds}: "
-                "hunt there with --world (pytest: --tank-world)"
+                f"invariant {name!r} is not in the {layer.name} model, only in {worlds}; "
+                "select the model with --model (pytest: --tank-model)"
             )
         raise BadInput(
-            f"unknown invariant {truncate_name(name)!r} of the {layer.name} world"
-            f"{did_you_mean(name, known)}; `wavetank invariants` lists them; one of your own: "
-            "--with FILE (pytest: --tank-invariants FILE)"
+            f"unknown invariant {truncate_name(name)!r} in the {layer.name} model"
+            f"{did_you_mean(name, known)}; `wavetank invariants` lists them; load your own with "
+            "--with FILE (pytest: --tank-with FILE)"
         )
     return known[name]
 

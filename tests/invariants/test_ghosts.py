@@ -227,9 +227,9 @@ def test_two_ghosts_of_one_name_are_refused() -> None:
         Watched(law(Kind.ALWAYS, None, here), law(Kind.ALWAYS, None, there, name="other"))
 
 
-def test_a_ghost_says_what_its_value_is() -> None:
-    with pytest.raises(TypeError, match="ghost nameless: say what its value is"):
+def test_a_ghost_without_a_docstring_is_described_by_its_name() -> None:
+    @ghost("tank", start=lambda tank: 0)
+    def litres_poured(value, before, seen, after):
+        return value
 
-        @ghost("tank", start=lambda tank: 0)
-        def nameless(value, before, seen, after):
-            return value
+    assert litres_poured.doc == "Litres poured."

@@ -79,7 +79,7 @@ def test_the_projects_own_tests_run_with_the_plugin_there(site: Path, project: P
     done = python(site, project, "-m", "pytest", "-p", "no:cacheprovider", "tests")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "1 passed" in done.stdout
-    assert "--tank-world=W" in python(site, project, "-m", "pytest", "--help").stdout
+    assert "--tank-model=MODEL" in python(site, project, "-m", "pytest", "--help").stdout
 
 
 LOADED = """
@@ -137,7 +137,9 @@ def test_it_can_be_used_from_there(site: Path, project: Path) -> None:
     assert shown.stdout == f"wavetank {__version__}\n"
     listed = python(site, project, "-m", "wavetank", "worlds")
     assert listed.returncode == 0, listed.stderr
-    assert listed.stdout.splitlines()[-1] == "5 worlds"
+    assert (
+        listed.stdout.splitlines()[-1] == "5 models; show one in full with `wavetank models NAME`"
+    )
     hunt = ("-p", "no:cacheprovider", "--tank-defect", "R3", "--tank-budget", "5000")
     found = python(site, project, "-m", "pytest", *hunt)
     assert found.returncode == 1, found.stderr

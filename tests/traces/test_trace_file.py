@@ -74,7 +74,7 @@ BAD = {
     "unknown defect": (_changed(defect="R222"), "$.defect: unknown defect 'R222'"),
     "unknown invariant": (
         _changed(invariant="election_savety"),
-        "$.invariant: unknown invariant 'election_savety' of the raft world; "
+        "$.invariant: unknown invariant 'election_savety' in the raft model; "
         "did you mean 'election_safety'",
     ),
     "unknown verdict": (_changed(verdict="bad"), "$.verdict: expected one of violated"),

@@ -39,7 +39,7 @@ TRACES = {
     "30_evidence_markup": (1, "still violated"),
     "31_html_in_evidence": (1, "still violated"),
     "32_defect_other_layer": (2, "$.defect: B1 is a defect of kube"),
-    "33_invariant_other_layer": (2, "is not of the raft world, but of kube"),
+    "33_invariant_other_layer": (2, "is not in the raft model, only in kube"),
     "34_config_unknown_field": (2, "$.config.memberz: unknown field; did you mean 'members'"),
     "35_config_members_0": (2, "'members' must be >= 1"),
     "36_config_members_1e9": (2, "'members' must be <= 7"),

@@ -208,7 +208,7 @@ def test_a_users_invariant_that_throws_is_told_with_its_line(
         (["hunt", "--world", "no/such/place"], "no/such/place: no such file or directory"),
         (
             ["hunt", "--world", "raft", "--invariant", "rollout_completes"],
-            "is not of the raft world, but of kube, network and full",
+            "is not in the raft model, only in kube, network and full",
         ),
     ],
 )
