@@ -70,7 +70,7 @@ def test_a_budget_counts_from_where_the_old_search_stopped(resume):
 )
 def test_a_checkpoint_of_another_search_is_rejected_and_kept(arguments, difference, resume):
     code, error = resume("raft", *arguments)
-    assert code == 2 and f"other {difference}" in error
+    assert code == 2 and f"different {difference}" in error
     assert resume("raft", "raft", "members=2", "--depth", "14")[1]["resumed"] == 235
 
 
@@ -111,7 +111,7 @@ def test_the_states_of_an_old_checkpoint_are_verified_with_the_present_files(
     else:
         assert {count: result[count] for count in COUNTS} == CHECKPOINTS["own_world"]["final"]
         (tmp_path / "own_world.py").write_text(source + "CHANGED = True\n")
-        assert "other code" in wavetank("explore", "polite", "candidates=3", *options).stderr
+        assert "different code" in wavetank("explore", "polite", "candidates=3", *options).stderr
 
 
 @pytest.mark.parametrize("name", ["session", "session_with_faults"])

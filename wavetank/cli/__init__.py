@@ -318,7 +318,7 @@ def _report_crash(error: Exception) -> int:
 def _is_malformed_invariant(error: BaseException) -> bool:
     """Return whether the error reports a malformed user invariant, without importing the module."""
     sentences = sys.modules.get("wavetank.invariants.validation")
-    return sentences is not None and isinstance(error, sentences.NoInvariant)
+    return sentences is not None and isinstance(error, sentences.InvalidInvariantError)
 
 
 def _extension_location(error: BaseException) -> str | None:

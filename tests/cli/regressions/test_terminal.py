@@ -35,7 +35,7 @@ def test_workloads_that_are_not_run_are_no_green(tmp_path: Path, capsys: Printed
     path.write_text(json.dumps(old))
     web = str(MANIFESTS / "58_only_statefulset_and_daemonset.yaml")
     assert main(["check", str(path), web, "--budget", "100", "--no-save"]) == 3
-    assert "kinds: ReplicationController (1)" in capsys.readouterr().out
+    assert "kinds that are not modelled): ReplicationController (1)" in capsys.readouterr().out
 
 
 def test_a_defect_that_is_not_found_is_missed(folder: Path, capsys: Printed) -> None:
@@ -92,7 +92,7 @@ def test_standard_input_that_is_no_text_is_bad_input(command: str) -> None:
 def test_a_time_limit_is_a_number_of_seconds(seconds: str, capsys: Printed) -> None:
     port = str(ROOT / "examples" / "port")
     assert main(["feasible", port, f"--timeout={seconds}"]) == 2
-    assert "expected seconds above 0" in capsys.readouterr().err
+    assert "expected a duration above 0" in capsys.readouterr().err
 
 
 LONG = "w" * 5000
