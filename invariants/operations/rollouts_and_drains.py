@@ -151,9 +151,9 @@ def _describe_budget_wait(plane: ControlPlane, budget: PodDisruptionBudget) -> I
         pod for pod in pods if pod.spec.node_name and not (is_terminal(pod) or is_ready(pod))
     ]
     if unready:
-        yield f"it is waiting for {format_count(len(unready), 'pod')} to become ready"
+        yield f"the budget is waiting for {format_count(len(unready), 'pod')} to become ready"
     elif waiting:
-        yield f"it is waiting for {format_count(len(waiting), 'pod')} to be scheduled"
+        yield f"the budget is waiting for {format_count(len(waiting), 'pod')} to be scheduled"
 
 
 def _budget_selects(budget: PodDisruptionBudget, pod: Pod) -> bool:

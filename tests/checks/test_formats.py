@@ -55,3 +55,12 @@ def test_faults_are_chosen(capsys) -> None:
 def test_conditions_that_are_none_are_refused(capsys, options, complaint) -> None:
     assert main(["check", NO_DRAIN, *options]) == 2
     assert complaint in capsys.readouterr().err
+
+
+def test_the_html_report_shows_the_headline(capsys, monkeypatch, tmp_path) -> None:
+    reported = []
+    monkeypatch.setattr(
+        "wavetank.report.run_report.write_report", lambda *args: reported.extend(args[-1])
+    )
+    check(capsys, "--html", str(tmp_path / "report.html"))
+    assert [each.title for each in reported] == ["PodDisruptionBudget blocks every drain"]
