@@ -174,7 +174,7 @@ def a_selector_finds_its_own_pods(plane: ControlPlane) -> Iterator[str]:
         if found > getattr(owner.spec, "replicas", found):
             wanted = format_count(owner.spec.replicas, "pod")
             yield (
-                f"{owner.kind} {key_of(owner)} has replicas={wanted}, but its selector matches "
+                f"{owner.kind} {key_of(owner)} should have {wanted}, but its selector matches "
                 f"{found} pods"
             )
 

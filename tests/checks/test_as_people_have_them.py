@@ -79,12 +79,12 @@ def test_a_chart_is_to_be_rendered(tmp_path) -> None:
 
 def test_a_node_port_is_for_one_service() -> None:
     service = SERVICE.replace("80}]", "80, nodePort: 30080}], type: NodePort")
-    with pytest.raises(BadInput, match="30080 is that of Service default/shop"):
+    with pytest.raises(BadInput, match="30080 is already allocated to Service default/shop"):
         read(service + service.replace("shop", "other"))
 
 
 def test_a_behaviour_that_there_is_not_is_bad_input() -> None:
-    with pytest.raises(BadInput, match=r"line 2.*'opens': expected one of opens_after"):
+    with pytest.raises(BadInput, match=r"line 2.*'opens'; choose from: opens_after"):
         list(suspect_misconfigurations(read(doing("opens=3"))))
 
 
@@ -100,7 +100,7 @@ def test_the_address_of_one_member_is_no_outage_while_that_is_replaced() -> None
 
 def test_pods_that_fail_have_their_nodes() -> None:
     told = day(shop(pod="hostNetwork: true") + budget("maxUnavailable: 1"))
-    assert "it waits for 2 pods to get ready" in told[-1]
+    assert "the budget is waiting for 2 pods to become ready" in told[-1]
 
 
 def weights(text: str) -> dict[str, str]:

@@ -31,7 +31,7 @@ def test_the_port_is_feasible_and_holds(capsys, tmp_path) -> None:
     [
         ("too-large", "not everything can be placed", "requesting cpu 3"),
         ("no-drain", "a budget blocks every drain", "allows 0 disruptions"),
-        ("anti-affinity", "a rollout never completes", "no room for a pod number 4"),
+        ("anti-affinity", "a rollout never completes", "needs a surge pod, which cannot be"),
     ],
 )
 def test_what_is_broken_is_named_with_its_reason(capsys, tmp_path, name, cause, words) -> None:
@@ -49,4 +49,4 @@ def test_no_nodes_is_bad_input_for_feasible_and_made_up_for_check(capsys) -> Non
     assert "no Node among the manifests" in capsys.readouterr().err
     code, out = run(capsys, "check", alone, "--budget", "300", "--no-save")
     assert code == 0
-    assert "made up three" in out
+    assert "generated 3 nodes" in out

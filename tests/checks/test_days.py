@@ -135,7 +135,7 @@ def test_what_only_a_run_shows_is_told_with_what_somebody_asked_for(tmp_path) ->
     day = day_of(tmp_path, NODES + SHOP % (2, 1, "3"))
     (cause,) = merge_findings((), day.outcomes)
     assert cause.name == "a drain leaves pods without a place"
-    assert cause.story[0].endswith("does not get its pods ready when a user drains node w1")
+    assert cause.story[0].endswith("has too few ready pods when a user drains node w1")
     assert cause.weight is Severity.WARNING
 
 
@@ -174,7 +174,7 @@ def test_a_budget_that_waits_for_pods_without_a_place_is_not_to_blame(tmp_path) 
     day = day_of(tmp_path, NODE % (1, 1) + SHOP % (2, 1, "1") + BUDGET % 1)
     (cause,) = merge_findings((), day.outcomes)
     assert (cause.name, cause.weight) == ("a drain never ends", Severity.WARNING)
-    assert cause.story[1] == "it waits for 1 pod without a node"
+    assert cause.story[1] == "the budget is waiting for 1 pod to be scheduled"
 
 
 def test_a_cluster_that_takes_long_to_come_up_is_not_judged_before(tmp_path) -> None:

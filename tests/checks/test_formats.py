@@ -39,7 +39,7 @@ def test_junit_has_a_failed_case_for_what_is_wrong(capsys) -> None:
 
 def test_faults_are_chosen(capsys) -> None:
     out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1", "-v")
-    assert "faults per run: crash_node 2, cut_node 1\n" in out
+    assert "faults per run: crash_node=2, cut_node=1\n" in out
     assert "faults per run: none" in check(capsys, "--faults", "none", "-v")
 
 

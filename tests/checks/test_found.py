@@ -71,7 +71,7 @@ def test_what_was_an_alarm_and_is_none(name: str) -> None:
         ("liveness-probe-on-a-closed-port", "a probe asks a port that nobody lists", "9999"),
         ("outage-on-drain-of-one-replica", "a drain is an outage", "Service shop"),
         ("outage-on-rollout", "a rollout takes all pods at once", "maxUnavailable 100%"),
-        ("quota", "a quota refuses pods", "allows pods 2, and Deployment shop wants 3"),
+        ("quota", "a quota refuses pods", "caps pods at 2, but Deployment shop needs 3"),
         ("service-selects-nothing", "a service selects nobody", "app=shop, tier=web"),
     ],
 )
@@ -148,7 +148,7 @@ def test_a_rollout_that_waits_for_its_own_volume_and_a_port_that_nobody_has(tmp_
     found = {
         cause.name: cause for cause in run_static_checks(manifests, build_kube_config(manifests)[0])
     }
-    assert "share the claim data" in found["a rollout waits for a volume"].story[0]
+    assert "share PersistentVolumeClaim data" in found["a rollout waits for a volume"].story[0]
     assert "'psql'" in found["a service names a port that nobody has"].story[0]
     assert "a pod needs what is not there" not in found
 
@@ -196,10 +196,12 @@ def test_where_nothing_is_run_or_looked_at_nothing_is_called_good(capsys, name, 
     path = str(FOUND / f"{name}.yaml")
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3
     told = capsys.readouterr().out
-    assert f"nothing in it is run, or looked at by a check: {kind}" in told
-    assert told.splitlines()[-1].startswith("undecided, not all of it was run; nothing was run")
+    assert f"only kinds that are neither simulated nor checked: {kind}" in told
+    assert told.splitlines()[-1].startswith(
+        "undecided, the check is incomplete; nothing was simulated"
+    )
     assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
-    assert f"nothing in it is run: {kind}" in capsys.readouterr().err
+    assert f"only kinds that are not simulated: {kind}" in capsys.readouterr().err
 
 
 def test_a_custom_resource_beside_its_operator_is_not_run_and_leaves_it_undecided(capsys) -> None:
@@ -207,9 +209,11 @@ def test_a_custom_resource_beside_its_operator_is_not_run_and_leaves_it_undecide
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3
     told = capsys.readouterr().out
     assert "not modelled): SearchCluster.search.example.org (1)" in told
-    assert told.splitlines()[-1].startswith("undecided, not all of it was run: no problem found in")
+    assert told.splitlines()[-1].startswith(
+        "undecided, the check is incomplete: no problem found in"
+    )
     assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
-    assert "not know these kinds: SearchCluster.search.example.org (1)" in capsys.readouterr().err
+    assert "(unknown kinds): SearchCluster.search.example.org (1)" in capsys.readouterr().err
 
 
 # -- one number too large ---------------------------------------------------------------------
@@ -221,7 +225,7 @@ def test_a_billion_replicas_are_answered_at_once_and_nothing_is_run(name: str) -
     checked = check([str(FOUND / f"{name}.yaml")], budget="20s")
     assert time.monotonic() - began < 10
     assert checked.result.steps == 0
-    assert "at most 3,000 are run" in checked.not_hunted
+    assert "the limit is 3,000" in checked.not_hunted
     (cause,) = checked.causes
     assert cause.name == "not everything can be placed, on the nodes that were made up"
     assert cause.weight is Severity.UNDECIDED, "somebody may have a billion nodes"
@@ -236,7 +240,9 @@ def test_too_many_replicas_are_told_without_a_run_that_found_nothing(capsys, tmp
     assert main(["check", str(path), "--no-save"]) == 3
     told = capsys.readouterr().out
     assert "100,000 pods of Deployment web must be placed" in told
-    assert told.splitlines()[-1] == "undecided, 1 question left open; nothing was run, seed 0"
+    assert (
+        told.splitlines()[-1] == "undecided, 1 inconclusive result; nothing was simulated, seed 0"
+    )
 
 
 OLD = "{apiVersion: v1beta3, kind: ReplicationController, metadata: {name: old}}"
@@ -246,15 +252,15 @@ def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
     tmp_path: Path, capsys
 ) -> None:
     assert main(["hunt", "--world", str(FOUND / "15_replicas_huge.yaml")]) == 2
-    assert "at most 3,000 are run" in capsys.readouterr().err
+    assert "the limit is 3,000" in capsys.readouterr().err
     few = str(FOUND / "false-alarm-replicas-left-to-the-autoscaler.yaml")
     assert main(["hunt", "--world", few, "--budget", "50", "--no-save"]) == 0
-    assert "made up three, n1, n2, n3" in capsys.readouterr().err
+    assert "generated 3 nodes, n1 to n3" in capsys.readouterr().err
     left_out = tmp_path / "old.yaml"
     left_out.write_text(f"{Path(few).read_text()}\n---\n{OLD}")
     assert main(["hunt", "--world", str(left_out), "--budget", "50", "--no-save"]) == 3
     told = capsys.readouterr()
-    assert "no controller for these kinds: ReplicationController (1)" in told.err
+    assert "no controller for these kinds): ReplicationController (1)" in told.err
     assert "undecided, not all of it was run" in told.out
 
 
@@ -266,7 +272,7 @@ def test_a_budget_bounds_the_whole_answer(tmp_path: Path) -> None:
     checked = check([str(path)], budget="2s")
     assert time.monotonic() - began < 6
     assert not checked.result.interrupted
-    assert checked.result.episodes or "the time was up" in checked.not_hunted
+    assert checked.result.episodes or "did not complete a run" in checked.not_hunted
 
 
 def test_what_takes_too_long_is_interrupted() -> None:

@@ -47,7 +47,7 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
         Severity.WARNING,
         "Service default/web",
     )
-    assert cause.story[-1] == "the same of Deployment api"
+    assert cause.story[-1] == "also affects Deployment api"
     assert "preStop" in cause.suggestion
     assert cause.shown is not None
     told = list(cause.happened)
@@ -62,9 +62,9 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
         (
             "lifecycle: {preStop: {exec: {command: [a]}}}",
             "terminationGracePeriodSeconds: 0",
-            "delay",
+            "add a preStop sleep",
         ),
-        ("startupProbe: {tcpSocket: {port: 80}}", "", "delay"),
+        ("startupProbe: {tcpSocket: {port: 80}}", "", "add a preStop sleep"),
     ],
 )
 def test_what_helps_is_what_is_missing(tmp_path: Path, container, pod, suggestion) -> None:

@@ -223,7 +223,7 @@ def findings(check, *items):
 
 def test_check_counts_default_limits_and_scopes():
     (finding,) = findings(check_quotas, DEFAULTS, quota({"limits.cpu": "1"}), deployment(4))
-    assert "allows limits.cpu 1, and Deployment web wants 2" in finding
+    assert "caps limits.cpu at 1, but Deployment web needs 2" in finding
     for scope, count in (("BestEffort", 1), ("NotBestEffort", 0)):
         scoped = quota({"pods": "1"}, scopes=[scope])
         assert len(findings(check_quotas, scoped, deployment(2))) == count

@@ -75,8 +75,8 @@ def _check_objects(admission: Admission, quota: Any) -> Iterator[ManifestFinding
         yield ManifestFinding(
             "a quota refuses manifests",
             (
-                f"{kind_and_key_of(quota)} limits {name} to {quota.spec.rest['hard'][name]}, "
-                "which the manifests exceed",
+                f"{kind_and_key_of(quota)} caps {name} at {quota.spec.rest['hard'][name]}, which "
+                "the manifests exceed",
             ),
             "raise the quota, or create fewer objects",
             about=kind_and_key_of(quota),
@@ -107,7 +107,7 @@ def _check_pods(
         yield ManifestFinding(
             QUOTA_REJECTS,
             (
-                f"{title} limits {' and '.join(missing)}, which not every container of "
+                f"{title} sets a quota on {' and '.join(missing)}, which not every container of "
                 f"{workload.title} specifies: its pods are never created",
             ),
             "set it on every container, or add a LimitRange with defaults",
@@ -123,7 +123,7 @@ def _check_pods(
         yield ManifestFinding(
             QUOTA_REJECTS,
             (
-                f"{title} limits {name} to {format_quota_amount(name, ledger.hard(quota)[name])}, "
+                f"{title} caps {name} at {format_quota_amount(name, ledger.hard(quota)[name])}, "
                 f"but {' and '.join(each.title for each in users)} {want} "
                 f"{format_quota_amount(name, ledger.used(quota, name))}: some pods are never "
                 "created",

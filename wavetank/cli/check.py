@@ -268,7 +268,10 @@ def _print_coverage(checked: CheckResult) -> None:
         f"{format_count(len(invariants), 'invariant')}; maximum faults per run: {faults}"
     )
     if result.unreached:
-        print_detail(f"coverage targets not reached: {', '.join(result.unreached)}")
+        print_detail(f"{format_count(len(result.unreached), 'coverage target')} not reached:")
+        docs = {inv.name: inv.doc.partition("\n\n")[0] for inv in result.invariants}
+        for name in result.unreached:
+            print_detail(f"  {' '.join(docs[name].split())} [{name}]")
 
 
 def _format_summary(checked: CheckResult) -> str:
