@@ -317,8 +317,8 @@ def _report_crash(error: Exception) -> int:
 
 def _is_malformed_invariant(error: BaseException) -> bool:
     """Return whether the error reports a malformed user invariant, without importing the module."""
-    sentences = sys.modules.get("wavetank.invariants.validation")
-    return sentences is not None and isinstance(error, sentences.InvalidInvariantError)
+    validation = sys.modules.get("wavetank.invariants.validation")
+    return validation is not None and isinstance(error, validation.InvalidInvariantError)
 
 
 def _extension_location(error: BaseException) -> str | None:
@@ -326,5 +326,5 @@ def _extension_location(error: BaseException) -> str | None:
     extensions = sys.modules.get("wavetank.extensions")
     place: str | None = None
     if extensions is not None:
-        place = extensions.place_in_loaded(error.__traceback__)
+        place = extensions.find_extension_frame(error.__traceback__)
     return place

@@ -56,7 +56,7 @@ def hunt_operator(options: argparse.Namespace) -> int:
     budget = budget_of(options, DEFAULT_BUDGET)
     folder = trace_folder_of(options)
     config = load_cluster_config(options.manifests)
-    result = runner.Hunt(OperatorProgram(options.operator), config, without).go(
+    result = runner.OperatorHunt(OperatorProgram(options.operator), config, without).go(
         budget, options.seed
     )
     kept = save_traces((result.found.trace,) if result.found else (), folder)
@@ -143,7 +143,7 @@ def replay_operator(trace: Trace, path: Path, operator: str) -> int:
     from wavetank.operators.plan import plan_of
     from wavetank.operators.program import OperatorProgram
 
-    rerun = runner.run_again(OperatorProgram(operator), trace, plan_of(trace, str(path)))
+    rerun = runner.replay_with_operator(OperatorProgram(operator), trace, plan_of(trace, str(path)))
     _print_timeline(rerun.outcome.tank.story)
     if rerun.differs:
         print_line(f"the operator's requests differ from the trace: {rerun.differs}", style="bold")

@@ -65,8 +65,9 @@ def test_evidence_is_not_read_as_markup(wavetank: Wavetank, tmp_path: Path) -> N
     hunt = ("hunt", "--world", "raft", "--invariant", "brackets_are_shown", "--budget", "5000")
     assert wavetank(*hunt, *own).returncode == 1
     (path,) = (tmp_path / "traces").iterdir()
-    last = wavetank("replay", str(path), *own).stdout.splitlines()[-1]
-    assert "has [terms 2] and [/x]" in last
+    *_, evidence, verdict = wavetank("replay", str(path), *own).stdout.strip().splitlines()
+    assert "has [terms 2] and [/x]" in evidence
+    assert "still violated" in verdict
 
 
 def test_names_of_objects_are_not_read_as_markup(capsys: Printed) -> None:
