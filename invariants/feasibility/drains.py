@@ -71,7 +71,9 @@ class DisruptionBudget:
     def sentence(self) -> str:
         """Format the budget as a reason for infeasibility."""
         why = self.why and f" ({self.why})"
-        return f"{self.name} lets {format_count(max(self.allowed, 0), 'pod')} go at a time{why}"
+        return (
+            f"{self.name} allows {format_count(max(self.allowed, 0), 'disruption')} at a time{why}"
+        )
 
 
 def check_drain(
@@ -111,9 +113,9 @@ def _decide_drain(
         guards[group] = [budget for budget in budgets if budget.guards(group)]
     free = [step for step in evictions if any(step.pod in b.free for b in guards[step.group])]
     for step in evictions:
-        own, must = guards[step.group], f"pod {step.pod} must leave {step.node}"
+        own, must = guards[step.group], f"pod {step.pod} must be evicted from {step.node}"
         if len(own) > 1 and step.pod not in own[0].unstarted:
-            both = f"{own[0].name} and {own[1].name} both select it, and so it cannot be evicted"
+            both = f"{own[0].name} and {own[1].name} both select the pod, so it cannot be evicted"
             return Infeasible((must, both), minimal=True, by="counting")
         if own and own[0].allowed <= 0 and step not in free:
             return Infeasible((must, own[0].sentence()), minimal=True, by="counting")

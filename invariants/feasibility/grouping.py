@@ -155,7 +155,7 @@ def is_tied_to_node(pod: Pod) -> bool:
 def _with_members(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
     """Set the group's count. Name an ownerless group ``Pod a`` or ``Pod a and 3 like it``."""
     name = format_object_name("Pod", group.namespace, pods[0].metadata.name)
-    alike = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} like it"
+    alike = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} similar"
     return evolve(group, name=group.name or alike, count=len(pods))
 
 

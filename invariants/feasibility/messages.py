@@ -27,8 +27,8 @@ def format_capacity(resource: str, free: Sequence[int]) -> str:
     total, most = sum(free), max(free, default=0)
     in_all = format_amount(resource, total)
     return (
-        f"free {resource}: {in_all} in all on {format_count(len(free), 'node')}, "
-        f"at most {format_amount(resource, most)} on one"
+        f"free {resource}: {in_all} in total on {format_count(len(free), 'node')}, at most "
+        f"{format_amount(resource, most)} on one node"
     )
 
 

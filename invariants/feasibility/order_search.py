@@ -107,7 +107,8 @@ class OrderSearch:
         )
         reasons = answer.reasons if isinstance(answer, Infeasible) else ()
         summary = (
-            f"every order was tried; the longest ends after {format_count(len(steps), 'step')}"
+            "every order was tried; the longest is blocked after "
+            f"{format_count(len(steps), 'step')}"
         )
         return Infeasible((rule, *reasons), summary=summary, by="search")
 

@@ -227,21 +227,21 @@ class PlacementChecker:
         """Like :meth:`objection`, without topology spread and with resources for ``count`` pods."""
         room = self.rooms.get(name)
         if room is None or name in self.gone:
-            return f"there is no node {name}"
+            return f"node {name} does not exist"
         free, spec = self.free[name], group.spec
         for resource, amount in group.requests.items():
             if amount * count > free.get(resource, 0):
-                return f"{name} has not enough {resource} for {group.name}"
+                return f"{name} has insufficient {resource} for {group.name}"
         taint = find_blocking_taint(group, room.node)
         if taint is not None:
             return f"{group.name} does not tolerate the taint {taint.key} of {name}"
         if spec.node_name not in ("", name):
-            return f"{group.name} names the node {spec.node_name}"
+            return f"{group.name} sets nodeName to {spec.node_name}"
         if (spec.node_selector or spec.affinity) and not selector_allows(group, room.node):
             return f"{name} does not match the node selector or affinity of {group.name}"
         for port in self.problem.ports(group):
             if any(map(port.clashes, self._ports[name])):
-                return f"host port {port.sentence()} of {name} is taken"
+                return f"host port {port.sentence()} is already in use on {name}"
         of_claims = self._of_claims(group, room) if group.claims else None
         return of_claims or self._of_affinity(self.pods(group), name)
 
@@ -250,23 +250,28 @@ class PlacementChecker:
             for tally in tallies:
                 key, value = tally.domains.key, tally.domains.of.get(name)
                 if value in (tally.number if is_own else tally.repel):
-                    return f"anti-affinity keeps {pods.group.name} out of {key}={value}"
+                    return f"anti-affinity excludes {pods.group.name} from {key}={value}"
         if not pods.near or all(each.domains.of.get(name) in each.number for each in pods.near):
             return None
         is_first = all(
             name in each.domains.of and not each.number and each in pods.counted_by
             for each in pods.near
         )
-        return None if is_first else f"no pod near {name} that {pods.group.name} must be near to"
+        return (
+            None if is_first else f"{name} does not satisfy the pod affinity of {pods.group.name}"
+        )
 
     def _of_spreads(self, pods: GroupState, name: str) -> str | None:
         for spread, tally in pods.spread:
             value = tally.domains.of.get(name)
             if value is None:
-                return f"{name} lacks a label over which {pods.group.name} is spread"
+                return (
+                    f"{name} lacks a topologyKey label that {pods.group.name} requires for "
+                    "topology spread"
+                )
             here = tally.number.get(value, 0) + (tally in pods.counted_by)
             if here - tally.least(spread.min_domains) > spread.max_skew:
-                return f"too many pods of {pods.group.name} in {spread.topology_key}={value}"
+                return f"{pods.group.name} would exceed maxSkew in {spread.topology_key}={value}"
         return None
 
     def _of_claims(self, group: PodGroup, room: NodeCapacity) -> str | None:
@@ -274,13 +279,13 @@ class PlacementChecker:
             if claim.refusal:
                 return f"claim {claim.key} {claim.refusal}"
             if claim.one_pod and claim in self._users:
-                return f"claim {claim.key} is for one pod, and another has it"
+                return f"claim {claim.key} is ReadWriteOncePod and already in use"
             reach_terms = (claim.reach, *(each.reach for each in self._bound.get((claim, ""), ())))
             if not all(matches_volume_affinity(each, room.node) for each in reach_terms):
-                return f"{room.name} cannot have the volume of claim {claim.key}"
+                return f"{room.name} cannot access the volume of claim {claim.key}"
         for claim, volume in self._choose(group, room):
             if volume is None:
-                return f"{room.name} has no free volume for claim {claim.key}"
+                return f"{room.name} has no available volume for claim {claim.key}"
         for driver, limit in room.attachable.items():
             attached = self._attached[room.name, driver]
             additional = sum(
@@ -290,7 +295,7 @@ class PlacementChecker:
                 additional
                 and additional + sum(n if c.each else 1 for c, n in attached.items()) > limit
             ):
-                return f"{room.name} can attach no more volumes of {driver}"
+                return f"{room.name} is at its volume attach limit for {driver}"
         return None
 
     def _choose(self, group: PodGroup, room: NodeCapacity) -> Iterator[tuple[Claim, Volume | None]]:

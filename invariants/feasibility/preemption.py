@@ -41,7 +41,7 @@ from wavetank.invariants.feasibility.transforms import (
 from wavetank.invariants.plurals import format_count
 
 PREEMPTION_RULE = (
-    "a pod pushes out only pods of lower priority, on its own node, and no more than it must"
+    "a pod preempts only lower-priority pods on its own node, and no more than necessary"
 )
 
 
@@ -87,7 +87,7 @@ def _decide_preemption(problem: PlacementProblem, left: TimeLeft) -> Feasibility
     )
     relaxed = decide_feasibility(emptied, left=share_of_deadline(left, 0.4))
     if isinstance(relaxed, Infeasible):
-        gone = f"even without the {format_count(len(victims), 'pod')} of lower priority"
+        gone = f"even without the {format_count(len(victims), 'lower-priority pod')}"
         return evolve(relaxed, summary=", ".join(filter(None, (relaxed.summary, gone))))
     found: FeasibilityResult = Undecided(TIMEOUT_REASON)
     with suppress(OutOfTime):
@@ -127,10 +127,9 @@ def _place_by_priority(problem: PlacementProblem, left: TimeLeft) -> Feasible | 
             placed = sum(max(step.count, 0) for step in steps)
             why = answer.summary if isinstance(answer, Infeasible) else ""
             return Undecided(
-                f"after {format_count(placed, 'pod')} of higher priority, "
-                "no room was found for those "
-                f"of priority {level}{f' ({why})' if why else ''}; not all other orders and "
-                "victims were tried within the limit",
+                f"after placing {format_count(placed, 'higher-priority pod')}, no placement was "
+                f"found for the pods of priority {level}{f' ({why})' if why else ''}; the search "
+                "limit was reached before all other orders and victims were tried",
                 placed,
             )
         steps += more

@@ -181,10 +181,16 @@ def _unavoidable_states(
     others = [group for group in problem.groups if not rollout.replaces(group)]
     helpers = [*dict.fromkeys(step.group for step in old), *waiting]
     groups = [relax_dependent_constraints(group, helpers) for group in (*others, new)]
-    yield f"{rollout.name} ends with all old pods gone", apply_steps(problem, old, groups)
+    yield (
+        f"the rollout of {rollout.name} must replace all old pods",
+        apply_steps(problem, old, groups),
+    )
     if len(old) + sum(group.count for group in waiting) <= new.count - rollout.max_unavailable:
         first = evolve(problem, groups=(*problem.groups, evolve(new, count=1)))
-        yield f"{rollout.sentence()}: no old pod goes before a new one has a node", first
+        yield (
+            f"{rollout.sentence()}: a surge pod must be scheduled before any old pod is deleted",
+            first,
+        )
 
 
 def _replacement_group(rollout: Rollout, old: PlacementStep) -> PodGroup:

@@ -79,7 +79,9 @@ def _solve_with_deciders(
         return found
     pods = format_count(problem.pods, "pod")
     if problem.pods > MAX_PLACED_PODS:
-        return Undecided(f"{pods}: more than {MAX_PLACED_PODS:,} are not placed one by one")
+        return Undecided(
+            f"{pods}: too many to place individually (the limit is {MAX_PLACED_PODS:,})"
+        )
     placed, by = found
     placing, steps = PlacementChecker(problem, left), []
     assignment: dict[tuple[int, str], int] = {}
@@ -88,15 +90,15 @@ def _solve_with_deciders(
         steps.append(PlacementStep(problem.groups[g], name, count))
         if error := placing.take(steps[-1:], left):
             binds = any(claim.choices for group in problem.groups for claim in group.claims)
-            assert binds, f"the checker rejects the placement by {by}: {error}"
-            return Undecided(f"no way was found to give each claim a volume of its own: {error}")
+            assert binds, f"the placement checker rejects the placement found by {by}: {error}"
+            return Undecided(f"could not assign a separate volume to each claim: {error}")
         assignment[g, name] = assignment.get((g, name), 0) + count
         waiting[g] -= count
     if not any(waiting):
         return Feasible(FrozenMap(assignment), tuple(steps), by)
     fitted = problem.pods - sum(waiting)
     return Undecided(
-        f"{fitted:,} of {pods} fit together; for the other {sum(waiting):,} neither a place nor a "
-        "reason against one was found within the limit",
+        f"{fitted:,} of {pods} fit together; for the other {sum(waiting):,}, the search reached "
+        "its limit without finding a placement or proving that none exists",
         fitted,
     )

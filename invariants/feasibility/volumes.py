@@ -126,9 +126,9 @@ class StorageIndex:
                 if key in self.claims:
                     yield self._read(self.claims[key])
                 elif self.claims:
-                    yield Claim(key, refusal="is not there")
+                    yield Claim(key, refusal="does not exist")
                 else:
-                    yield Claim(key, unknown="claims that are not among the manifests")
+                    yield Claim(key, unknown="claims missing from the input")
             elif volume_source := volume.get("ephemeral"):
                 claim_spec = (
                     thaw((volume_source.get("volumeClaimTemplate") or {}).get("spec")) or {}
@@ -144,7 +144,7 @@ class StorageIndex:
                     yield evolve(self._read(claim), each=True, one_pod=False)
             elif any(source in volume for source in (*MIGRATED_CSI_DRIVERS, "iscsi", "rbd")):
                 key = f"{namespace}/{volume.get('name')}"
-                yield Claim(key, each=True, unknown="disks that a pod names without a claim")
+                yield Claim(key, each=True, unknown="inline disk volumes (without a claim)")
 
     def _read(self, claim: PersistentVolumeClaim) -> Claim:
         found = Claim(key_of(claim), one_pod="ReadWriteOncePod" in _access_modes(claim))
@@ -155,7 +155,7 @@ class StorageIndex:
             return self._unbound(claim, found)
         volume = self.volumes.get(name or "")
         if volume is None:
-            return evolve(found, unknown="claims whose volumes are not among the manifests")
+            return evolve(found, unknown="claims whose PersistentVolume is missing from the input")
         return evolve(found, reach=_volume_affinity_of(volume), driver=_csi_driver(volume))
 
     def _unbound(self, claim: PersistentVolumeClaim, found: Claim) -> Claim:
@@ -172,8 +172,10 @@ class StorageIndex:
         )
         if claim.metadata.uid and not waits:
             if name != "" and not self.classes:
-                return evolve(found, unknown="claims whose classes are not among the manifests")
-            return evolve(found, refusal="is not bound, and its class does not wait for a pod")
+                return evolve(found, unknown="claims whose StorageClass is missing from the input")
+            return evolve(
+                found, refusal="is unbound, and its StorageClass is not WaitForFirstConsumer"
+            )
         wanted = (name or "") if storage_class is None else storage_class.metadata.name
         choices = tuple(
             each for volume, each in self.free if _satisfies_claim(volume, claim, wanted)
@@ -195,7 +197,10 @@ class StorageIndex:
         )
         if terms and choices:
             return evolve(
-                found, unknown="claims of a class with allowedTopologies and free volumes"
+                found,
+                unknown=(
+                    "claims whose StorageClass has both allowedTopologies and available volumes"
+                ),
             )
         reach: VolumeAffinity = (terms,) if terms else ()
         if node := claim.metadata.annotations.get("volume.kubernetes.io/selected-node"):

@@ -92,13 +92,13 @@ def read_demand(paths: Sequence[str]) -> PodDemand:
     nodes = manifests.of_kind("Node")
     if not nodes:
         raise BadInput(
-            f"{', '.join(paths)}: no Node among the manifests; add what "
-            "`kubectl get nodes -o yaml` prints"
+            f"{', '.join(paths)}: no Node objects in the input; add the output of `kubectl get "
+            "nodes -o yaml`"
         )
     if not any(node.status.allocatable or node.status.capacity for node in nodes):
         raise BadInput(
-            f"{', '.join(paths)}: no Node says what it has; expected status.allocatable, as "
-            "`kubectl get nodes -o yaml` prints it"
+            f"{', '.join(paths)}: no Node has status.allocatable; use the output of `kubectl get "
+            "nodes -o yaml`"
         )
     return PodDemand(manifests, nodes)
 
@@ -119,12 +119,15 @@ def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> P
             each for each in find_retargeted_workloads(wanted, question) if each in reasons
         ):
             why = (
-                f"the pods of {format_names(moved)} have no place as they are; "
-                "see whatif for new ones"
+                f"the current pods of {format_names(moved)} cannot be placed, but their template "
+                "selects other nodes; use whatif to evaluate the replacements"
             )
             outcome = evolve(outcome, answer=Undecided(why))
         elif not is_rejected and has_smaller_replacements(wanted, question):
-            why = "the pods have no place as they are; a LimitRange makes new ones smaller (whatif)"
+            why = (
+                "the current pods cannot be placed, but a LimitRange gives their replacements "
+                "smaller requests; use whatif to evaluate them"
+            )
             outcome = evolve(outcome, answer=Undecided(why))
     if isinstance(outcome.answer, Feasible) and busy is not wanted:
         then = solve_question(busy, question, left).answer
@@ -134,7 +137,9 @@ def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> P
                 if isinstance(then, Undecided)
                 else then.summary or format_names(then.reasons)
             )
-            unasked += (f"when CronJobs run; all else has a place, but with a Job of each: {why}",)
+            unasked += (
+                f"CronJob schedules; all other pods fit, but with one Job per CronJob: {why}",
+            )
     if (
         isinstance(outcome.answer, Feasible)
         and len(wanted.pods) + problem.pods <= MAX_CONFIRMED_PODS

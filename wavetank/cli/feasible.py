@@ -33,8 +33,8 @@ examples:
   wavetank feasible cluster.json --drain node-1 node-2
   wavetank feasible cluster.json --rollout shop/web
 
-exit codes: 0 feasible, 1 infeasible, 2 bad input, 3 undecided within the time limit, or something
-that a scheduler asks was not looked at
+exit codes: 0 feasible, 1 infeasible, 2 bad input, 3 undecided (the time limit was reached, or a
+scheduling constraint was not evaluated)
 """
 
 DEFAULT_TIMEOUT_SECONDS = 20.0
@@ -103,7 +103,8 @@ def run(options: argparse.Namespace) -> int:
     seconds, question = options.timeout, _build_query(options)
     if seconds is not None and not (math.isfinite(seconds) and 0 < seconds <= MAX_TIMEOUT_SECONDS):
         raise BadInput(
-            f"--timeout {seconds:g}: expected seconds above 0, at most {MAX_TIMEOUT_SECONDS:g}"
+            f"--timeout {seconds:g}: expected more than 0 and at most {MAX_TIMEOUT_SECONDS:g} "
+            "seconds"
         )
     left = (
         start_deadline(max(0.97 * seconds - OVERHEAD_SECONDS, 0.6 * seconds)) if seconds else None
@@ -112,12 +113,12 @@ def run(options: argparse.Namespace) -> int:
         with status("reading") as show:
             with _read_time_limit(None if left is None else max(left(), 1e-4)):
                 wanted = read_demand(options.paths)
-            show(f"deciding, on {format_count(len(wanted.nodes), 'node')}")
+            show(f"searching for a placement on {format_count(len(wanted.nodes), 'node')}")
             placement = decide_placement(
                 wanted, question, left or start_deadline(DEFAULT_TIMEOUT_SECONDS)
             )
     except OutOfTime:
-        why = f"the manifests were not read within {seconds:g} s"
+        why = f"reading the manifests took more than {seconds:g} s; increase --timeout"
         print(
             json.dumps({"feasible": None, "why": why})
             if options.format == "json"
@@ -137,7 +138,10 @@ def _build_query(options: argparse.Namespace) -> Question:
     if options.not_ready and lose is None:
         raise BadInput("--not-ready requires --lose; add --lose 1 or --lose zone")
     if options.preempt and (options.drain or options.rollout is not None):
-        raise BadInput("--preempt goes alone or with --lose; whatif drain runs one with preemption")
+        raise BadInput(
+            "--preempt cannot be combined with --drain or --rollout; use whatif drain to "
+            "simulate a drain with preemption"
+        )
     return Question(
         int(lose) if lose and lose.removeprefix("-").isdecimal() and len(lose) < 20 else lose,
         options.not_ready,
@@ -169,7 +173,7 @@ def _read_time_limit(seconds: float | None) -> Iterator[None]:
 def _print_placement(placement: PlacementReport, question: Question) -> None:
     answer, outcome, problem = placement.answer, placement.outcome, placement.problem
     for line in placement.manifests.passed_over:
-        print_line(f"passed over: {line}")
+        print_line(f"skipped: {line}")
     if isinstance(answer, Undecided):
         print_line(answer.why)
     elif isinstance(answer, Infeasible):
@@ -183,35 +187,41 @@ def _print_placement(placement: PlacementReport, question: Question) -> None:
     for line in placement.assumed:
         print_line(f"assumed: {line}")
     if placement.unseen:
-        print_line(f"pods of these kinds were not placed: {', '.join(placement.unseen)}")
+        print_line(
+            f"pods of these unsupported kinds were not placed: {', '.join(placement.unseen)}"
+        )
     for rule in placement.unasked:
-        print_line(f"not looked at: {rule}")
+        print_line(f"not evaluated: {rule}")
     running = sum(len(room.running) for room in problem.nodes)
     cases = format_count(outcome.cases, "case" if question.lose else "state")
     size = format_count(len(problem.nodes), "node")
     if placement.pods:
         groups = format_count(len(problem.groups), "group")
         size = f"{format_count(placement.pods, 'pod')} in {groups} to place on {size}"
-        size += f" beside {running:,} running" if running else ""
+        size += f" with {running:,} already running" if running else ""
     else:
-        size = f"{format_count(running, 'pod')} on {size} and none waiting"
+        size = f"{format_count(running, 'pod')} on {size}, none pending"
     print_result(
         f"{placement.verdict}: {size}"
         + (f", {outcome.when}" if outcome.when else "")
-        + (f" ({cases} with a placement)" if outcome.cases else "")
+        + (f" ({cases} feasible)" if outcome.cases else "")
     )
 
 
 def _print_reasons(answer: Infeasible, when: str) -> None:
     for reasons in (answer.reasons, *answer.further):
-        print_line(f"No placement exists{' ' if when else ''}{when}, because together:")
+        print_line(
+            f"No placement exists{' ' if when else ''}{when}, because these constraints conflict:"
+        )
         _print_list(reasons, "reasons")
         if answer.summary and reasons is answer.reasons:
-            print_line(f"  In short: {answer.summary}.")
+            print_line(f"  Summary: {answer.summary}.")
     if not answer.minimal:
-        print_line("These reasons suffice; they are not proved minimal.")
+        print_line(
+            "These constraints are enough to rule out a placement, but the list may not be minimal."
+        )
     if answer.stay_out > 1:
-        print_line(f"At least {answer.stay_out:,} pods stay out.")
+        print_line(f"At least {answer.stay_out:,} pods cannot be scheduled.")
 
 
 def _print_list(lines: Sequence[str], what: str) -> None:
@@ -227,10 +237,9 @@ def _print_list(lines: Sequence[str], what: str) -> None:
 
 def _format_step(step: PlacementStep) -> str:
     if step.count > 0:
-        return f"{step.node} gets {format_count(step.count, 'pod')} of {step.group.name}"
-    return f"{step.node} loses " + (
-        f"pod {step.pod}" if step.pod else f"1 pod of {step.group.name}"
-    )
+        return f"schedule {format_count(step.count, 'pod')} of {step.group.name} on {step.node}"
+    pod = f"pod {step.pod}" if step.pod else f"1 pod of {step.group.name}"
+    return f"remove {pod} from {step.node}"
 
 
 def _print_nodes(steps: Sequence[PlacementStep]) -> None:

@@ -49,12 +49,12 @@ from wavetank.whatif.time_estimate import TooSlow
 
 EPILOG = """\
 questions:
-  drain NODE...        does kubectl drain end, and does every pod find a node?
-  upgrade [NODE...]    drain all nodes in waves (--wave, --surge): in which order does it work?
-  lose 1|K|zone|NODE...  any so many nodes, any zone (or value of another label), or these
-  scale WORKLOAD=N...  do so many replicas fit, and does the quota let them?
-  add [N]              do N more nodes (--like) help the pending pods; without N: how many do?
-  remove NODE...       drain and delete them
+  drain NODE...          Check that kubectl drain completes and every pod is rescheduled
+  upgrade [NODE...]      Find an order in which nodes can be drained in waves (--wave, --surge)
+  lose K|zone|NODE...    Check the loss of any K nodes, any zone (or label value), or these nodes
+  scale WORKLOAD=N...    Check that N replicas fit on the nodes and within the quotas
+  add [N]                Add N nodes (--like) for the pending pods, or find how many are needed
+  remove NODE...         Drain these nodes, then delete them
 
 examples:
   wavetank whatif drain aurora examples/port
@@ -62,10 +62,10 @@ examples:
   wavetank whatif upgrade --surge 1 -l pool=general cluster.json
   wavetank whatif lose zone cluster.json
 
-exit codes: 0 it works, 1 it fails, 2 bad input, 3 undecided
+exit codes: 0 the operation works, 1 it fails, 2 bad input, 3 undecided
 """
 
-INTERRUPTED = "it was interrupted"
+INTERRUPTED = "the evaluation was interrupted"
 
 MAX_PRINTED = 10
 """Number of problems, steps and waves printed without ``--verbose``."""
@@ -138,7 +138,9 @@ def _is_path(word: str) -> bool:
 def run(options: argparse.Namespace) -> int:
     """Evaluate the scenario and print the result."""
     if not 0 < options.timeout <= 86_400:
-        raise BadInput(f"--timeout {options.timeout:g}: expected seconds above 0, at most 86400")
+        raise BadInput(
+            f"--timeout {options.timeout:g}: expected more than 0 and at most 86400 seconds"
+        )
     paths = options.filename or list(filter(_is_path, options.words))
     verb, *words = [each for each in options.words if options.filename or each not in paths] or [""]
     question = WhatIfQuestion(
@@ -146,7 +148,10 @@ def run(options: argparse.Namespace) -> int:
     )
     validate_question(question)
     if not paths:
-        raise BadInput(f"{question}: no file or directory among these; expected a dump, or -")
+        raise BadInput(
+            f"{question}: no argument is an existing file or directory; pass manifests, a cluster "
+            "dump, or - for stdin"
+        )
     load_extensions(options.extensions)
     folder, began = trace_folder_of(options), time.monotonic()
     answer, assumed, size = _evaluate(question, paths, options)
@@ -220,10 +225,10 @@ def _evaluate(
 def _format_timeout_hint(answer: WhatIfResult, timeout: float) -> str:
     if not answer.seconds_lacking:
         return answer.undecided
-    takes = f"takes --timeout {timeout + answer.seconds_lacking:.0f}"
+    takes = f"needs --timeout {timeout + answer.seconds_lacking:.0f}"
     if answer.plan:
-        return f"at this pace the run {takes}; --plan-only takes the word of the plan"
-    return f"at this pace the plan alone {takes}; one pool (-l) is quicker"
+        return f"at this rate the simulation {takes}; use --plan-only to skip it"
+    return f"at this rate planning alone {takes}; select one node pool with -l to reduce the time"
 
 
 def _format_report(
@@ -231,10 +236,10 @@ def _format_report(
 ) -> Iterator[str]:
     yield from (f"assumed: {each}" for each in assumed)
     if answer.waves and limit and not answer.problems:
-        yield "\nin this order:" if answer.verdict == "works" else "\nthese waves went well:"
+        yield "\nupgrade order:" if answer.verdict == "works" else "\ncompleted waves:"
         yield from _number_lines([abbreviate_names(each, limit) for each in answer.waves], limit)
     elif answer.schedule and not (limit and answer.problems):
-        yield "\nwhat happens:"
+        yield "\nsteps:"
         yield from _number_lines(_format_steps(answer.schedule), limit and 2 * limit)
     for problem in answer.problems[:limit]:
         yield f"\n{problem.title}\n  {problem.why}"
@@ -246,14 +251,14 @@ def _format_report(
         )
     yield ""
     if answer.run is not None:
-        yield f"run in the model{' so far' * (answer.verdict == 'undecided')}: {answer.run}"
+        yield f"simulated{' so far' * (answer.verdict == 'undecided')}: {answer.run}"
     if answer.provisional and answer.verdict == "undecided":
         yield f"provisional: {answer.provisional}"
     elif answer.plan and answer.verdict == "undecided":
-        yield f"looking ahead, it {answer.plan} (--plan-only)"
+        yield f"the plan predicts that the operation {answer.plan} (--plan-only)"
     yield from answer.remarks
     if answer.trace is not None:
-        yield from (f"replay it: {replay_command(answer.trace, path)}" for path in saved)
+        yield from (f"replay: {replay_command(answer.trace, path)}" for path in saved)
     yield from (f"works with: {each}" for each in answer.remedies)
     yield from (f"warning: {each}" for each in answer.warnings)
     if answer.verdict == "undecided":

@@ -73,7 +73,7 @@ def _find_working_order(
     is_possible = check_placement_exists(inquiry, after)
     for order in _candidate_orders(names, len(after.steps)) if is_possible else ():
         if inquiry.works(partial(do, order)):
-            answer.remedies.append(f"the order {', '.join(order)}")
+            answer.remedies.append(f"node order {', '.join(order)}")
             break
     keys = [key_of(pod) for name in names for pod in base.movable(name)]
     for order in (
@@ -85,7 +85,7 @@ def _find_working_order(
             base, apply_to_fork(base, partial(node_operations.evict_in_turn, names, order))
         ):
             answer.remedies.append(
-                f"evicting one pod after the other (not run): {', '.join(order)}"
+                f"evicting pods one at a time in this order (not simulated): {', '.join(order)}"
             )
             break
     if len(names) > 1 and not removes and len(after.steps) <= MAX_STEPS_TO_RETRY:
@@ -93,7 +93,8 @@ def _find_working_order(
         if not single.blocked:
             order = [name for each in single.waves for name in each]
             answer.remedies.append(
-                f"one node at a time, each back before the next: {abbreviate_names(order, 20)}"
+                "draining one node at a time, uncordoning each before the next: "
+                f"{abbreviate_names(order, 20)}"
             )
 
 
@@ -107,7 +108,7 @@ def _candidate_orders(names: Sequence[str], steps: int) -> Iterable[Sequence[str
 
 def _format_figures(steps: Sequence[ScheduleStep], after: PlannedCluster) -> str:
     evicted = format_count(sum(each.verb == "evict" for each in steps), "eviction")
-    refused = f", {len(after.refused):,} refused" if after.refused else ""
+    refused = f", {len(after.refused):,} rejected" if after.refused else ""
     return f"{evicted}{refused}, {format_count(len(after.pending), 'pod')} pending"
 
 
@@ -187,11 +188,11 @@ def _progress_reporter(
 
     def tell(so_far: _UpgradeProgress) -> None:
         nonlocal why
-        answer.waves = so_far.waves if how == "run" else []
+        answer.waves = so_far.waves if how == "simulated" else []
         answer.figures = f"{_format_progress(so_far, names)} {how}"
         if so_far.stop is not None:
             why = why or next(find_problems(base, so_far.stop)).title
-            answer.figures += f", put off: {abbreviate_names(so_far.put_off)} ({why})"
+            answer.figures += f", postponed: {abbreviate_names(so_far.put_off)} ({why})"
         inquiry.tell(answer.figures)
         if tried := {*chain.from_iterable(so_far.waves), *so_far.put_off}:
             done = sum(map(work.__getitem__, tried)) / sum(work.values())
@@ -223,7 +224,9 @@ def _preview_waves(inquiry: Evaluation, waves: Sequence[list[str]], surge: int) 
         number, moved = number + 1, moved + _pods_on(base, wave)
         if moved >= PREVIEW_PODS or not has_succeeded(base, after):
             break
-    inquiry.expect(f"by the budgets and a look at {number} of {len(waves):,} waves", after)
+    inquiry.expect(
+        f"based on the PodDisruptionBudgets and a sample of {number} of {len(waves):,} waves", after
+    )
 
 
 def _plan_upgrade(
@@ -248,7 +251,7 @@ def _simulate_upgrade(
 ) -> _UpgradeProgress:
     """Simulate these waves. If they fail although the plan succeeded, try a few other orders."""
     answer, start = inquiry.answer, inquiry.running()
-    first = _apply_waves(start, waves, surge, _progress_reporter(inquiry, names, "run"))
+    first = _apply_waves(start, waves, surge, _progress_reporter(inquiry, names, "simulated"))
     if first.blocked and answer.plan == "works":
         for order in _candidate_orders(names, 60 * len(start.facts.pods)):
             other = _apply_waves(start, _split_into_waves(order, max(map(len, waves))), surge)
@@ -266,7 +269,7 @@ def evaluate_upgrade(inquiry: Evaluation, names: Sequence[str], size: int, surge
     """Drain these nodes ``size`` at a time. ``surge`` nodes of each wave get a new node first."""
     base, answer = inquiry.base, inquiry.answer
     if cordoned := [name for name in names if base.node(name).node.spec.unschedulable]:
-        base.facts.assume("a node that is cordoned takes pods again once upgraded", *cordoned)
+        base.facts.assume("cordoned nodes are uncordoned after their upgrade", *cordoned)
     if _report_unevictable_pods(inquiry, names, surge) or _report_unmanaged_pods(inquiry, names):
         return
     moves = _pods_on(base, names)
@@ -277,7 +280,7 @@ def evaluate_upgrade(inquiry: Evaluation, names: Sequence[str], size: int, surge
     answer.figures, answer.seconds_lacking = f"{_format_progress(found, names)} planned", 0
     if inquiry.runs and moves > SLOW_RUN_PODS:
         end = found.stop if found.blocked else None
-        inquiry.expect("looking ahead through all waves", end or found.cluster)
+        inquiry.expect("based on the plan for all waves", end or found.cluster)
     if (
         inquiry.runs
         and moves > MAX_PODS_FOR_FULL_RUN
@@ -294,7 +297,9 @@ def evaluate_upgrade(inquiry: Evaluation, names: Sequence[str], size: int, surge
     )
     if not found.blocked:
         if put_off and found.waves != _split_into_waves(names, size):
-            answer.warnings.append(f"the order matters: by name it stops at {put_off[0]}")
+            answer.warnings.append(
+                f"node order matters: in name order, the upgrade is blocked at {put_off[0]}"
+            )
         inquiry.conclude(found.steps, found.outages)
         inquiry.has_run(found.cluster)
         return
@@ -302,7 +307,7 @@ def evaluate_upgrade(inquiry: Evaluation, names: Sequence[str], size: int, surge
     inquiry.conclude([*found.steps, *last.steps], found.outages)
     inquiry.has_run(last)
     left = abbreviate_names(name for wave in found.blocked for name in wave)
-    answer.remarks.append(f"not upgraded: {left}; tried in {format_count(orders, 'order')}")
+    answer.remarks.append(f"not upgraded: {left}; tried {format_count(orders, 'node order')}")
     if find_stranded_pods(base, last):
         check_placement_exists(inquiry, last)
     others = dict.fromkeys(((size, size), (1, 0), (1, 1)))
@@ -333,7 +338,8 @@ def _report_blocked_wave(inquiry: Evaluation, plan: _UpgradeProgress, surge: int
     inquiry.conclude(after.steps, after.outages)
     inquiry.has_run(after)
     answer.remarks.append(
-        f"run as the first wave; looking ahead, blocked later too: {abbreviate_names(left)}"
+        "simulated as the first wave; in the plan, these nodes are also blocked later: "
+        f"{abbreviate_names(left)}"
     )
     if find_stranded_pods(base, after):
         check_placement_exists(inquiry, after)
@@ -368,7 +374,7 @@ def _report_wave(
         inquiry.judge(base, early, event)
     else:
         done = abbreviate_names(name for each in found.waves for name in each)
-        inquiry.judge(found.cluster, late, event, f"upgraded before: {done}")
+        inquiry.judge(found.cluster, late, event, f"already upgraded: {done}")
     return late
 
 
@@ -383,7 +389,9 @@ def _report_unmanaged_pods(inquiry: Evaluation, names: Sequence[str]) -> bool:
         answer.problems += find_unmanaged_evictions(base.facts, steps)
     if answer.problems:
         answer.undecided = ""
-        answer.remarks.append("nothing was run: --force tells what comes of the other pods")
+        answer.remarks.append(
+            "simulation skipped: use --force to see the result for the other pods"
+        )
     return bool(answer.problems)
 
 
@@ -420,6 +428,6 @@ def _report_unevictable_pods(inquiry: Evaluation, names: Sequence[str], surge: i
     if inquiry.answer.problems:
         inquiry.answer.figures = f"{len(blocked):,} of {format_count(len(names), 'node')} blocked"
         inquiry.answer.remarks.append(
-            f"no order and no surge gets past {abbreviate_names(blocked, 12)}"
+            f"blocked with any node order and any surge: {abbreviate_names(blocked, 12)}"
         )
     return bool(inquiry.answer.problems)

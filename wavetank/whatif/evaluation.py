@@ -81,7 +81,7 @@ class Evaluation:
         ``CannotRun``.
         """
         if self.runs and self._running is None:
-            self.tell("loading the cluster into the model")
+            self.tell("loading the cluster into the simulator")
             self._running = SimulatedCluster(self.base, self._has_come)
         return self._running or self.base
 
@@ -112,7 +112,7 @@ class Evaluation:
         if found is None and not self.force:
             found = next(find_unmanaged_evictions(self.base.facts, after.steps), None)
         outcome = "works" if found is None else f"fails: {found.title} ({found.why})"
-        self.answer.provisional = f"{grounds}, it {outcome}"
+        self.answer.provisional = f"{grounds}, the operation {outcome}"
         self.announce(self.answer.provisional)
 
     def works(self, event: NodeOperation) -> bool:
@@ -131,8 +131,8 @@ class Evaluation:
             )
             if answer.plan == ("fails" if has_succeeded(self.base, after) else "works"):
                 answer.warnings.append(
-                    "the result may depend on the order of events: according to the plan, it "
-                    f"{answer.plan}"
+                    "the result may depend on the order of events: the plan predicted that the "
+                    f"operation {answer.plan}"
                 )
 
     def record(self, after: PlannedCluster) -> None:
@@ -158,8 +158,8 @@ class Evaluation:
         bad = [each for each in runs if each not in good]
         if good and bad:
             self.answer.warnings.append(
-                f"room is tight{when}: it works if pods are scheduled {good[0].order}; "
-                f"{bad[0].order}: {next(find_problems(self.base, bad[0])).title}"
+                f"capacity is tight{when}: scheduling succeeds with pod order '{good[0].order}', "
+                f"but fails with '{bad[0].order}': {next(find_problems(self.base, bad[0])).title}"
             )
         return (good or runs)[0]
 
@@ -191,7 +191,7 @@ class Evaluation:
         unknown = abbreviate_names(
             key for key in placed if facts.pods[key].spec.rest.get("resourceClaims")
         )
-        answer.undecided = unknown and f"not looked at: the resourceClaims of {unknown}"
+        answer.undecided = unknown and f"not evaluated: the resourceClaims of {unknown}"
 
     def with_more_nodes(
         self, after: PlannedCluster, event: NodeOperation, likes: Sequence[str]

@@ -16,6 +16,7 @@ from wavetank.invariants.feasibility import (
     check_node_loss,
     decide_feasibility,
 )
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.assumptions import has_stricter_replacement
 from wavetank.model.api.meta import key_of
 from wavetank.model.evolve import evolve
@@ -101,10 +102,11 @@ def check_placement_exists(inquiry: Evaluation, after: PlannedCluster) -> bool:
     found = decide_feasibility(problem, int(1000 * min(MAX_SOLVER_SECONDS, inquiry.left() / 2)))
     if isinstance(found, Infeasible):
         reasons = "".join(f"\n  - {reason}" for reason in found.reasons)
-        remark = f"no placement exists, because together:{reasons}"
+        remark = f"no placement exists, because these constraints conflict:{reasons}"
     elif isinstance(found, Feasible):
         where = abbreviate_names(
-            (f"{e.count} of {e.group.name} on {e.node}" for e in found.steps), 8
+            (f"{format_count(e.count, 'pod')} of {e.group.name} on {e.node}" for e in found.steps),
+            8,
         )
         remark = f"a placement exists, but the scheduler does not find it: {where}"
     else:
@@ -122,7 +124,7 @@ def find_infeasible_loss(inquiry: Evaluation, lose: int | str) -> tuple[str, ...
     """
     if _has_other_filters(inquiry.base):
         return None
-    inquiry.tell("looking for a placement after each loss")
+    inquiry.tell("searching for a placement after each node loss")
     problem, end = _build_problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
     found = check_node_loss(problem, lose, lambda: end - monotonic())
     if not isinstance(found.answer, Feasible):

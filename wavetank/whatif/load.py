@@ -69,9 +69,9 @@ def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Pla
         config, profiles(config, Same(custom_plugins())), objects, Admission(manifests)
     )
     if hooks:
-        facts.assume("Helm hooks that are not part of an installation do not exist", *hooks)
+        facts.assume("Helm hooks that do not run during installation are skipped", *hooks)
     if manifests.skipped:
-        facts.assume("objects of unknown kinds have no effect", *sorted(manifests.skipped))
+        facts.assume("objects of unknown kinds are ignored", *sorted(manifests.skipped))
     if manifests.passed_over:
         facts.assume("files that are not manifests are ignored", *manifests.passed_over)
     facts.workloads = {_as_owner(obj): obj for kind in WORKLOAD_KINDS for obj in objects[kind]}
@@ -111,7 +111,7 @@ def _note_rollouts(facts: PodIndex) -> None:
     for owner, keys in facts.members.items():
         versions = {facts.pods[key].metadata.labels.get("pod-template-hash") for key in keys}
         if owner.kind == "Deployment" and len(versions) > 1:
-            facts.assume("rollouts in progress do not advance", str(owner))
+            facts.assume("rollouts in progress are paused", str(owner))
 
 
 def _as_owner(obj: Any) -> Owner:
@@ -122,7 +122,10 @@ def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
     given = facts.objects[Node.kind]
     if not given:
         if any(pod.spec.node_name for pod in facts.objects[Pod.kind]):
-            raise BadInput("pods are bound to nodes, and there is no Node: add nodes to the dump")
+            raise BadInput(
+                "the input has pods bound to nodes, but no Node objects; add the output of "
+                "`kubectl get nodes -o yaml`"
+            )
         given = list(get_or_generate_nodes(manifests))
         facts.assume(describe_generated_nodes(given))
     found = {}
@@ -136,7 +139,9 @@ def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
             )
             allocatable = allocatable.set("pods", PODS_PER_NODE)
         if HOSTNAME not in meta.labels:
-            facts.assume(f"a node without the label {HOSTNAME} has its name there", meta.name)
+            facts.assume(
+                f"a node without the label {HOSTNAME} uses its name as the value", meta.name
+            )
             meta = evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name))
         if _is_down(node):
             facts.assume("NotReady nodes stay NotReady", meta.name)
@@ -145,8 +150,7 @@ def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
         found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=allocatable))
     if not any(node.status.allocatable for node in given):
         raise BadInput(
-            f"Node {given[0].metadata.name}: status.allocatable is missing, as of all nodes; "
-            'expected one like {cpu: "4", memory: 16Gi, pods: "110"}'
+            f'Node {given[0].metadata.name}: status.allocatable is missing, as on every other node; expected a value such as {{cpu: "4", memory: 16Gi, pods: "110"}}'
         )
     return found
 
@@ -199,7 +203,7 @@ def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
     elif is_deleting(pod):
         facts.assume(ASSUME_TERMINATED, key)
         if pod.metadata.finalizers and owner.kind != "Job":
-            facts.assume("somebody removes the finalizers, for which a drain waits, of", key)
+            facts.assume("finalizers that would block a drain are eventually removed", key)
         if owner.kind != "StatefulSet" or owner in facts.workloads:
             return  # its replacement exists, or is created from the template
         meta = evolve(pod.metadata, deletion_timestamp=None)
@@ -269,9 +273,7 @@ def _create_missing_pods(
             lacking = workload.active_replicas - len(facts.members.get(owner, ()))
             replicas += create_replicas(facts, owner, lacking)
         if len(facts.pods) > before:
-            facts.assume(
-                "pods that are not in the input run where the scheduler puts them", str(owner)
-            )
+            facts.assume("pods missing from the input are created and scheduled first", str(owner))
     return daemons, replicas
 
 
@@ -294,45 +296,52 @@ def _note_assumptions(cluster: PlannedCluster) -> None:
     facts = cluster.facts
     for owner, keys in facts.members.items():
         if owner not in facts.workloads and owner.kind not in (*NODE_BOUND_OWNERS, Pod.kind):
-            facts.assume("an owner that is not in the input keeps the pods that it has", str(owner))
+            facts.assume(
+                "an owner missing from the input keeps its current number of pods", str(owner)
+            )
         name = facts.pods[keys[0]].spec.scheduler_name
         if name not in facts.profiles:
-            facts.assume("other schedulers decide as the default one does", name)
+            facts.assume("custom schedulers behave like default-scheduler", name)
         if any("ephemeral" in v for _, v in items_of(facts.pods[keys[0]].spec.rest, "volumes")):
-            facts.assume("an ephemeral volume can be made on every node", str(owner))
+            facts.assume("ephemeral volumes can be provisioned on every node", str(owner))
     for sentence, about in find_assumptions(facts.objects[Node.kind], list(facts.pods.values())):
         facts.assume(sentence, about)
     for plugin in custom_plugins():
         if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
             facts.assume(
-                "in looking ahead, a plugin lets a pod pass once it has a node", plugin.name
+                "during planning, the Reserve, Permit, PreBind and Bind steps of plugins succeed",
+                plugin.name,
             )
     if cron_jobs := facts.objects["CronJob"]:
-        facts.assume("CronJobs start no Job meanwhile", *map(key_of, cron_jobs))
+        facts.assume("CronJobs start no Jobs during the operation", *map(key_of, cron_jobs))
     if not facts.pods:
         facts.assume("the nodes are empty, because the input has no pods or workloads")
     for kind, names in facts.admission.missing.items():
-        facts.assume(f"a {kind} that is not in the input adds nothing to its pods", *sorted(names))
+        facts.assume(f"a {kind} missing from the input has no effect on its pods", *sorted(names))
     for owner, creation in facts.rejected.items():
         lacking = f"{format_count(creation.wanted - creation.admitted, 'pod')} of {owner}"
         facts.assume(
-            "pods that the API server rejects stay missing",
+            "pods that the API server rejects are not created",
             f"{owner if owner.kind == Pod.kind else lacking} ({creation.rejections[0].message})",
         )
     if victims := [each.pod for each in cluster.steps if each.verb == "preempt"]:
-        facts.assume("before anything is done, pods that wait have preempted", *victims)
+        facts.assume("pending pods preempt these pods before the operation starts", *victims)
     if cluster.pending:
-        facts.assume("pods that fit nowhere as it is go on waiting for room", *cluster.pending)
+        facts.assume(
+            "pods that are already unschedulable stay Pending until capacity is available",
+            *cluster.pending,
+        )
     if not facts.budgets:
-        facts.assume("there is no PodDisruptionBudget, for the input has none")
+        facts.assume("no PodDisruptionBudget applies, because the input has none")
     for budget in facts.objects["PodDisruptionBudget"]:
         allowed = cluster.budget(key_of(budget)).status.disruptions_allowed
         if budget.status.observed_generation and budget.status.disruptions_allowed != allowed:
             facts.assume(
-                "allowed disruptions are computed from the pods, not from the budget's status",
+                "disruptionsAllowed is computed from the pods, not read from the "
+                "PodDisruptionBudget's status",
                 key_of(budget),
             )
     if len(cluster.snapshot.nodes) > AT_LEAST:
         facts.assume(
-            f"in looking ahead, the scheduler takes the best of {SAMPLED_NODES} nodes that fit"
+            f"during planning, the scheduler picks the best of {SAMPLED_NODES} feasible nodes"
         )

@@ -48,7 +48,8 @@ def evaluate_any_loss(inquiry: Evaluation, number: int) -> None:
     nodes.sort(key=lambda info: info.name not in unsure)
     if not 1 <= number <= len(nodes):
         raise BadInput(
-            f"lose {number}: expected from 1 to the {format_count(len(nodes), 'node')} there"
+            f"lose {number}: expected a number from 1 to {len(nodes):,}; the cluster has "
+            f"{format_count(len(nodes), 'node')}"
         )
     every = comb(len(nodes), number)
     moves = every * number * (1 + len(inquiry.base.facts.pods) // len(nodes))
@@ -128,14 +129,15 @@ def _evaluate_cases(inquiry: Evaluation, cases: Iterable[LossCase], total: int) 
             skewed += _find_blocked_by_lost_nodes(base, after, names)
         steps.update({(each.verb, each.pod or each.node): each for each in after.steps})
         outages.update(dict.fromkeys(after.outages))
-        of = f"{total:,}" if total < 10**12 else "very many"
-        answer.figures = f"{number:,} of {of} cases played"
+        of = f"{total:,}" if total < 10**12 else "at least 10^12"
+        answer.figures = f"{number:,} of {of} cases evaluated"
         inquiry.tell(answer.figures)
     del answer.warnings[3:]
     if skewed:
         answer.warnings.append(
-            "pending until the lost Node objects are deleted, for spread constraints count them "
-            f"(nodeTaintsPolicy Honor does not): {abbreviate_names(map(str, skewed))}"
+            "Pending until the lost Node objects are deleted, because topology spread "
+            "constraints still count them (set nodeTaintsPolicy: Honor to avoid this): "
+            f"{abbreviate_names(map(str, skewed))}"
         )
     inquiry.conclude(list(steps.values()), outages)
     if total > 1:

@@ -228,7 +228,7 @@ class PlannedCluster:
         """Return why a pending pod does not reach the scheduler, or "" if it does."""
         facts = self.facts
         if is_held_back(facts.profile_of(pod), pod):
-            return "it is gated"
+            return "it has scheduling gates"
         if key_of(pod) in self.replaced and (why := self._why_not_created(pod)):
             return f"it cannot be created: {why}"
         first = self.waits_for(pod)

@@ -21,7 +21,7 @@ from wavetank.model.scheduler.snapshot import pod_requests
 from wavetank.whatif.planner import PlannedCluster
 from wavetank.whatif.result import Blocker, ScheduleStep, abbreviate_names
 
-WITHIN_LIMIT_RANGE = "set requests and limits that the LimitRange of the namespace allows"
+WITHIN_LIMIT_RANGE = "set requests and limits within the namespace's LimitRange"
 
 ADVICE = (
     ("exceeded quota", "raise the quota: the running pods already exceed it"),
@@ -33,16 +33,17 @@ ADVICE = (
     ("cannot be created", "change the pod template so that the API server admits its pods"),
     (
         "topology spread",
-        "a cordoned node counts as a domain: nodeTaintsPolicy Honor, or ScheduleAnyway",
+        "set nodeTaintsPolicy: Honor or whenUnsatisfiable: ScheduleAnyway (by default, a "
+        "cordoned node still counts as a topology domain)",
     ),
     (
         "anti-affinity",
-        "one node more than there are replicas, or an anti-affinity that is preferred",
+        "keep one more node than replicas, or use preferred instead of required anti-affinity",
     ),
-    ("max volume count", "add a node: the others cannot attach more volumes"),
-    ("volume", "a node with room where its volume is"),
-    ("insufficient", "add a node, or lower requests"),
-    ("orderedready", "fix that pod first, or use podManagementPolicy Parallel"),
+    ("max volume count", "add a node: the other nodes are at their volume attach limit"),
+    ("volume", "add capacity on a node that can access the pod's volume"),
+    ("insufficient", "add a node, or lower the pod's resource requests"),
+    ("orderedready", "fix that pod first, or set podManagementPolicy: Parallel"),
     ("", "add a suitable node, or relax the pod's scheduling constraints"),
 )
 """The advice for a pending pod, by the first of these phrases that its reason contains."""
@@ -101,8 +102,8 @@ def describe_unschedulable(cluster: PlannedCluster, pending: Iterable[str]) -> I
         wanted = pod_requests(cluster.pending[keys[0]]).discard("pods")
         requested = ", ".join(f"{name} {format_amount(name, n)}" for name, n in wanted.items())
         relation = "like" if owner.kind == Pod.kind else "of"
-        title = f"no node for {format_count(len(keys), 'pod')} {relation} {owner}"
-        why = f"each requests {requested or 'nothing'}"
+        title = f"cannot schedule {format_count(len(keys), 'pod')} {relation} {owner}"
+        why = f"requests per pod: {requested or 'none'}"
         yield Blocker(
             "unschedulable", str(owner), title, why, _advice_for_step(last), tuple(keys), (last,)
         )
@@ -120,10 +121,10 @@ def describe_rejected_pods(facts: PodIndex, owner: Owner, existing: int) -> Iter
     """Yield a problem for each reason why the owner cannot grow beyond its ``existing`` pods."""
     creation, quotas = facts.rejected[owner], facts.creator.quotas
     for rejection in creation.rejections:
-        stops = f"stops {owner} at {format_count(existing + rejection.admitted, 'replica')}"
+        stops = f"limits {owner} to {format_count(existing + rejection.admitted, 'replica')}"
         why, advice = rejection.message, _advice_for(f"cannot be created: {rejection.message}")
         if rejection.quota is None:
-            yield Blocker("admission", str(owner), f"admission {stops}", why, advice)
+            yield Blocker("admission", str(owner), f"admission control {stops}", why, advice)
             continue
         quota, about = rejection.quota, f"ResourceQuota {key_of(rejection.quota)}"
         for name in rejection.exceeded[:1]:
@@ -132,7 +133,7 @@ def describe_rejected_pods(facts: PodIndex, owner: Owner, existing: int) -> Iter
             amounts = (
                 format_quota_amount(name, n) for n in (quotas.hard(quota)[name], before, each)
             )
-            why = "{} is limited to {}; {} is used, a pod takes {}".format(name, *amounts)
+            why = "{}: limited to {}, used {}, requested per pod {}".format(name, *amounts)
             advice = "raise the quota"
         yield Blocker("quota", about, f"{about} {stops}", why, advice)
 
@@ -142,25 +143,35 @@ def _describe_blocked_drain(
 ) -> Blocker:
     nodes = [cluster.refused[key].spec.node_name for key in keys]
     if not budgets:
-        title = f"the drain of {abbreviate_names(nodes)} never ends"
-        why = "its kubelet is unreachable, so evicted pods stay Terminating"
-        advice = "kubectl drain --skip-wait-for-delete-timeout, or delete the node (whatif lose)"
+        title = f"the drain of {abbreviate_names(nodes)} never completes"
+        why = "the kubelet is unreachable, so evicted pods stay Terminating"
+        advice = (
+            "use kubectl drain --skip-wait-for-delete-timeout, or delete the Node (see whatif lose)"
+        )
         return Blocker("unreachable", f"Node {nodes[0]}", title, why, advice, tuple(keys))
     about = f"PodDisruptionBudget {' and '.join(budgets)}"
     ending: list[ScheduleStep] = []
     if len(budgets) > 1:
-        response = "500, the pod has more than one PodDisruptionBudget"
-        why = "the Eviction API refuses a pod that several budgets select, whatever they allow"
+        response = "HTTP 500, the pod has more than one PodDisruptionBudget"
+        why = (
+            "the Eviction API rejects a pod selected by several PodDisruptionBudgets, even if "
+            "they all allow a disruption"
+        )
         advice = "change the selectors so that only one PodDisruptionBudget selects each pod"
     else:
         status, guards = cluster.budget(budgets[0]).status, cluster.facts.guards
-        response = f"429, the budget needs {status.desired_healthy} healthy"
+        response = (
+            "HTTP 429, the disruption budget needs "
+            f"{format_count(status.desired_healthy, 'healthy pod')}"
+        )
         response += f" and has {status.current_healthy}"
         pending = [key for key in cluster.pending if budgets[0] in guards.get(key, ())]
         ending = [cluster.waiting(key) for key in pending[:1]]
         why, advice = _explain_blocking_budget(cluster, budgets[0], keys[0], ending)
     ending.append(ScheduleStep("refuse", nodes[0], keys[0], response))
-    how_long = "until its Job ends" if cluster.facts.owners[keys[0]].kind == "Job" else "for ever"
+    how_long = (
+        "until the Job finishes" if cluster.facts.owners[keys[0]].kind == "Job" else "indefinitely"
+    )
     title = f"the drain of {abbreviate_names(nodes)} is blocked {how_long} by {about}"
     return Blocker("budget", about, title, why, advice, tuple(keys), tuple(ending))
 
@@ -173,32 +184,39 @@ def _explain_blocking_budget(
     spec, status = budget.spec, budget.status
     rule = describe_limit(budget)
     if spec.min_available is None and spec.max_unavailable is None:
-        return "it has neither minAvailable nor maxUnavailable", "maxUnavailable 1"
+        return (
+            "the PodDisruptionBudget sets neither minAvailable nor maxUnavailable",
+            "set maxUnavailable: 1",
+        )
     if name in facts.uncountable or not status.expected_pods:
         owner = facts.uncountable.get(name, facts.owners[key])
         return (
-            f"{rule} needs a number of replicas, and {owner} has none",
-            "a number in minAvailable",
+            f"{rule} requires a replica count, but {owner} has none",
+            "set minAvailable to an integer",
         )
     if status.desired_healthy >= status.expected_pods:
-        more = f", or more than {format_count(status.desired_healthy, 'replica')}"
+        more = f", or run more than {format_count(status.desired_healthy, 'replica')}"
         return (
-            f"{rule} of {format_count(status.expected_pods, 'pod')} lets none go, "
-            "even if all are up",
-            "maxUnavailable 1" + (more if isinstance(spec.min_available, int) else ""),
+            f"{rule} with {format_count(status.expected_pods, 'replica')} allows 0 disruptions, "
+            "even when all pods are healthy",
+            "set maxUnavailable: 1" + (more if isinstance(spec.min_available, int) else ""),
         )
     if waiting:
-        return f"{rule} waits for a pod that finds no node", _advice_for_step(waiting[0])
+        return f"{rule} allows 0 disruptions while a pod is unschedulable", _advice_for_step(
+            waiting[0]
+        )
     unwell = sorted(each for each in facts.unwell if name in facts.guards.get(each, ()))
     policy = (
-        "" if cluster.refused[key].status.ready else ", or unhealthyPodEvictionPolicy AlwaysAllow"
+        ""
+        if cluster.refused[key].status.ready
+        else ", or set unhealthyPodEvictionPolicy: AlwaysAllow"
     )
     which = (
         f"are not ready: {abbreviate_names(unwell)}"
         if unwell
-        else "are gone, or on nodes that are down"
+        else "are missing or on unavailable nodes"
     )
-    return f"{rule} is used up by pods that {which}", f"fix those pods first{policy}"
+    return f"{rule} allows 0 disruptions because some pods {which}", f"fix those pods first{policy}"
 
 
 def find_unmanaged_evictions(facts: PodIndex, steps: Iterable[ScheduleStep]) -> Iterator[Blocker]:
@@ -209,7 +227,7 @@ def find_unmanaged_evictions(facts: PodIndex, steps: Iterable[ScheduleStep]) -> 
             "unmanaged",
             f"Pod {bare[0].pod}",
             f"kubectl refuses to drain {abbreviate_names(each.node for each in bare)}",
-            f"no controller would replace {abbreviate_names(each.pod for each in bare)}",
+            f"no controller would recreate {abbreviate_names(each.pod for each in bare)}",
             "use --force, which deletes such pods permanently",
             tuple(each.pod for each in bare),
         )
@@ -223,35 +241,37 @@ def find_warnings(
     gone = {s.pod: s for s in steps if s.verb in verbs and s.pod in facts.owners}
     evicted = [(key, facts.pods[key]) for key, each in gone.items() if each.verb == "evict"]
     found: dict[str, Iterable[str]] = {
-        "without a ready pod for a while": map(str, outages),
-        "preempted to make room": (each.pod for each in steps if each.verb == "preempt"),
-        "no controller makes these pods anew": (
-            k for k in gone if facts.owners[k].kind == Pod.kind
-        ),
-        "made anew only when the lost Node is deleted or tainted out-of-service": (
+        "temporarily without a ready pod": map(str, outages),
+        "preempted by higher-priority pods": (each.pod for each in steps if each.verb == "preempt"),
+        "no controller recreates these pods": (k for k in gone if facts.owners[k].kind == Pod.kind),
+        "pods are recreated only after the lost Node is deleted or tainted out-of-service": (
             str(facts.owners[key])
             for key, each in gone.items()
             if each.verb == "vanish" and facts.owners[key].kind == "StatefulSet"
         ),
-        "several pods share a ReadWriteOnce claim, and start on one node only (Multi-Attach)": (
+        "pods that share a ReadWriteOnce claim can start on only one node (Multi-Attach error)": (
             _find_shared_claims(facts, steps)
         ),
-        "interrupted": (str(facts.owners[key]) for key in gone if facts.owners[key].kind == "Job"),
-        "fails for good, for a pod that is taken away counts against its backoffLimit": (
+        "Job is interrupted": (
+            str(facts.owners[key]) for key in gone if facts.owners[key].kind == "Job"
+        ),
+        "Job fails permanently, because a disrupted pod counts against its backoffLimit": (
             _find_failing_jobs(facts, gone)
         ),
-        "the data in an emptyDir is lost (kubectl drain --delete-emptydir-data)": (
+        "emptyDir data is lost (kubectl drain --delete-emptydir-data)": (
             str(facts.owners[key])
             for key, pod in evicted
             if any("emptyDir" in each for _, each in items_of(pod.spec.rest, "volumes"))
         ),
-        "the drain waits for the finalizers of": (
+        "the drain waits for the finalizers of these pods": (
             key
             for key, pod in evicted
             if pod.metadata.finalizers and facts.owners[key].kind != "Job"
         ),
-        "back on the drained node, whose cordon they tolerate": _find_returned_pods(steps),
-        "pending until a drained node is back or gone": (
+        (
+            "rescheduled onto the drained node, because they tolerate the unschedulable taint"
+        ): _find_returned_pods(steps),
+        "Pending until a drained node is uncordoned or removed": (
             str(facts.owners[k]) for k in _find_delayed_pods(steps)
         ),
     }

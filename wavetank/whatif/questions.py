@@ -63,15 +63,18 @@ def validate_question(question: WhatIfQuestion) -> None:
     verb = question.verb
     if verb not in VERBS:
         raise BadInput(
-            f"whatif {truncate_name(verb)!r}{did_you_mean(verb, VERBS)}; "
-            f"expected {', '.join(VERBS)}"
+            f"unknown question {truncate_name(verb)!r}{did_you_mean(verb, VERBS)}; choose from: "
+            f"{', '.join(VERBS)}"
         )
     for option, verbs in VERBS_BY_OPTION.items():
         if getattr(question, option) and verb not in verbs:
             raise BadInput(f"--{option} applies to {', '.join(verbs)}, not to {verb}")
     if not (question.words or question.selector or verb in ("upgrade", "add")):
-        example = {"lose": "1, zone or a node", "scale": "deployment/web=10"}.get(verb, "a node")
-        raise BadInput(f"{verb} what? expected {example}")
+        example = {
+            "lose": "a number of nodes, zone, or a node name",
+            "scale": "deployment/web=10",
+        }.get(verb, "a node name")
+        raise BadInput(f"{verb}: missing argument; expected {example}")
 
 
 def resolve_question(
@@ -91,7 +94,7 @@ def resolve_question(
         )
         likes = _select_nodes(cluster, [*likes, question.like] if question.like else likes, "")
         if len(numbers) > 1:
-            raise BadInput(f"add {' '.join(words)}: expected one number of nodes")
+            raise BadInput(f"add {' '.join(words)}: expected a single number of nodes")
         number = _parse_number("add", numbers[0], MAX_NODES) if numbers else None
         return partial(scaling.evaluate_added_nodes, number=number, like=likes[0] if likes else "")
     if verb == "lose" and len(words) == 1 and cluster.snapshot.named(words[0]) is None:
@@ -100,7 +103,8 @@ def resolve_question(
         is_domain = word in ("zone", "region") or any(word in each for each in labels)
         if question.selector and (is_domain or word.isdecimal()):
             raise BadInput(
-                f"lose {word} is about all nodes; --selector alone loses those it selects"
+                f"lose {word} applies to all nodes and cannot be combined with --selector; use "
+                "lose --selector alone to lose the selected nodes"
             )
         if word.isdecimal():
             return partial(losses.evaluate_any_loss, number=_parse_number("lose", word, 10**6))
@@ -120,13 +124,15 @@ def resolve_question(
         else max(1, surge)
     )
     if size < max(1, surge):
-        raise BadInput(f"--wave {question.wave}: expected at least 1, and no less than --surge")
+        raise BadInput(
+            f"--wave {question.wave}: must be at least 1, and at least as large as --surge"
+        )
     return partial(drains.evaluate_upgrade, names=names, size=size, surge=surge)
 
 
 def _parse_number(what: str, text: str, most: int) -> int:
     if not re.fullmatch(r"[0-9]{1,9}", text) or int(text) > most:
-        raise BadInput(f"{what} {truncate_name(text)}: expected a whole number from 0 to {most:,}")
+        raise BadInput(f"{what} {truncate_name(text)}: expected an integer from 0 to {most:,}")
     return int(text)
 
 
@@ -150,8 +156,8 @@ def _select_nodes(cluster: PlannedCluster, words: Sequence[str], selector: str) 
         )
         if not found:
             raise BadInput(
-                f"no node {truncate_name(word)!r}{did_you_mean(word, all_names)}; choose from: "
-                f"{abbreviate_names(all_names)}"
+                f"unknown node {truncate_name(word)!r}{did_you_mean(word, all_names)}; choose "
+                f"from: {abbreviate_names(all_names)}"
             )
         names += found
     if selector:
@@ -161,7 +167,7 @@ def _select_nodes(cluster: PlannedCluster, words: Sequence[str], selector: str) 
             raise BadInput(f"--selector: {error}") from None
         names = [name for name in names if matches(wanted, cluster.node(name).node.metadata.labels)]
         if not names:
-            raise BadInput(f"--selector {truncate_name(selector)}: no node has such labels")
+            raise BadInput(f"--selector {truncate_name(selector)}: no node matches these labels")
     return list(dict.fromkeys(names))
 
 
@@ -179,7 +185,8 @@ def _parse_scale_targets(question: WhatIfQuestion, cluster: PlannedCluster) -> d
         target, _, replicas = word.partition("=")
         if not (replicas or question.replicas):
             raise BadInput(
-                f"scale {truncate_name(word)}: to how many? expected {truncate_name(target)}=10"
+                f"scale {truncate_name(word)}: missing replica count; write, for example, "
+                f"{truncate_name(target)}=10"
             )
         *before, name = target.split("/")
         parts = {
@@ -196,7 +203,7 @@ def _parse_scale_targets(question: WhatIfQuestion, cluster: PlannedCluster) -> d
             names = abbreviate_names(
                 f"{o.kind.lower()}/{o.namespace}/{o.name}" for o in found or known
             )
-            how = "several workloads" if found else "no workload"
+            how = "several workloads match" if found else "no workload matches"
             raise BadInput(
                 f"scale: {how} {truncate_name(target)!r}; choose from: {names or 'none'}"
             )

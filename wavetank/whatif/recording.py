@@ -43,7 +43,7 @@ def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfRe
         base = _reduce_cluster(base, problem)
         if _count_objects(base) > MAX_TRACE_OBJECTS:
             answer.remarks.append(
-                f"no trace: it would take over {MAX_TRACE_OBJECTS:,} nodes and pods"
+                f"no trace saved: it would contain more than {MAX_TRACE_OBJECTS:,} nodes and pods"
             )
             return
         after = SimulatedCluster(base, lambda cluster: None)
@@ -54,16 +54,19 @@ def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfRe
             (p.about, p.why) == (problem.about, problem.why) for p in find_problems(base, after)
         )
         if not is_same or after.driver.count > MAX_TRACE_STEPS or _lacks_pods(base, after):
-            answer.remarks.append("no trace: a short drain of its own workloads does not show it")
+            answer.remarks.append(
+                "no trace saved: a short drain of only the affected workloads does not reproduce "
+                "the problem"
+            )
             return
-        answer.remarks.append(f"the trace has only what concerns {problem.about}")
+        answer.remarks.append(f"the trace contains only the objects related to {problem.about}")
     layer, name = after.driver.layer, "a_drain_ends" if after.refused else "a_workload_has_its_pods"
     run = Run(layer, after.driver.config, Checker.of(layer, [invariant_named(layer, name)]))
     short = Run.resume(run)
     for action in after.driver.actions:
         run.step(action)
     if not run.settle():
-        answer.remarks.append(f"no trace: {name} does not detect this problem")
+        answer.remarks.append(f"no trace saved: invariant {name} does not detect this problem")
         return
     short.follow(each for each in after.driver.actions if isinstance(each, Cordon | Drain))
     if [e.evidence for e in short.settle()] == [e.evidence for e in run.findings]:

@@ -13,19 +13,19 @@ from wavetank.traces.trace import Trace
 STEP_TEMPLATES = {
     "cordon": "{node} is cordoned",
     "drain": "the drain of {node} begins",
-    "uncordon": "{node} is back, upgraded",
-    "add": "{node} joins, a node like {why}",
+    "uncordon": "{node} is upgraded and uncordoned",
+    "add": "{node} is added as a copy of {why}",
     "remove": "{node} is removed",
     "lose": "{node} is lost",
     "evict": "{pod} is evicted from {node}",
-    "preempt": "{pod} is preempted on {node}, for {why}",
-    "vanish": "{pod} is gone with {node}",
+    "preempt": "{pod} is preempted on {node} by {why}",
+    "vanish": "{pod} is lost with {node}",
     "delete": "{pod} is deleted",
     "bind": "{pod} starts on {node}",
-    "move": "{pod} is replaced on {node}",
+    "move": "the replacement of {pod} starts on {node}",
     "wait": "{pod} stays pending: {why}",
     "strand": "the replacement of {pod} stays pending: {why}",
-    "refuse": "the eviction of {pod} from {node} is refused: {why}",
+    "refuse": "the eviction of {pod} from {node} is rejected: {why}",
     "before": "{why}",
 }
 
@@ -121,7 +121,7 @@ class WhatIfResult:
     provisional: str = ""
     seconds_lacking: int = 0
     trace: Trace | None = None
-    undecided: str = "it has not come to its end; --timeout gives it more time"
+    undecided: str = "the evaluation did not finish in time; increase --timeout"
 
     @property
     def verdict(self) -> str:

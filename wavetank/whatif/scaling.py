@@ -98,14 +98,18 @@ def _find_scale_warnings(cluster: PlannedCluster, owner: Owner, replicas: int) -
         is_target = Owner(target.kind, scaler.metadata.namespace, target.name) == owner
         if is_target and replicas and not spec.min_replicas <= replicas <= spec.max_replicas:
             bounds = f"{spec.min_replicas} to {spec.max_replicas}"
-            found.append(f"HorizontalPodAutoscaler {key_of(scaler)} takes it back to {bounds}")
+            found.append(
+                f"HorizontalPodAutoscaler {key_of(scaler)} will scale the workload back into its "
+                f"replica range ({bounds})"
+            )
     keys = [key for key in facts.members.get(owner, ()) if key in facts.guards]
     for name in facts.guards[keys[0]] if keys and replicas else ():
         budget = facts.budgets[name]
         pods = max(0, budget.status.expected_pods - len(keys) + replicas)
         if blocks_drains(budget, [OwnedPods(owner.kind, pods, pods)]):
             found.append(
-                f"PodDisruptionBudget {name} ({describe_limit(budget)}) then blocks drains"
+                f"PodDisruptionBudget {name} ({describe_limit(budget)}) blocks drains at this "
+                "replica count"
             )
     return found
 
@@ -147,8 +151,8 @@ def evaluate_added_nodes(inquiry: Evaluation, number: int | None, like: str = ""
     added = needed()[0] if number is None else number
     after = with_more(added)
     answer.figures = (
-        f"{format_count(added, 'node')} like {like}, "
-        f"{format_count(len(after.pending), 'pod')} pending, {len(base.pending):,} before"
+        f"{format_count(added, 'node')} like {like} added, "
+        f"{format_count(len(after.pending), 'pod')} pending (previously {len(base.pending):,})"
     )
     answer.problems += describe_unschedulable(after, after.pending)
     inquiry.conclude(after.steps, ())

@@ -209,7 +209,7 @@ class SimulatedCluster(PlannedCluster):
                 why = why.partition("forbidden: ")[2] or why
                 self._forbidden = self._forbidden.set(_controller_key(seen.request.obj), why)
             elif code in (400, 422):
-                raise CannotRun(f"the API server refuses {seen.process}: {why}")
+                raise CannotRun(f"the API server rejects a request from {seen.process}: {why}")
 
     def _is_admission_error(self, request: Create, code: int) -> bool:
         """Return whether the error is a rejection by admission, and not a flaw of the seeded pod.
@@ -237,7 +237,9 @@ class SimulatedCluster(PlannedCluster):
         elif (seen.verb == "deleted" or is_deleting(pod)) and not is_deleting(seen.before):
             self._leaves(seen, key)
         elif is_terminal(pod) and not is_deleting(pod) and not self.facts.stays(key):
-            raise CannotRun(f"{seen.by} fails the successor of {key}: {pod.status.reason}")
+            raise CannotRun(
+                f"{seen.by} marks the replacement of {key} as Failed: {pod.status.reason}"
+            )
         if seen.verb == "deleted":
             self.refused.pop(key, None)
             self._stands_for = self._stands_for.discard(seen.key)

@@ -55,8 +55,8 @@ def _refute_single_kinds(instance: ProblemInstance, left: TimeLeft) -> Iterator[
         if places < min(needed, UNLIMITED_PODS):
             names = dict.fromkeys(instance.problem.groups[g].name for g in instance.groups[kind])
             summary = (
-                f"{format_count(needed, 'pod')} of {format_names(list(names))}, "
-                f"and places for {places:,}"
+                f"{format_count(needed, 'pod')} of {format_names(list(names))}, but capacity for "
+                f"{places:,}"
             )
             yield Refutation({kind: 1}, places, summary=summary)
 
@@ -117,14 +117,18 @@ def _refute_limit(
 ) -> Iterator[Refutation]:
     capacity = limit.room[pool if limit.topology is None else np.unique(limit.at(pool))]
     name, reason = limit.resource, limit.reason if pool.all() else ""
-    where = "" if reason else f" on the {format_count(int(pool.sum()), 'node')} open to these pods"
+    where = (
+        "" if reason else f" on the {format_count(int(pool.sum()), 'node')} eligible for these pods"
+    )
     pods: Counter[int] = Counter()
     for kind, weight in weights.items():
         pods[weight] += instance.needed[kind]
     requested, free = sum(size * number for size, number in pods.items()), int(capacity.sum())
     if requested > free and (name or free < UNLIMITED_PODS // 2):
-        summary = f"{format_amount(name, requested)} asked, {format_amount(name, free)} free{where}"
-        yield Refutation(weights, free, reason, f"{name or 'places'}: {summary}")
+        summary = (
+            f"{format_amount(name, requested)} requested, {format_amount(name, free)} free{where}"
+        )
+        yield Refutation(weights, free, reason, f"{name or 'pod slots'}: {summary}")
     larger = 0
     for size in sorted(pods, reverse=True) if name else ():
         larger += pods[size]
@@ -132,9 +136,9 @@ def _refute_limit(
             places := int((capacity // size).sum())
         ):
             summary = (
-                f"{format_count(larger, 'pod')} of at least "
-                f"{name} {format_amount(name, size)}, and "
-                f"{format_count(places, 'place')} of that size{where}"
+                f"{format_count(larger, 'pod')} requesting at least {name} "
+                f"{format_amount(name, size)}, but {format_count(places, 'slot')} of that "
+                f"size{where}"
             )
             yield Refutation({k: 1 for k in weights if weights[k] >= size}, places, reason, summary)
 
@@ -174,7 +178,10 @@ def _refute_by_anti_affinity(instance: ProblemInstance, left: TimeLeft) -> Itera
                     clique, domains = clique | {kind}, domains | open_to[kind]
                     if (required := sum(needs[each] for each in clique)) > domains.sum():
                         places = format_count(required, "node" if topology.is_fine else "domain")
-                        summary = f"to keep apart they need {places}, and have {domains.sum():,}"
+                        summary = (
+                            f"anti-affinity requires {places}, but the pods can use only "
+                            f"{domains.sum():,}"
+                        )
                         yield Refutation(dict.fromkeys(sorted(clique), 1), summary=summary)
 
 

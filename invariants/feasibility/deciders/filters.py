@@ -117,7 +117,7 @@ class FilterConstraints:
                 yield NodeRestriction(f"{subject} does not match {nodes.but(allowed)}", g, allowed)
             if name := group.spec.node_name:
                 yield NodeRestriction(
-                    f"{group.name} names the node {name}",
+                    f"{group.name} sets nodeName to {name}",
                     g,
                     nodes.reached((node_name_terms(name),)),
                 )
@@ -143,10 +143,10 @@ class FilterConstraints:
         taken = [(p, on) for it, on in self.running.items() if users for p in it.ports]
         for port, own in users.items():
             every = [*own, *users.get(HostPort(port.port, port.protocol), ())]
-            reason = f"host port {port.sentence()} of {self._names(every)}: one pod on a node"
+            reason = f"host port {port.sentence()} of {self._names(every)} allows one pod per node"
             free = ~self.nodes.mask(n for other, on in taken if port.clashes(other) for n in on)
             if not free.all():
-                reason += f", and it is taken on {self.nodes.but(free)}"
+                reason += f", and is already in use on {self.nodes.but(free)}"
             yield CapacityLimit(reason, dict.fromkeys(every, 1), free.astype(np.int64))
 
     # -- volumes ----------------------------------------------------------------------------------
@@ -168,11 +168,11 @@ class FilterConstraints:
         for claim, own in users.items():
             subject = f"claim {claim.key.removeprefix('default/')} of {self._names(own)}"
             allowed = ~nodes.all if claim.refusal else nodes.reached(claim.reach)
-            why = claim.refusal or f"cannot have its volume on {nodes.but(allowed)}"
+            why = claim.refusal or f"has no volume accessible from {nodes.but(allowed)}"
             yield from (NodeRestriction(f"{subject} {why}", g, allowed) for g in own)
             if claim.one_pod and (claim in held or self._is_shared(claim, own)):
-                reason = f"{subject} is for one pod (ReadWriteOncePod)"
-                reason += ", and one that runs has it" if claim in held else ""
+                reason = f"{subject} allows only one pod (ReadWriteOncePod)"
+                reason += ", and a running pod already uses it" if claim in held else ""
                 cluster = Topology(np.zeros(len(nodes.all), np.int64), 1)
                 room = np.array([claim not in held, 0], np.int64)
                 yield CapacityLimit(reason, dict.fromkeys(own, 1), room, cluster)
@@ -201,9 +201,7 @@ class FilterConstraints:
         homes = np.array([topology.of[mask.argmax()] for mask in reached], np.int64)
         room = np.bincount(homes, minlength=topology.size + 1)
         whose = self._names(g for own in users.values() for g in own)
-        reason = (
-            f"the claims of {whose} find {format_count(len(volumes), 'free volume')} to suit them"
-        )
+        reason = f"the claims of {whose} match {format_count(len(volumes), 'available volume')}"
         reason += f": {format_names([volume.name for volume in volumes])}" if volumes else ""
         yield self._of_volumes(reason, users, room, topology, {})
         for claim, own in users.items():
@@ -226,7 +224,7 @@ class FilterConstraints:
                 for n in on if claim.each else set(on):
                     most[n] = max(most[n] - 1, 0)
             limited = [each for each in most if each < UNLIMITED_PODS // 2]
-            reason = format_capacity(f"attachments for volumes of {driver}", limited)
+            reason = format_capacity(f"volume attachments of {driver}", limited)
             own = {claim: groups for claim, groups in users.items() if claim.driver == driver}
             yield self._of_volumes(reason, own, np.array(most), None, attached)
 
@@ -259,13 +257,13 @@ class FilterConstraints:
             selected, running = self._about((term,), space)
             roles, allowed = _build_roles(own, selected), _nodes_outside_domains(running, topology)
             both = {g: 1 for g, role in roles.items() if role == OWNS | COUNTS}
-            who = "no two of the pods it selects" if both else "none of the pods it selects with it"
+            who = "no two matching pods" if both else "no matching pod"
             reason = (
-                f"anti-affinity of {self._names(own)}: {who} in the same "
-                f"{term.topology_key}, of which there are {topology.size:,}"
+                f"anti-affinity of {self._names(own)}: {who} in the same {term.topology_key} "
+                f"({format_count(topology.size, 'domain')})"
             )
             if taken := np.count_nonzero(topology.sums(running)[:-1]):
-                reason += f", {taken:,} of them taken"
+                reason += f", with {taken:,} already occupied"
             yield from (NodeRestriction(reason, g, allowed) for g in own)
             room = np.append(np.ones(topology.size, np.int64), UNLIMITED_PODS)
             if topology.is_fine:
@@ -289,8 +287,8 @@ class FilterConstraints:
                 )
                 reason = (
                     "the anti-affinity of running pods of "
-                    f"{format_names(sorted({g.name for g in own}))} "
-                    f"keeps {self._names(selected)} off {self.nodes.but(allowed)}"
+                    f"{format_names(sorted({g.name for g in own}))} prevents scheduling "
+                    f"{self._names(selected)} on {self.nodes.but(allowed)}"
                 )
                 yield from (NodeRestriction(reason, g, allowed) for g in selected)
 
@@ -302,8 +300,8 @@ class FilterConstraints:
         for (terms, space), own in owners.items():
             keys = list(dict.fromkeys(term.topology_key for term in terms))
             reason = (
-                f"affinity of {self._names(own)}: in the same {' and '.join(keys)} as one of the "
-                "pods it selects"
+                f"affinity of {self._names(own)}: requires a matching pod in the same "
+                f"{' and '.join(keys)}"
             )
             selected, on = self._about(terms, space)
             topologies = tuple(map(self.nodes.topology, keys))
@@ -345,8 +343,8 @@ class FilterConstraints:
             ),
         )
         reason = (
-            f"topology spread of {self._names(own)}: at most {spread.max_skew} more in one "
-            f"{spread.topology_key} than in another, of which there are {over.size:,}"
+            f"topology spread of {self._names(own)}: maxSkew {spread.max_skew} over "
+            f"{spread.topology_key}, with {format_count(over.size, 'domain')}"
         )
         reason += f", fewer than minDomains {spread.min_domains}" if few and over.size else ""
         yield SpreadRule(

@@ -63,7 +63,7 @@ def list_unevaluated(wanted: PodDemand, question: Question) -> tuple[str, ...]:
         if group.spec.rest.get("resourceClaims"):
             about["resource claims (devices)"].append(group.name)
         if group.spec.scheduler_name != "default-scheduler":
-            about["the rules of other schedulers"].append(group.spec.scheduler_name)
+            about["custom schedulers"].append(group.spec.scheduler_name)
         for claim in group.claims:
             if claim.unknown:
                 about[claim.unknown].append(claim.key)
@@ -72,15 +72,15 @@ def list_unevaluated(wanted: PodDemand, question: Question) -> tuple[str, ...]:
                 and claim.driver
                 and not _is_bound(wanted, claim.key)
             ):
-                about["the capacity that is left for new volumes"].append(claim.key)
-    about["pods that are made anew from a template that asks for more, or names a node"] = list(
-        _changed_templates(wanted, question)
+                about["storage capacity for new volumes (CSIStorageCapacity)"].append(claim.key)
+    about["replacement pods whose template has larger requests or stricter node constraints"] = (
+        list(_changed_templates(wanted, question))
     )
-    about["replacements that a LimitRange gives larger requests (see whatif)"] = [
+    about["replacement pods whose requests a LimitRange increases (use whatif)"] = [
         title for title, old, new in _resized_replacements(wanted, question) if _exceeds(new, old)
     ]
     missing = wanted.admission.missing
-    about["RuntimeClasses that are not among the manifests"] = sorted(missing["RuntimeClass"])
+    about["RuntimeClasses missing from the input"] = sorted(missing["RuntimeClass"])
     return _format_lines(about)
 
 
@@ -158,16 +158,14 @@ def list_assumptions(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     ):
         about[what].append(name)
     strays = format_count(len(wanted.strays), "pod")
-    about[f"nodes that are not there are lost, with {strays} to be placed anew"] = wanted.strays
-    about["kinds that are not known make no pods but those given"] = sorted(
-        wanted.manifests.skipped
-    )
-    about["a CronJob has one Job at a time, or none while it is suspended"] = [
+    about[f"nodes missing from the input are lost, so {strays} must be rescheduled"] = wanted.strays
+    about["objects of unknown kinds create no additional pods"] = sorted(wanted.manifests.skipped)
+    about["a CronJob runs one Job at a time, or none while it is suspended"] = [
         each.metadata.name for each in wanted.manifests.of_kind("CronJob")
     ]
     if question.preempt:
         missing = sorted(wanted.admission.missing["PriorityClass"])
-        about["PriorityClasses that are not among the manifests have the value 0"] = missing
+        about["PriorityClasses missing from the input have priority 0"] = missing
     return _format_lines(about)
 
 
@@ -176,20 +174,23 @@ def _node_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[s
     for room in wanted.problem.nodes:
         node, status = room.node, room.node.status
         if not status.allocatable:
-            has = "their whole capacity" if status.capacity else "no cpu and no memory"
-            yield f"nodes without allocatable have {has}", room.name
+            has = "their full status.capacity" if status.capacity else "no cpu or memory"
+            yield f"nodes without status.allocatable offer {has}", room.name
         elif any(amount < 0 for amount in room.free.values()):
-            yield "pods stay on nodes that have less than they request", room.name
+            yield "running pods stay on nodes where requests exceed allocatable", room.name
         if "pods" not in (status.allocatable or status.capacity):
-            yield f"nodes that name no number of pods take {DEFAULT_MAX_PODS}", room.name
+            yield (
+                f"nodes without allocatable.pods have capacity for {DEFAULT_MAX_PODS} pods",
+                room.name,
+            )
         if status.conditions and status.ready != "True":
             if room.name in question.drain:
-                yield "evicted pods end, though their node is not ready", room.name
+                yield "evicted pods terminate even though their node is NotReady", room.name
             elif not any(each.key.startswith("node.kubernetes.io/") for each in node.spec.taints):
-                yield "nodes that are not ready and have no taint take pods", room.name
+                yield "NotReady nodes without a taint are schedulable", room.name
         for pod in room.running:
             if pod.group.stopping:
-                now = "pods that are terminating keep their room"
+                now = "Terminating pods still use node capacity"
                 yield ASSUME_TERMINATED if question.takes_time else now, pod.name
         if isinstance(key, str) and topology_domain(node, key) is None:
             yield f"nodes without the label {key} are never lost", room.name
@@ -200,10 +201,16 @@ def _operation_assumptions(wanted: PodDemand, question: Question) -> Iterator[tu
     for each in (*lacking.values(), *select_rollouts(wanted, question.rollout)):
         known = _count_containers(each.template_of.spec.template.spec)
         if any(_count_containers(pod.spec) > known for pod in wanted.pods_of(each)):
-            yield "new pods lack the containers that were injected into the others", each.title
+            yield (
+                "new pods do not get the containers that were injected into existing pods",
+                each.title,
+            )
     if question.drain and wanted.manifests.of_kind("PodDisruptionBudget"):
         for title in lacking:
-            yield "pods that are not in the input need no eviction (see whatif drain)", title
+            yield (
+                "pods missing from the input need no eviction (use whatif drain to include them)",
+                title,
+            )
         for pod in filter(is_unready, _displaced_pods(wanted, question)):
             if is_active(pod) and not is_tied_to_node(pod):
                 yield ASSUME_STAYS_UNREADY, pod.metadata.name
@@ -218,20 +225,33 @@ def _pod_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[st
         for container in group.spec.containers:
             for name in container.requests:
                 if name not in container.limits and not may_be_overcommitted(name):
-                    yield "requests get the equal limits that an API server asks for", name
+                    yield (
+                        (
+                            "missing limits equal the requests, "
+                            "as the API server requires for these "
+                            "resources"
+                        ),
+                        name,
+                    )
         if group.spec.rest.get("schedulingGates"):
-            yield "scheduling gates will be lifted", group.name
+            yield "scheduling gates will be removed", group.name
         if question.lose and not question.not_ready and spreads_of(group.spec):
-            yield "lost nodes are deleted (see --not-ready), and count for no spread", group.name
+            yield (
+                "lost nodes are deleted, so topology spread ignores them (see --not-ready)",
+                group.name,
+            )
         for claim in group.claims:
             if claim.assumed:
-                yield "claims that are not bound get a volume where their pod goes", claim.key
+                yield "unbound claims are provisioned wherever their pod is scheduled", claim.key
             if claim.driver and not wanted.storage.attachable:
-                yield "without CSINodes a node attaches any number of volumes", claim.driver
+                yield (
+                    "nodes have no volume attach limit, because the input has no CSINodes",
+                    claim.driver,
+                )
     for group in _displaced_groups(wanted, question):
         if group.name.startswith("Pod "):
-            how = " (kubectl drain refuses them, and deletes them with --force)"
+            how = " (kubectl drain requires --force, which deletes them)"
             yield ASSUME_UNMANAGED_MOVE + how * bool(question.drain), group.name
     if wanted.admission.selects_namespaces and not wanted.manifests.of_kind("Namespace"):
         for name in sorted(wanted.admission.namespaces):
-            yield "namespaces have no labels but their names", name
+            yield "namespaces have only the kubernetes.io/metadata.name label", name

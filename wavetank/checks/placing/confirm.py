@@ -54,7 +54,9 @@ def confirm_placement(
             else:
                 pod = pod_of(step.group, step.node)
                 refusal = CURRENT.refuses(pod, info, snapshot)
-                assert not refusal, f"{step.node} refuses a pod of {step.group.name}: {refusal}"
+                assert not refusal, (
+                    f"the scheduler rejects a pod of {step.group.name} on {step.node}: {refusal}"
+                )
                 info = with_pods(info, [pod])
             infos[step.node], snapshot = info, with_node(snapshot, info)
     return len(steps)

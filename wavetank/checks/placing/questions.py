@@ -77,7 +77,9 @@ class Question:
         if isinstance(self.lose, int):
             if not 0 < self.lose <= len(wanted.nodes):
                 total = format_count(len(wanted.nodes), "node")
-                raise BadInput(f"--lose {self.lose}: expected from 1 up to the {total} there are")
+                raise BadInput(
+                    f"--lose {self.lose}: expected at least 1 and at most the cluster's {total}"
+                )
             return self.lose
         older = "failure-domain.beta.kubernetes.io/zone"
         keys = (ZONE_LABEL, older, "zone") if self.lose == "zone" else (self.lose or "",)
@@ -86,7 +88,7 @@ class Question:
                 return key
         raise BadInput(
             f"--lose {self.lose}: no node has the label {keys[0]}; expected a number of nodes, "
-            "zone, or a label that nodes have"
+            "zone, or an existing node label"
         )
 
 
@@ -148,7 +150,7 @@ def find_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> Sce
     elif question.drain:
         names = [room.name for room in problem.nodes]
         for name in sorted(set(question.drain) - set(names)):
-            raise BadInput(f"--drain {name}: there is no such node{nearest(name, names)}")
+            raise BadInput(f"--drain {name}: node not found{nearest(name, names)}")
         found = check_drain(problem, question.drain, list(build_disruption_budgets(wanted)), left)
     elif question.rollout:
         rollouts = [
@@ -183,8 +185,8 @@ def select_rollouts(wanted: PodDemand, names: Sequence[str]) -> list[Workload]:
     for name in names:
         if name.lower() not in known:
             raise BadInput(
-                f"--rollout {name}: there is no such Deployment, StatefulSet or DaemonSet"
-                f"{nearest(name, known)}"
+                f"--rollout {name}: no Deployment, StatefulSet or DaemonSet has this "
+                f"name{nearest(name, known)}"
             )
     return list({each.title: each for name in names for each in known[name.lower()]}.values())
 
