@@ -15,7 +15,6 @@ from collections.abc import Iterator
 from enum import Enum
 from functools import cache
 from importlib import import_module
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -189,8 +188,7 @@ def sections() -> dict[str, dict[str, str]]:
     """Return the module of each public name, by section heading."""
     found = dict(import_module("wavetank")._sections())
     for module, heading in OTHER_MODULES.items():
-        if find_spec(module) is not None:
-            found[f"{heading} (`{module}`)"] = dict.fromkeys(import_module(module).__all__, module)
+        found[f"{heading} (`{module}`)"] = dict.fromkeys(import_module(module).__all__, module)
     return found
 
 
