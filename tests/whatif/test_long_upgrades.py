@@ -23,15 +23,18 @@ def all_is_large(monkeypatch: Any) -> None:
 def test_provisional_answers_come_before_the_verdict(tmp_path: Path, capsys: Any) -> None:
     assert whatif(tmp_path, "upgrade", *TWO, *WEB) == 0
     assert [line for line in capsys.readouterr().err.splitlines() if "provisional" in line] == [
-        "provisional: by the budgets and a look at 1 of 2 waves, it works",
-        "provisional: looking ahead through all waves, it works",
+        "provisional: based on the PodDisruptionBudgets and a sample of 1 of 2 waves, "
+        "the operation works",
+        "provisional: based on the plan for all waves, the operation works",
     ]
 
 
 def test_the_first_look_is_at_the_rare_pods(tmp_path: Path, capsys: Any) -> None:
     items = [node("n3", 10), *pods("log", "n1 n2"), *pods("web", "n3 n3", 5), ONE_MAY_GO]
     assert whatif(tmp_path, "upgrade --plan-only", *TWO, *items) == 1
-    assert "1 of 3 waves, it fails: the drain of n3 is blocked" in capsys.readouterr().err
+    assert (
+        "1 of 3 waves, the operation fails: the drain of n3 is blocked" in capsys.readouterr().err
+    )
 
 
 def test_a_bare_pod_is_told_without_a_run() -> None:
@@ -66,7 +69,9 @@ def test_an_early_end_keeps_the_provisional_answer(
     monkeypatch.setattr(TimeEstimate, "check", check)
     assert whatif(tmp_path, "upgrade", *TWO, *WEB) == code
     said = capsys.readouterr().out
-    assert "through all waves, it works" in said and "1 of 2 nodes in 1 wave run" in said
+    assert (
+        "for all waves, the operation works" in said and "1 of 2 nodes in 1 wave simulated" in said
+    )
 
 
 def test_a_log_has_progress_too(capsys: Any) -> None:

@@ -106,15 +106,17 @@ def test_debugged_pods_and_what_no_scheduler_reads_are_no_errors(says: Says, siz
 @pytest.mark.parametrize("change", [{"cpu": 4}, {"on": "n1"}])
 def test_a_successor_comes_from_the_template(says: Says, change: Any) -> None:
     items = [*MEMBERS, workload("StatefulSet", replicas=2, **change)]
-    says(FEASIBLE, items, 3, "not looked at: pods that are made anew from a template")
-    says(WHATIF, items, 1, "no node for 1 pod")
+    says(FEASIBLE, items, 3, "not evaluated: replacement pods whose template")
+    says(WHATIF, items, 1, "cannot schedule 1 pod")
 
 
 def test_the_pods_of_a_lost_node_may_preempt(says: Says) -> None:
     items = [*pods("db", "n1", 3, priority=9), *pods("agent", "n2", 3, "DaemonSet")]
     says("feasible {} --lose 1", items, 1)
     says("feasible {} --lose 1 --preempt", items, 0, "any 1 node, with preemption")
-    says("feasible {} --drain n1 --preempt", items, 2, "alone or with --lose")
+    says(
+        "feasible {} --drain n1 --preempt", items, 2, "cannot be combined with --drain or --rollout"
+    )
 
 
 @pytest.mark.parametrize(("cpu", "suspend", "code"), [(3, False, 0), (4, False, 3), (4, True, 0)])
@@ -139,7 +141,7 @@ def test_an_overdrawn_quota_lets_in_no_replacement(says: Says) -> None:
 
 def test_a_new_node_gets_the_daemon_for_which_the_old_one_had_no_room(says: Says) -> None:
     items = [*pods("web", "n1", owner="DaemonSet"), workload("DaemonSet"), *pods("db", "n2", 4)]
-    says("whatif upgrade --surge 1 {}", items, 1, "no node for 1 pod of ReplicaSet default/db")
+    says("whatif upgrade --surge 1 {}", items, 1, "cannot schedule 1 pod of ReplicaSet default/db")
 
 
 RESIZED = but(WEB[0], "status", conditions=[{"type": "PodResizePending", "status": "True"}])
@@ -149,17 +151,29 @@ TWO_CONTAINERS = but(WEB[0], "spec", containers=[{"name": "a"}, {"name": "proxy"
 @pytest.mark.parametrize(
     ("command", "items", "words"),
     [
-        (FEASIBLE, [but(WEB[1], "metadata", **GOES)], "terminating is gone in time"),
-        ("feasible {}", [but(WEB[1], "metadata", **GOES)], "terminating keep their room"),
+        (
+            FEASIBLE,
+            [but(WEB[1], "metadata", **GOES)],
+            "terminating pods finish terminating in time",
+        ),
+        (
+            "feasible {}",
+            [but(WEB[1], "metadata", **GOES)],
+            "Terminating pods still use node capacity",
+        ),
         (FEASIBLE, [workload("Deployment"), ONE_MAY_GO], "need no eviction"),
-        (FEASIBLE, [ILL[0], WEB[1], ONE_MAY_GO], "and so does its replacement"),
-        (FEASIBLE, [RESIZED], "has the size of its spec"),
+        (FEASIBLE, [ILL[0], WEB[1], ONE_MAY_GO], "their replacements stay unready"),
+        (FEASIBLE, [RESIZED], "uses the resources in its spec"),
         ("feasible {} --rollout", [TWO_CONTAINERS, workload("Deployment")], "were injected"),
-        (WHATIF, [TWO_CONTAINERS], "pods request nothing"),
-        (WHATIF, [*WEB, but(node("n3"), "status", allocatable={"memory": "1"})], "names no cpu"),
+        (WHATIF, [TWO_CONTAINERS], "pods have no resource requests"),
+        (
+            WHATIF,
+            [*WEB, but(node("n3"), "status", allocatable={"memory": "1"})],
+            "a node without cpu",
+        ),
         (WHATIF, [], "the nodes are empty"),
-        (WHATIF, with_disk("db", "n1 n1"), "(Multi-Attach): default/db"),
-        ("whatif lose 1 {}", MEMBERS, "only when the lost Node is deleted"),
+        (WHATIF, with_disk("db", "n1 n1"), "(Multi-Attach error): default/db"),
+        ("whatif lose 1 {}", MEMBERS, "only after the lost Node is deleted"),
     ],
 )
 def test_it_is_not_taken_in_silence(says: Says, command: str, items: list[Any], words: str) -> None:

@@ -52,4 +52,4 @@ def test_a_node_that_a_surge_replaces_does_not_come_back() -> None:
 def test_a_new_node_attaches_no_more_than_the_old() -> None:
     items: list[Any] = [node("n1"), attaches("n1", 1), *with_disk("a", "n1")]
     answer = ask("add", cluster(*items, *with_disk("b", "-"), *with_disk("c", "-")))
-    assert answer.figures.startswith("2 nodes like n1, 0 pods pending")
+    assert answer.figures.startswith("2 nodes like n1 added, 0 pods pending")

@@ -35,17 +35,20 @@ ONE_MAY_GO = budget("web", maxUnavailable=1)
     [
         (
             [*pods("web", "n1"), budget("web", minAvailable=1)],
-            "minAvailable 1 of 1 pod lets none go",
+            "minAvailable=1 with 1 replica allows 0 disruptions",
         ),
-        ([*pods("web", "n1 n2"), budget("web", minAvailable="60%")], "60% of 2 pods lets none go"),
+        (
+            [*pods("web", "n1 n2"), budget("web", minAvailable="60%")],
+            "60% with 2 replicas allows 0 disruptions",
+        ),
         (
             [*pods("web", "n1 n2"), ONE_MAY_GO, budget("web", "too", minAvailable=1)],
-            "several budgets",
+            "several PodDisruptionBudgets",
         ),
         ([*pods("web", "n1 n2", ready=False), ONE_MAY_GO], "not ready: default/web-0"),
         ([*pods("web", "n1 n2", owner="Job"), ONE_MAY_GO], "Job default/web has none"),
-        ([*pods("web", "n1 n1 n2 n2", cpu=2), ONE_MAY_GO], "waits for a pod that finds no node"),
-        (pods("web", "n1", owner=""), "no controller would replace default/web-0"),
+        ([*pods("web", "n1 n1 n2 n2", cpu=2), ONE_MAY_GO], "while a pod is unschedulable"),
+        (pods("web", "n1", owner=""), "no controller would recreate default/web-0"),
         (pods("web", "n1 n2", **apart("web")), "anti-affinity"),
         (pods("web", "n1 n2", overhead={"cpu": "2"}), "1 Insufficient cpu"),
         ([*pods("web", "n1", 4, priority=5), *pods("agent", "n2", 1, "DaemonSet")], "preempted"),
@@ -62,7 +65,7 @@ def test_why_a_drain_fails(items: list[Any], why: str) -> None:
     ("items", "warning"),
     [
         ([*pods("web", "n1 n1 n1"), ONE_MAY_GO], ""),
-        (pods("web", "n1 n1 n1"), "without a ready pod for a while: ReplicaSet default/web"),
+        (pods("web", "n1 n1 n1"), "temporarily without a ready pod: ReplicaSet default/web"),
         (
             [
                 *pods("web", "n1 n2", ready=False),
@@ -71,7 +74,7 @@ def test_why_a_drain_fails(items: list[Any], why: str) -> None:
             "",
         ),
         (pods("agent", "n1 n2", cpu=3, owner="DaemonSet"), ""),
-        (pods("web", "n1", owner=""), "no controller makes these pods anew: default/web-0"),
+        (pods("web", "n1", owner=""), "no controller recreates these pods: default/web-0"),
     ],
 )
 def test_a_drain_that_ends(items: list[Any], warning: str) -> None:
@@ -137,7 +140,7 @@ def test_scaling_stops_at_the_room_and_at_the_quota() -> None:
     assert ask("scale web=8", cluster(*TWO, *web)).verdict == "works"
     assert ask("scale web=1", cluster(*TWO, *web)).figures == "1 of 1 replicas ready"
     assert ask("scale web 13", cluster(*TWO, *web)).remedies == ["2 more nodes like n1"]
-    assert "at 5 replicas" in ask("scale web=8", cluster(*TWO, *web, quota)).problems[0].title
+    assert "to 5 replicas" in ask("scale web=8", cluster(*TWO, *web, quota)).problems[0].title
 
 
 def test_the_cheapest_pod_goes_first() -> None:
@@ -151,7 +154,7 @@ def test_new_nodes_have_their_daemons() -> None:
     base = cluster(
         node("n1"), *pods("agent", "n1", owner="DaemonSet"), *pods("web", "- - -", cpu=2)
     )
-    assert ask("add", base).figures.startswith("2 nodes like n1, 0 pods pending")
+    assert ask("add", base).figures.startswith("2 nodes like n1 added, 0 pods pending")
     assert ask("add 1", base).remedies == ["2 nodes like n1"]
 
 
@@ -218,15 +221,15 @@ def test_devices_that_are_not_looked_at_leave_it_undecided() -> None:
     ("words", "items", "said"),
     [
         ("drian n1", TWO, "did you mean 'drain'"),
-        ("drain", TWO, "drain what?"),
-        ("drain n11", TWO, "no node 'n11'"),
+        ("drain", TWO, "drain: missing argument"),
+        ("drain n11", TWO, "unknown node 'n11'"),
         ("drain n1 --surge 1", TWO, "--surge applies to upgrade"),
         ("upgrade --wave 0", TWO, "at least 1"),
-        ("upgrade -l pool=x", TWO, "no node has such labels"),
-        ("lose 3", TWO, "the 2 nodes"),
+        ("upgrade -l pool=x", TWO, "no node matches these labels"),
+        ("lose 3", TWO, "the cluster has 2 nodes"),
         ("lose region", TWO, "no node has the label"),
-        ("scale web=2", TWO, "no workload 'web'"),
-        ("lose 1", pods("web", "n1"), "add nodes to the dump"),
+        ("scale web=2", TWO, "no workload matches 'web'"),
+        ("lose 1", pods("web", "n1"), "but no Node objects"),
         ("lose 1", [thing("Node", "n1", space="")], "status.allocatable is missing"),
         ("lose 1", [node("n1", 10**30)], "allocatable"),
     ],

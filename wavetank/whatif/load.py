@@ -150,7 +150,8 @@ def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
         found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=allocatable))
     if not any(node.status.allocatable for node in given):
         raise BadInput(
-            f'Node {given[0].metadata.name}: status.allocatable is missing, as on every other node; expected a value such as {{cpu: "4", memory: 16Gi, pods: "110"}}'
+            f"Node {given[0].metadata.name}: status.allocatable is missing, as on every other "
+            'node; expected a value such as {cpu: "4", memory: 16Gi, pods: "110"}'
         )
     return found
 

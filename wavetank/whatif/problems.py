@@ -182,7 +182,7 @@ def _explain_blocking_budget(
     """Return why the budget will never allow another disruption, and advice."""
     facts, budget = cluster.facts, cluster.budget(name)
     spec, status = budget.spec, budget.status
-    rule = describe_limit(budget)
+    rule = describe_limit(budget).replace(" ", "=")
     if spec.min_available is None and spec.max_unavailable is None:
         return (
             "the PodDisruptionBudget sets neither minAvailable nor maxUnavailable",

@@ -91,8 +91,12 @@ def test_a_drain_within_a_budget(ask: Ask) -> None:
         )
         return [*nodes("ab"), pod("web-1", nodeName="n0"), pod("web-2", nodeName="n0"), budget]
 
-    says(ask(cluster(1), "--drain", "n0"), 0, "n0 loses pod web-1 - n1 gets 1 pod")
-    says(ask(cluster(2), "--drain", "n0"), 1, "PodDisruptionBudget b lets 0 pods go")
+    says(
+        ask(cluster(1), "--drain", "n0"),
+        0,
+        "remove pod web-1 from n0 - schedule 1 pod of Pod web-1 and 1 similar on n1",
+    )
+    says(ask(cluster(2), "--drain", "n0"), 1, "PodDisruptionBudget b allows 0 disruptions")
 
 
 def test_a_rollout_needs_a_node_more_unless_only_its_own_revision_repels(ask: Ask) -> None:
@@ -102,7 +106,7 @@ def test_a_rollout_needs_a_node_more_unless_only_its_own_revision_repels(ask: As
             web(spec(affinity={"podAntiAffinity": {REQUIRED: [APART | keys]}}), replicas=3),
         ]
 
-    says(ask(cluster(), "--rollout"), 1, "no old pod goes before a new one has a node")
+    says(ask(cluster(), "--rollout"), 1, "a surge pod must be scheduled before any old pod")
     says(ask(cluster(matchLabelKeys=["pod-template-hash"]), "--rollout", "deployment/web"), 0)
 
 
@@ -124,7 +128,7 @@ def test_preemption_by_the_class_of_a_template(ask: Ask) -> None:
         web(spec("2", priorityClassName="high")),
     ]
     says(ask([*cluster, high]), 1, "use --preempt to allow their preemption")
-    says(ask([*cluster, high], "--preempt"), 0, "n0 loses pod batch")
+    says(ask([*cluster, high], "--preempt"), 0, "remove pod batch from n0")
     says(ask([*cluster, high | {"preemptionPolicy": "Never"}], "--preempt"), 1)
 
 
@@ -166,12 +170,12 @@ def local(name: str, node: str) -> Any:
 def test_each_pod_of_a_stateful_set_needs_a_volume_and_stays_with_it(ask: Ask) -> None:
     by_hand, volumes = "kubernetes.io/no-provisioner", [local("v0", "n0"), local("v1", "n1")]
     says(ask([*stateful(2, by_hand), *volumes], "--rollout"), 0)
-    says(ask([*stateful(3, by_hand), *volumes]), 1, "find 2 free volumes to suit them: v0, v1")
+    says(ask([*stateful(3, by_hand), *volumes]), 1, "match 2 available volumes: v0, v1")
     bound = obj("PersistentVolumeClaim", "data-web-0", spec=CLAIM | {"volumeName": "v1"})
     says(
         ask([*stateful(1, by_hand), *volumes, bound], "--lose", "1"),
         1,
-        "cannot have its volume on n0",
+        "has no volume accessible from n0",
     )
 
 
@@ -179,8 +183,8 @@ def test_a_node_attaches_so_many_volumes(ask: Ask) -> None:
     drivers = {"drivers": [{"name": "disk", "nodeID": "n", "allocatable": {"count": 2}}]}
     limits = [obj("CSINode", name, "storage.k8s.io/v1", spec=drivers) for name in ("n0", "n1")]
     says(ask([*stateful(4, "disk"), *limits]), 0)
-    says(ask([*stateful(5, "disk"), *limits]), 1, "free attachments for volumes of disk: 4 in all")
-    says(ask(stateful(5, "disk")), 0, "assumed: without CSINodes")
+    says(ask([*stateful(5, "disk"), *limits]), 1, "free volume attachments of disk: 4 in total")
+    says(ask(stateful(5, "disk")), 0, "assumed: nodes have no volume attach limit")
 
 
 @pytest.mark.parametrize(
@@ -189,12 +193,20 @@ def test_a_node_attaches_so_many_volumes(ask: Ask) -> None:
         (
             [obj("Node", "bare")],
             0,
-            "assumed: nodes without allocatable have no cpu and no memory: bare",
+            "assumed: nodes without status.allocatable offer no cpu or memory: bare",
         ),
-        ([pod("a", "5", nodeName="x"), pod("b", nodeName="x")], 1, "2 pods to be placed anew: x"),
-        ([pod("a", "5", nodeName="n0")], 0, "assumed: pods stay on nodes that have less"),
-        ([obj("Shop", "s", "x.org/v1")], 0, "assumed: kinds that are not known make no pods"),
-        ([pod("a", schedulerName="mine")], 3, "not looked at: the rules of other schedulers: mine"),
+        ([pod("a", "5", nodeName="x"), pod("b", nodeName="x")], 1, "2 pods must be rescheduled: x"),
+        (
+            [pod("a", "5", nodeName="n0")],
+            0,
+            "assumed: running pods stay on nodes where requests exceed",
+        ),
+        (
+            [obj("Shop", "s", "x.org/v1")],
+            0,
+            "assumed: objects of unknown kinds create no additional pods",
+        ),
+        ([pod("a", schedulerName="mine")], 3, "not evaluated: custom schedulers: mine"),
         (
             [pod("a", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}])],
             3,
@@ -219,7 +231,7 @@ def test_a_question_about_what_is_not_there(ask: Ask, options: str) -> None:
 
 
 def test_the_limit_holds_for_reading_too(ask: Ask) -> None:
-    says(ask(nodes("a" * 500), "--timeout", "0.001"), 3, "were not read within 0.001 s")
+    says(ask(nodes("a" * 500), "--timeout", "0.001"), 3, "took more than 0.001 s")
 
 
 # -- large texts --------------------------------------------------------------------------------

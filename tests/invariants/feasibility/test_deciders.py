@@ -44,9 +44,13 @@ def only(monkeypatch: pytest.MonkeyPatch, *names: str) -> None:
 @pytest.mark.parametrize(
     ("sizes", "summary", "out"),
     [
-        ([(203, 60)], "203 pods of Deployment g60, and places for 200", 3),
-        ([(300, 50), (600, 10)], "cpu: 21 asked, 20 free", 20),
-        ([(101, 60), (101, 51)], "202 pods of at least cpu 51m, and 200 places of that size", 2),
+        ([(203, 60)], "203 pods of Deployment g60, but capacity for 200", 3),
+        ([(300, 50), (600, 10)], "cpu: 21 requested, 20 free", 20),
+        (
+            [(101, 60), (101, 51)],
+            "202 pods requesting at least cpu 51m, but 200 slots of that size",
+            2,
+        ),
     ],
 )
 def test_counting_says_it_in_a_sentence(sizes: Any, summary: str, out: int) -> None:
@@ -66,7 +70,8 @@ def test_enemies_need_nodes_of_their_own(nodes: int) -> None:
     away = PodAffinity((PodAffinityTerm(LabelSelector(other.labels), HOST),))
     one = evolve(one, count=59, spec=evolve(one.spec, affinity=Affinity(None, None, away)))
     answer: Any = decide_feasibility(evolve(problem, groups=(one, evolve(other, count=59))))
-    assert answer.by == "greedy" if nodes == 60 else "need 60 nodes, and have 59" in answer.summary
+    shortage = "requires 60 nodes, but the pods can use only 59"
+    assert answer.by == "greedy" if nodes == 60 else shortage in answer.summary
 
 
 @pytest.mark.parametrize("for_z3", [0, 600])
@@ -132,7 +137,7 @@ def test_a_check_without_an_answer_makes_no_reason_needed(monkeypatch) -> None:
 def test_a_wrong_placement_does_not_pass_the_checker(monkeypatch) -> None:
     crammed = chain.Decider("a bug", lambda *_: [(0, np.array([0]), np.array([3]))])
     monkeypatch.setattr(chain, "DECIDER_CHAIN", (crammed,))
-    with pytest.raises(AssertionError, match="n0 has not enough cpu"):
+    with pytest.raises(AssertionError, match="n0 has insufficient cpu"):
         decide_feasibility(packing(2, 100, (3, 60)))
 
 

@@ -68,8 +68,8 @@ def test_the_reasons_are_those_that_matter_and_no_others() -> None:
     assert answer.reasons == (
         "2 pods of Deployment web, requesting cpu 1m each, must be placed",
         "Deployment web does not tolerate the taint ship:NoSchedule of n2",
-        "anti-affinity of Deployment web: no two of the pods it selects in the same "
-        "kubernetes.io/hostname, of which there are 2",
+        "anti-affinity of Deployment web: no two matching pods in the same "
+        "kubernetes.io/hostname (2 domains)",
     )
 
 
@@ -78,7 +78,7 @@ def test_a_request_that_no_node_can_hold() -> None:
     assert isinstance(answer, Infeasible)
     assert answer.reasons == (
         "3 pods of Deployment web, requesting cpu 40 each, must be placed",
-        "free cpu: 2 in all on 1 node, at most 2 on one",
+        "free cpu: 2 in total on 1 node, at most 2 on one node",
     )
 
 
@@ -113,7 +113,7 @@ def test_a_host_port_is_taken_once_on_a_node() -> None:
     assert isinstance(answer, Infeasible)
     assert answer.reasons == (
         "4 pods of Deployment edge must be placed",
-        "host port 443/TCP of Deployment edge: one pod on a node",
+        "host port 443/TCP of Deployment edge allows one pod per node",
     )
 
 
@@ -124,7 +124,7 @@ def test_on_the_nodes_network_every_port_is_a_host_port() -> None:
     machines = [node(f"n{i}", 10) for i in range(3)]
     answer = decide_feasibility(whole(machines, [evolve(edge, spec=spec)]))
     assert isinstance(answer, Infeasible)
-    assert "host port 443/TCP of Deployment edge: one pod on a node" in answer.reasons
+    assert "host port 443/TCP of Deployment edge allows one pod per node" in answer.reasons
 
 
 def test_nobody_can_be_near_to_pods_that_there_are_none_of() -> None:
@@ -177,4 +177,4 @@ def test_too_many_pods_to_place_is_said_and_not_tried() -> None:
 def test_pods_of_nobody_that_are_alike_are_one_group() -> None:
     pods = [Pod(ObjectMeta(f"p{i}"), PodSpec((Container("c"),))) for i in range(40)]
     (one,) = build_problem([node("n1", 1)], pods).groups
-    assert (one.name, one.count) == ("Pod p0 and 39 like it", 40)
+    assert (one.name, one.count) == ("Pod p0 and 39 similar", 40)
