@@ -16,7 +16,7 @@ WEB = pods("web", "n1 n2 n2")
 
 @pytest.fixture(autouse=True)
 def all_is_large(monkeypatch: Any) -> None:
-    monkeypatch.setattr("wavetank.whatif.drains.LONG", 0)
+    monkeypatch.setattr("wavetank.whatif.drains.SLOW_RUN_PODS", 0)
     monkeypatch.setattr("wavetank.whatif.drains.PREVIEW_PODS", 1)
 
 

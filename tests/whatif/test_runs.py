@@ -98,7 +98,7 @@ def test_a_trace_has_claims_unready_pods_and_new_nodes(tmp_path: Path, capsys: A
     said = json.loads(capsys.readouterr().out)
     assert "OrderedReady" in said["problems"][0]["schedule"][-2]["why"]
     assert main(["replay", said["trace"]]) == 1
-    assert "default/db lets no pod go" in capsys.readouterr().out
+    assert "default/db allows 0 disruptions" in capsys.readouterr().out
 
 
 def test_a_large_upgrade_fails_early_with_a_small_trace(
@@ -111,7 +111,7 @@ def test_a_large_upgrade_fails_early_with_a_small_trace(
     said = json.loads(capsys.readouterr().out)
     assert not said["waves"] and "ballast" not in Path(said["trace"]).read_text()
     assert main(["replay", said["trace"]]) == 1
-    assert "waits for 1 pod without a node" in capsys.readouterr().out
+    assert "is waiting for 1 pod to be scheduled" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("seed", range(3, 9))
