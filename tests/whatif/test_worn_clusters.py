@@ -73,7 +73,7 @@ def test_members_keep_their_revision_and_have_a_trace(tmp_path: Path, capsys: An
         pod["metadata"]["labels"] |= revision
         pod["spec"] |= apart("db", matchLabelKeys=list(revision))
     assert whatif(tmp_path, "drain n1", *TWO, disks(), *items) == 1
-    assert "replay: " in capsys.readouterr().out
+    assert "replay it" in capsys.readouterr().out
 
 
 def test_an_init_container_takes_no_more_of_a_quota_than_it_did() -> None:

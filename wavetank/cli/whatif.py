@@ -258,7 +258,7 @@ def _format_report(
         yield f"the plan predicts that the operation {answer.plan} (--plan-only)"
     yield from answer.remarks
     if answer.trace is not None:
-        yield from (f"replay: {replay_command(answer.trace, path)}" for path in saved)
+        yield from (f"replay it: {replay_command(answer.trace, path)}" for path in saved)
     yield from (f"works with: {each}" for each in answer.remedies)
     yield from (f"warning: {each}" for each in answer.warnings)
     if answer.verdict == "undecided":
