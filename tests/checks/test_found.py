@@ -261,7 +261,7 @@ def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
     assert main(["hunt", "--world", str(left_out), "--budget", "50", "--no-save"]) == 3
     told = capsys.readouterr()
     assert "no controller for these kinds): ReplicationController (1)" in told.err
-    assert "undecided, not all of it was run" in told.out
+    assert "Some manifests were not simulated" in told.out
 
 
 def test_a_budget_bounds_the_whole_answer(tmp_path: Path) -> None:
