@@ -62,7 +62,8 @@ function drawCluster() {
   const stored = [...stateAt("objects", view.step).keys()].filter((name) => relevanceOf(name) && !/^(Pod|Node) /.test(name));
   const facts = new Map((stateAt("now", view.step).get("objects") || ["", []])[1].map((id) => [data.facts[id][0], data.facts[id][4]]));
   return [drawCaches(), make("section", {}, make("h2", {}, `Nodes and pods at ${data.steps[view.step].clock} s`),
-    make("div", { class: "nodes" }, nodes.map(([name, node]) => drawNode(name, node, before.get(name))))),
+    nodes.length ? make("div", { class: "nodes" }, nodes.map(([name, node]) => drawNode(name, node, before.get(name))))
+      : make("p", { class: "aside" }, "There are no nodes or pods.")),
   stored.length && make("section", {}, make("h2", {}, "Related objects"), stored.map((name) => make("p", { class: "related" },
     make("button", { class: "link", onclick: () => showTab("Objects", name) }, objectTitle(name)), " ", make("span", { class: "aside" }, facts.get(name)))))];
 }

@@ -42,6 +42,8 @@ MAX_RECOVERY_STEPS = 300
 
 _MAX_LOG_ENTRIES = 2
 _MAX_OLD_VALUE = 24
+_CLEARED_FACTS = {"process": "process: running", "not synced": "nothing left to sync"}
+"""What to say when a fact with this label disappears from a card."""
 
 Done = Sequence[tuple[Action, Transition[Any]]]
 """The small steps of one action, each with its transition."""
@@ -286,7 +288,7 @@ def _change_notes(before: Iterable[Card], after: Sequence[Card]) -> Iterator[Not
 def _describe_change(change: FactChange) -> str:
     was, now = change.was, change.now
     if now is None:
-        return (
+        return _CLEARED_FACTS.get(change.label) or (
             f"{(was and was.brief_label) or change.label}: "
             f"{'gone' if was and was.about else 'none'}"
         )

@@ -1,4 +1,4 @@
-"""N3: requests go to pods on other nodes although externalTrafficPolicy is Local."""
+"""N3: requests go to pods on other nodes although the traffic policy is Local."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.services.endpoints import Endpoints
@@ -13,7 +13,7 @@ def local(endpoints: Endpoints, node: str) -> Endpoints:
 DEFECT = Defect(
     id="N3",
     name="local-means-everywhere",
-    title="A node forwards requests to pods on other nodes, although externalTrafficPolicy is "
+    title="A node forwards requests to pods on other nodes, although the traffic policy is "
     "Local.",
     source="kubernetes/kubernetes issue 71596",
     layer="network",
