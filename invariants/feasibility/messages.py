@@ -23,7 +23,7 @@ def format_demand(group: PodGroup) -> str:
 
 
 def format_capacity(resource: str, free: Sequence[int]) -> str:
-    """Format a capacity as ``free cpu: 12 in all on 3 nodes, at most 4 on one``."""
+    """Format a capacity as ``free cpu: 12 in total on 3 nodes, at most 4 on one node``."""
     total, most = sum(free), max(free, default=0)
     in_all = format_amount(resource, total)
     return (

@@ -46,7 +46,7 @@ def test_what_is_broken_is_named_with_its_reason(capsys, tmp_path, name, cause, 
 def test_no_nodes_is_bad_input_for_feasible_and_made_up_for_check(capsys) -> None:
     alone = str(EXAMPLES / "port" / "harbour.yaml")
     assert main(["feasible", alone]) == 2
-    assert "no Node among the manifests" in capsys.readouterr().err
+    assert "no Node objects in the input" in capsys.readouterr().err
     code, out = run(capsys, "check", alone, "--budget", "300", "--no-save")
     assert code == 0
     assert "generated 3 nodes" in out

@@ -31,15 +31,15 @@ def causes(name: str) -> dict[str, list[str]]:
 @pytest.mark.parametrize(
     ("name", "reason"),
     [
-        ("daemonset-left-out", "free cpu: 4 in all on 2 nodes, at most 2 on one"),
-        ("host-port", "host port 443/TCP of Deployment edge: one pod on a node"),
+        ("daemonset-left-out", "free cpu: 4 in total on 2 nodes, at most 2 on one node"),
+        ("host-port", "host port 443/TCP of Deployment edge allows one pod per node"),
         ("init-container", "1 pod of Deployment shop, requesting cpu 6, memory 1Gi"),
         ("namespace-selector", "anti-affinity of Deployment b"),
         ("pod-level-resources", "1 pod of Deployment shop, requesting cpu 6, memory 1Gi"),
         ("required-pod-affinity", "affinity of Deployment worker"),
         ("same-name-in-two-namespaces", "1 pod of ReplicaSet dev/web-1, requesting cpu 40"),
         ("statefulset-left-out", "3 pods of StatefulSet db, requesting cpu 6, memory 1Gi each"),
-        ("topology-spread", "topology spread of Deployment shop: at most 1 more"),
+        ("topology-spread", "topology spread of Deployment shop: maxSkew 1 over"),
     ],
 )
 def test_what_was_called_feasible_and_is_not(name: str, reason: str) -> None:

@@ -93,7 +93,8 @@ def test_standard_input_that_is_no_text_is_bad_input(command: str) -> None:
 def test_a_time_limit_is_a_number_of_seconds(seconds: str, capsys: Printed) -> None:
     port = str(ROOT / "examples" / "port")
     assert main(["feasible", port, f"--timeout={seconds}"]) == 2
-    assert "expected a duration above 0" in capsys.readouterr().err
+    expected = "at most 86400 seconds" if seconds == "1e30" else "expected a duration above 0"
+    assert expected in capsys.readouterr().err
 
 
 LONG = "w" * 5000

@@ -106,7 +106,7 @@ def test_more_is_bound_than_any_placement_allows() -> None:
         small = evolve(node.status, allocatable=node.status.allocatable.set("cpu", 100))
         plane = with_object(plane, evolve(node, status=small))
     said = next(what_is_bound_is_a_placement(plane))
-    assert "free cpu: 300m in all on 3 nodes" in said
+    assert "free cpu: 300m in total on 3 nodes" in said
 
 
 def test_an_old_replica_set_that_stays() -> None:
