@@ -108,7 +108,8 @@ def test_claims_count_against_a_quota():
     answer = ask("scale db=5", cluster(*items))
     assert answer.figures == "3 of 5 replicas ready"
     assert (
-        answer.problems[0].why == "requests.storage is limited to 3Gi; 2Gi is used, a pod takes 1Gi"
+        answer.problems[0].why
+        == "requests.storage: limited to 3Gi, used 2Gi, requested per pod 1Gi"
     )
 
 
@@ -120,7 +121,7 @@ def test_a_scale_down_frees_quota_for_a_scale_up():
 
 def test_a_missing_class_is_an_assumption(run):
     code, output = run("whatif scale {} web=3", DEFAULTS, deployment(1, priorityClassName="gold"))
-    assert code == 0 and "a PriorityClass that is not in the input" in output
+    assert code == 0 and "a PriorityClass missing from the input" in output
 
 
 def test_a_helm_test_pod_uses_no_quota(run):
@@ -191,7 +192,7 @@ def test_a_replacement_gets_the_present_defaults(run):
     code, output = run("whatif drain n1 {} --no-save", large, deployment(2), *old)
     assert code == 1 and "Insufficient cpu" in output
     code, output = run("feasible {} --drain n1", large, deployment(2), *old)
-    assert code == 3 and "larger requests" in output
+    assert code == 3 and "whose requests a LimitRange increases" in output
 
 
 @pytest.mark.parametrize(("unavailable", "code"), [(0, 1), (1, 0)])
@@ -238,6 +239,4 @@ def test_check_reports_a_rejected_pod_manifest():
 def test_a_percentage_budget_blocks_drains_after_a_scale_down():
     items = [*NODES, deployment(5), budget("web", minAvailable="60%")]
     assert not findings(check_budgets, *items)
-    assert (
-        "(minAvailable 60%) then blocks drains" in ask("scale web=2", cluster(*items)).warnings[0]
-    )
+    assert "(minAvailable 60%) blocks drains" in ask("scale web=2", cluster(*items)).warnings[0]

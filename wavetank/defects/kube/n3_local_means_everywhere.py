@@ -13,8 +13,7 @@ def local(endpoints: Endpoints, node: str) -> Endpoints:
 DEFECT = Defect(
     id="N3",
     name="local-means-everywhere",
-    title="A node forwards requests to pods on other nodes, although the traffic policy is "
-    "Local.",
+    title="A node forwards requests to pods on other nodes, although the traffic policy is Local.",
     source="kubernetes/kubernetes issue 71596",
     layer="network",
     breaks=(
