@@ -46,10 +46,13 @@ _SPEC_FIELDS = ("resources", "overhead", "priority", "node_selector", "toleratio
 _REST_FIELDS = ("priorityClassName", "preemptionPolicy", "priority")
 """The fields of a pod spec that admission can change, apart from container resources."""
 
-_SHARED_PARTS = attrgetter(
+SHAPE_FIELDS = (
     *("containers", "init_containers", "resources", "overhead"),
     *("node_selector", "tolerations", "affinity", "rest"),
 )
+"""The parts of a pod spec that admission and quotas read, apart from its priority."""
+
+_SHARED_PARTS = attrgetter(*SHAPE_FIELDS)
 
 
 class AdmissionReview(NamedTuple):

@@ -7,8 +7,9 @@ DaemonSet's pods fit only their own node, and are placed first.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Container, Hashable, Iterator, Sequence
-from itertools import chain, islice
+from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
+from itertools import chain, groupby, islice
+from operator import attrgetter
 from typing import Any
 
 from attrs import evolve
@@ -29,13 +30,13 @@ from wavetank.invariants.feasibility.problem import (
     spreads_of,
 )
 from wavetank.invariants.feasibility.transforms import apply_steps
-from wavetank.inventory.admission import Admission
+from wavetank.inventory.admission import SHAPE_FIELDS, Admission
 from wavetank.inventory.creation import Creation, PodCreator, is_unapplied
 from wavetank.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads, daemon_sets_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import READY, Pod, PodStatus, is_active
+from wavetank.model.api.pod import READY, TERMINAL, Pod, PodStatus, is_active
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.wire import freeze, thaw
 from wavetank.model.cluster.taken_over import is_silent
@@ -51,6 +52,11 @@ REVISION_LABELS = {
 
 MAX_MEMBERS = 150_000
 """The number of a StatefulSet's members up to which their claims are admitted."""
+
+_OWNER_AND_SPEC = attrgetter(
+    "metadata.owner_references", "spec.priority", *(f"spec.{name}" for name in SHAPE_FIELDS)
+)
+"""Equal for the pods of one template. Comparing is cheap, since a large dump shares these parts."""
 
 
 class PodDemand:
@@ -102,17 +108,25 @@ class PodDemand:
         self._alike: dict[Hashable, list[Pod]] = defaultdict(list)
         self.rejected: dict[str, Creation] = {}
         if self.admission.has_policy:
-            self.rejected = {title: c for title, c in self._create_pods() if c.rejections}
+            created = self._create_pods(alike.values())
+            self.rejected = {title: each for title, each in created if each.rejections}
 
-    def _create_pods(self) -> Iterator[tuple[str, Creation]]:
-        """Create every pod that does not exist yet. Yield the result by workload or pod."""
-        creator, unapplied = self.creator, []
-        for pod in self.pods:
-            if not pod.metadata.uid and is_unapplied(pod):
-                unapplied.append(pod)
-            elif pod.metadata.deletion_timestamp is None:
-                key = self.admission.shape_of(pod), id(self._owners.get(id(pod))), pod.status.phase
-                self._alike[*key, not pod.metadata.uid].append(pod)
+    def _create_pods(self, by_labels: Iterable[list[Pod]]) -> Iterator[tuple[str, Creation]]:
+        """Charge the existing pods and create the others. Yield the result by workload or pod.
+
+        ``by_labels``: the active pods, grouped by namespace and labels.
+        """
+        creator = self.creator
+        unapplied = [pod for pod in self.pods if not pod.metadata.uid and is_unapplied(pod)]
+        for pods in by_labels:
+            live = [pod for pod in pods if pod.metadata.uid]
+            runs = [list(run) for _, run in groupby(live, _OWNER_AND_SPEC)]
+            if len(live) < len(pods):
+                runs += ([pod] for pod in pods if not pod.metadata.uid and not is_unapplied(pod))
+            for run in runs:
+                owner, is_live = self.workload_of(run[0]), bool(run[0].metadata.uid)
+                self._alike[self.admission.shape_of(run[0]), id(owner), is_live] += run
+        creator.quotas.charge(pod for pod in self.pods if pod.status.phase in TERMINAL)
         for pods in self._alike.values():
             creator.quotas.charge((self.as_admitted(pods[0]),), len(pods))
         creator.add_existing_objects(chain.from_iterable(self._alike.values()))

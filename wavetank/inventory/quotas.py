@@ -151,7 +151,8 @@ class QuotaLedger:
     ) -> Rejection | None:
         def reason_after(copies: int) -> str:
             pending = Counter(change)
-            pending.update(self.total_of(objects, copies))
+            if copies:
+                pending.update(self.total_of(objects, copies))
             for obj in objects:
                 if reason := self._evaluate(quota, obj, pending):
                     return reason
