@@ -27,6 +27,7 @@ class NotAQuantity(ValueError):
     """Raised for a malformed quantity. The message shows the expected format."""
 
 
+@lru_cache(maxsize=4096)
 def parse_quantity(text: str, units: int = 1) -> int:
     """Return the quantity in multiples of ``1/units``, rounded up: 1000 gives millicores of cpu.
 
