@@ -95,10 +95,9 @@ class PodCreator:
         """Sort workloads in the order in which they get quota. Without quotas, keep the order."""
         if not self.quotas.by_namespace:
             return list(workloads)
-        position = {id(obj): n for n, obj in enumerate(self.admission.manifests.objects)}
-        return sorted(
-            workloads, key=lambda w: (not w.template_of.metadata.uid, position[id(w.template_of)])
-        )
+        by_id = {id(each.template_of): each for each in workloads}
+        in_input_order = filter(None, map(by_id.get, map(id, self.admission.manifests.objects)))
+        return sorted(in_input_order, key=lambda each: not each.template_of.metadata.uid)
 
     def create_pod(self, pod: Pod) -> Creation:
         """Create a pod that has no controller."""

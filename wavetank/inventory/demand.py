@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
-from itertools import chain, groupby, islice
+from itertools import chain, groupby, islice, repeat
 from operator import attrgetter
 from typing import Any
 
@@ -36,7 +36,7 @@ from wavetank.inventory.workloads import REPLICATED_KINDS, Workload, all_workloa
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import READY, TERMINAL, Pod, PodStatus, is_active
+from wavetank.model.api.pod import READY, Pod, PodStatus, is_active, is_terminal
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.wire import freeze, thaw
 from wavetank.model.cluster.taken_over import is_silent
@@ -116,21 +116,23 @@ class PodDemand:
 
         ``by_labels``: the active pods, grouped by namespace and labels.
         """
-        creator = self.creator
-        unapplied = [pod for pod in self.pods if not pod.metadata.uid and is_unapplied(pod)]
+        creator, active, has_manifests = self.creator, 0, False
         for pods in by_labels:
+            active += len(pods)
             live = [pod for pod in pods if pod.metadata.uid]
             runs = [list(run) for _, run in groupby(live, _OWNER_AND_SPEC)]
             if len(live) < len(pods):
+                has_manifests = True
                 runs += ([pod] for pod in pods if not pod.metadata.uid and not is_unapplied(pod))
             for run in runs:
                 owner, is_live = self.workload_of(run[0]), bool(run[0].metadata.uid)
                 self._alike[self.admission.shape_of(run[0]), id(owner), is_live] += run
-        creator.quotas.charge(pod for pod in self.pods if pod.status.phase in TERMINAL)
+        if active < len(self.pods):
+            creator.quotas.charge(filter(is_terminal, self.pods))
         for pods in self._alike.values():
             creator.quotas.charge((self.as_admitted(pods[0]),), len(pods))
         creator.add_existing_objects(chain.from_iterable(self._alike.values()))
-        for pod in unapplied:
+        for pod in filter(is_unapplied, self.pods) if has_manifests else ():
             title = format_object_name(pod.kind, pod.metadata.namespace, pod.metadata.name)
             yield title, creator.create_pod(pod)
         counts = Counter(step.group.name for step in self.daemon_steps)
@@ -271,7 +273,7 @@ class PodDemand:
 
     def _missing(self, workload: Workload) -> Iterator[PodGroup]:
         existing = self.pods_of(workload)
-        self._owners.update(dict.fromkeys(map(id, existing), workload))
+        self._owners.update(zip(map(id, existing), repeat(workload)))
         missing = workload.active_replicas - len(existing)
         if missing <= 0:
             return
