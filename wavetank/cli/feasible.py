@@ -28,7 +28,8 @@ EPILOG = """\
 examples:
   wavetank feasible examples/port
   wavetank feasible examples/port --lose zone
-  kubectl get nodes,pods,deploy,sts,ds,pdb,pv,pvc,sc,csinodes -A -o json > cluster.json
+  kubectl get -A -o json > cluster.json \\
+    nodes,pods,deploy,sts,ds,pdb,pv,pvc,sc,csinodes,ns,quota,limits,pc,runtimeclasses
   wavetank feasible cluster.json --lose 2
   wavetank feasible cluster.json --drain node-1 node-2
   wavetank feasible cluster.json --rollout shop/web

@@ -58,7 +58,8 @@ questions:
 
 examples:
   wavetank whatif drain aurora examples/port
-  kubectl get nodes,pods,deploy,rs,sts,ds,pdb,pvc,pv,sc,csinodes,ns -A -o json > cluster.json
+  kubectl get -A -o json > cluster.json \\
+    nodes,pods,deploy,rs,sts,ds,pdb,pvc,pv,sc,csinodes,ns,quota,limits,pc,runtimeclasses
   wavetank whatif upgrade --surge 1 -l pool=general cluster.json
   wavetank whatif lose zone cluster.json
 
