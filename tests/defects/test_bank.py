@@ -67,7 +67,7 @@ def test_every_defect_fits_the_model(defect: Defect) -> None:
     from wavetank.extensions import invariant_named
     from wavetank.worlds import layer_named
 
-    assert isinstance(defect, Anomaly) or defect.replaces
+    assert isinstance(defect, Anomaly) or defect.replaces or defect.edits
     with put_back(defect):
         pass
     for name in defect.breaks:

@@ -20,10 +20,11 @@ from typing import Any
 
 import wavetank.defects as room
 from wavetank.defects.defect import Defect, Replacement
+from wavetank.defects.source_edit import apply_edits, edited_code
 from wavetank.model.world import Layer
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
-_NON_DEFECT_MODULES = ("bank", "defect")
+_NON_DEFECT_MODULES = ("bank", "defect", "source_edit")
 
 _user_defects: dict[str, tuple[Defect, str]] = {}
 """User-defined defects by id, each with the source location that added it."""
@@ -65,6 +66,10 @@ def register_defect(defect: Defect, place: str) -> None:
                 f"the replacement for {each.function} has the wrong number of parameters; "
                 f"expected: {', '.join(wanted.parameters)}"
             )
+    try:
+        edited_code(defect.edits)
+    except (ImportError, LookupError, SyntaxError) as error:
+        raise ValueError(str(error)) from None
     _user_defects[defect.id] = defect, place
 
 
@@ -175,11 +180,13 @@ def put_back(defect: Defect | None) -> Iterator[None]:
                     if value is original and (not wraps_it or by.__module__ == value.__module__):
                         swapped.append((module, name, original))
                         setattr(module, name, by)
+    edits = () if defect is None else defect.edits
     try:
-        yield
+        with apply_edits(edits):
+            yield
     finally:
         for module, name, original in swapped:
             setattr(module, name, original)
-        if swapped:
+        if swapped or edits:
             _restore_late_imports(pairs, already_imported)
             _clear_caches()

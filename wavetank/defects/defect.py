@@ -11,6 +11,8 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.defects.source_edit import SourceEdit
+
 
 @frozen
 class Replacement:
@@ -36,6 +38,7 @@ class Defect:
     - ``breaks_of_kubernetes``: the Kubernetes invariants that it may violate in ``full``, where the
       control plane runs on the faulty component.
     - ``replaces``: the model functions that it replaces.
+    - ``edits``: changes to the source text of model functions, instead of whole replacements.
     - ``faults``: a description of the faults that trigger it.
     - ``config``: the configuration to hunt in, or None for the model's default.
     - ``variant_of_full``: the variant in which it is hunted in ``full``.
@@ -49,6 +52,7 @@ class Defect:
     breaks: tuple[str, ...]
     breaks_of_kubernetes: tuple[str, ...] = ()
     replaces: tuple[Replacement, ...] = ()
+    edits: tuple[SourceEdit, ...] = ()
     faults: str = "none"
     config: Any = None
     variant_of_full: str = ""
