@@ -11,18 +11,21 @@ from wavetank.invariants.invariant import (
     sometimes,
     transition,
 )
+from wavetank.invariants.triggers import about, trigger
 
 __all__ = [
     "Ghost",
     "Invariant",
     "InvariantViolation",
     "Kind",
+    "about",
     "always",
     "eventually",
     "ghost",
     "history",
     "sometimes",
     "transition",
+    "trigger",
 ]
 
 if __name__ == "invariants":  # imported from a clone: replace this copy by an alias

@@ -25,6 +25,7 @@ from wavetank.invariants.evaluation import (
     find_reached_targets,
     ghost_arguments,
     group_findings,
+    without_excused,
 )
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
@@ -113,7 +114,7 @@ class Checker(Generic[W]):
         for group in self._turns.asked(_ALL_CHANGED):
             for inv in (*group.whole, *group.each):
                 evaluate_in_full(inv, views[group.place], ghosts, evidence)
-        return self.reach(readings, world), group_findings(evidence)
+        return self.reach(readings, world), group_findings(without_excused(evidence, ghosts))
 
     def _part(self, reader: Invariant | Ghost[Any], world: W) -> Any:
         return self._turns.parts[reader.component](world)
@@ -155,7 +156,7 @@ class Checker(Generic[W]):
             )
         if ghosts is not old_ghosts or monitors is not readings.monitors:
             readings = CheckerState(monitors, readings.unreached, ghosts)
-        return readings, group_findings(evidence) if evidence else ()
+        return readings, group_findings(without_excused(evidence, ghosts)) if evidence else ()
 
     def reach(
         self,
@@ -200,6 +201,9 @@ class Checker(Generic[W]):
             missing: list[str] = []
             ghost_values = () if readings is None else ghost_arguments(inv, readings.ghosts)
             value = drain_generator(inv.check(self._part(inv, world), *ghost_values), missing)
+            if missing and readings is not None:
+                unmet = without_excused([(inv, each) for each in missing], readings.ghosts)
+                missing = [message for _, message in unmet]
             statuses.append(LivenessStatus(inv, tuple(missing), value))
         return tuple(statuses)
 

@@ -55,7 +55,7 @@ def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
     """
     found: dict[str, Ghost[Any]] = {}
     for inv in invariants:
-        for ghost in inv.ghosts:
+        for ghost in inv.all_ghosts:
             other = found.setdefault(ghost.name, ghost)
             if other is not ghost and other.fold.__module__ != ghost.fold.__module__:
                 raise TypeError(

@@ -16,6 +16,7 @@ from attrs import frozen
 
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import StepDiff
+from wavetank.invariants.triggers import is_excused
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action, Observation
 
@@ -32,6 +33,15 @@ NamedValues = FrozenMap[str, Hashable]
 
 EvidenceList: TypeAlias = list[tuple[Invariant, str]]
 """Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
+
+
+def without_excused(said: EvidenceList, ghosts: NamedValues) -> EvidenceList:
+    """Return the evidence that no trigger excuses, as plain strings."""
+    return [
+        (inv, str(message))
+        for inv, message in said
+        if inv.unless is None or not is_excused(message, ghosts[inv.unless.name])
+    ]
 
 
 def group_findings(said: EvidenceList) -> tuple[Finding, ...]:

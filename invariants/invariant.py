@@ -30,16 +30,20 @@ sometimes   the component                     nothing; *returns* True if the cov
 Every kind can also read ghost variables (:mod:`invariants.ghosts`). Their values follow the other
 arguments, in the order given in ``ghosts``. They are the values after the step, except that a
 ``history`` monitor receives the values from before its observation.
+
+An invariant that the real system violates names its ``anomaly``, and in ``unless`` the trigger that
+excuses a run (:mod:`invariants.triggers`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from enum import Enum
+from functools import cache
 from inspect import unwrap
 from typing import Any, TypeVar
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.validation import (
@@ -102,8 +106,9 @@ class Invariant:
     - ``lasting``: the number of rounds for which an ``eventually`` invariant must keep holding.
     - ``needs``: a predicate on the initial component: whether a ``sometimes`` coverage target is
       reachable in that configuration.
-    - ``anomaly``: the id of the known anomaly by which real systems violate it too, or "". Such an
-      invariant is checked only in a hunt for that anomaly.
+    - ``anomaly``: the id of the known anomaly by which real systems violate it too, or "".
+    - ``unless``: the trigger that excuses a violation, except in a hunt for ``anomaly``. An
+      invariant with an anomaly and no trigger is checked only in that hunt.
     """
 
     name: str
@@ -124,12 +129,26 @@ class Invariant:
     ghosts: tuple[Ghost[Any], ...] = ()
     when: Callable[[Any], Any] | None = None
     of: tuple[str, ...] = ()
+    unless: Ghost[Any] | None = None
     violation: type[InvariantViolation] = field(init=False, repr=False)
 
     @violation.default
     def _own_exception_class(self) -> type[InvariantViolation]:
         words = "".join(word.capitalize() for word in self.name.split("_"))
         return type(words, (InvariantViolation,), {"name": self.name, "__doc__": self.doc})
+
+    def in_hunt_for(self, defect: str) -> Invariant | None:
+        """Return the form to check in a hunt for this defect ("" for none), or None to skip it."""
+        if not self.anomaly:
+            return self
+        if self.anomaly == defect:
+            return _without_excuse(self)
+        return None if self.unless is None else self
+
+    @property
+    def all_ghosts(self) -> tuple[Ghost[Any], ...]:
+        """Return the ghost variables that the checker must track: ``ghosts`` and ``unless``."""
+        return self.ghosts if self.unless is None else (*self.ghosts, self.unless)
 
     def is_told(self, seen: object) -> bool:
         """Return whether an observation passes the ``sees``, ``by`` and ``of`` filters."""
@@ -150,6 +169,15 @@ class Invariant:
                 f"{rounds!r:.60}; expected a number of rounds"
             )
         return rounds
+
+
+@cache
+def _without_excuse(invariant: Invariant) -> Invariant:
+    if invariant.unless is None:
+        return invariant
+    strict = evolve(invariant, unless=None)
+    object.__setattr__(strict, "violation", invariant.violation)
+    return strict
 
 
 _BUILTIN_PACKAGE_PREFIX = "wavetank.invariants."
@@ -204,6 +232,10 @@ def _declare(
     why = find_declaration_error(function, yields=yields)
     if why is not None:
         raise TypeError(f"invariant {name} {why}")
+    if not isinstance(more.get("unless"), Ghost | None):
+        raise TypeError(
+            f"invariant {name}: unless= takes a function declared by @trigger or @ghost"
+        )
     check: Callable[..., Any] = function
     if not function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
         _check_kind_filter(name, more.get("of", ()))
@@ -222,6 +254,7 @@ def always(
     reads: Callable[[Any], Any] | None = None,
     each: Callable[[Any], Any] | None = None,
     anomaly: str = "",
+    unless: Ghost[Any] | None = None,
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[F], F]:
@@ -237,10 +270,13 @@ def always(
     - ``each``: selects a map instead; ``check(key, value)`` is called for each changed value.
     - ``when``: selects the value that must change for the function to be called again.
     - ``ghosts``: ghost variables, whose values are passed as further arguments.
-    - ``anomaly``: the id of a known anomaly; the invariant is checked only in a hunt for it.
+    - ``anomaly``: the id of a known anomaly that violates it. Without ``unless``, the invariant is
+      checked only in a hunt for that anomaly.
+    - ``unless``: a :func:`trigger` that excuses violations, except in a hunt for ``anomaly``.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    return lambda f: _declare(f, component, Kind.ALWAYS, source, anomaly=anomaly, **more)
+    more |= {"anomaly": anomaly, "unless": unless}
+    return lambda f: _declare(f, component, Kind.ALWAYS, source, **more)
 
 
 @with_usage('"kube"')
@@ -254,6 +290,7 @@ def transition(
     by: tuple[str, ...] = (),
     of: tuple[str, ...] = (),
     anomaly: str = "",
+    unless: Ghost[Any] | None = None,
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[F], F]:
@@ -267,7 +304,7 @@ def transition(
     process name prefix, and ``of`` by object kind.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    more |= {"sees": sees, "by": by, "of": of, "anomaly": anomaly}
+    more |= {"sees": sees, "by": by, "of": of, "anomaly": anomaly, "unless": unless}
     return lambda f: _declare(f, component, Kind.TRANSITION, source, **more)
 
 
@@ -278,6 +315,7 @@ def history(
     source: str = "",
     start: Hashable = None,
     anomaly: str = "",
+    unless: Ghost[Any] | None = None,
     sees: tuple[type[Any], ...] | None = None,
     by: tuple[str, ...] = (),
     of: tuple[str, ...] = (),
@@ -292,7 +330,8 @@ def history(
     attribute passes the filter.
     """
     more: dict[str, Any] = {"start": start, "sees": sees, "by": by, "of": of, "ghosts": ghosts}
-    return lambda f: _declare(f, component, Kind.HISTORY, source, anomaly=anomaly, **more)
+    more |= {"anomaly": anomaly, "unless": unless}
+    return lambda f: _declare(f, component, Kind.HISTORY, source, **more)
 
 
 DEFAULT_LASTING_ROUNDS = 2
@@ -307,6 +346,7 @@ def eventually(
     within: int | Callable[[Any], int],
     lasting: int = DEFAULT_LASTING_ROUNDS,
     anomaly: str = "",
+    unless: Ghost[Any] | None = None,
     ghosts: tuple[Ghost[Any], ...] = (),
 ) -> Callable[[F], F]:
     """Declare a liveness property that must hold within ``within`` fair rounds after faults stop.
@@ -318,7 +358,8 @@ def eventually(
     must then hold for ``lasting`` rounds, during which its return value, if any (the leader's id,
     for example), must not change.
     """
-    more: dict[str, Any] = {"lasting": lasting, "anomaly": anomaly, "ghosts": ghosts}
+    more: dict[str, Any] = {"lasting": lasting, "ghosts": ghosts}
+    more |= {"anomaly": anomaly, "unless": unless}
     return lambda f: _declare(f, component, Kind.EVENTUALLY, source, within=within, **more)
 
 

@@ -24,6 +24,8 @@ def _section_of(entry: InvariantEntry) -> str:
 def _invariant_row(entry: InvariantEntry) -> tuple[str, ...]:
     invariant = entry.invariant
     note = f" Checked only with `--defect {invariant.anomaly}`." if invariant.anomaly else ""
+    if invariant.anomaly and invariant.unless:
+        note = f" Excused in runs that contain the trigger of {invariant.anomaly}."
     summary = prose(summary_of(invariant.doc)) + note
     return f"`{invariant.name}`", invariant.kind.value, summary, prose(invariant.source)
 

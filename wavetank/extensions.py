@@ -266,21 +266,29 @@ def _import_file(path: Path) -> None:
 def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invariant, ...]:
     """Return the built-in and user-defined invariants that apply to a model.
 
-    An invariant that real systems violate because of an anomaly is included only if ``anomaly`` is
-    that anomaly's ID, or None.
+    An invariant that real systems violate because of an anomaly is included without its excuse if
+    ``anomaly`` is that anomaly's ID. Otherwise it is included only if it has a trigger
+    (``unless=``). None returns all invariants as declared.
     """
     parts = [component.name for component in layer.components]
     for module in invariants_of(layer.name):
         importlib.import_module(module)
-    return tuple(
-        inv
-        for inv in declared_invariants()
-        if inv.component in parts and (anomaly is None or inv.anomaly in ("", anomaly))
-    )
+    declared = tuple(inv for inv in declared_invariants() if inv.component in parts)
+    if anomaly is None:
+        return declared
+    return tuple(form for inv in declared if (form := inv.in_hunt_for(anomaly)) is not None)
 
 
-def invariant_named(layer: Layer[Any], name: str) -> Invariant:
-    """Return the invariant of this name. Raises ``BadInput`` with the closest names."""
+def invariant_named(layer: Layer[Any], name: str, defect: str | None = None) -> Invariant:
+    """Return the invariant of this name. Raises ``BadInput`` with the closest names.
+
+    Its anomaly is not excused, unless ``defect`` ("" for none) names a hunt that excuses it.
+    """
+    declared = _declaration_named(layer, name)
+    return declared.in_hunt_for(declared.anomaly if defect is None else defect) or declared
+
+
+def _declaration_named(layer: Layer[Any], name: str) -> Invariant:
     if name in refinement_names(layer):
         return refinement_invariant(name)
     known = {inv.name: inv for inv in (*invariants_for(layer, None), *IMPLICIT_INVARIANTS)}

@@ -233,7 +233,8 @@ def _describe_invariant(entry: InvariantEntry) -> dict[str, str]:
         "source": invariant.source,
         "proved": proof and f"under the assumptions that `wavetank prove {proof}` prints",
         "detects": ", ".join(detected),
-        "checked only with": invariant.anomaly and f"--defect {invariant.anomaly}",
+        "checked only with": "" if invariant.in_hunt_for("") else f"--defect {invariant.anomaly}",
+        "excused after": " ".join(invariant.unless.doc.split()) if invariant.unless else "",
     }
 
 

@@ -79,7 +79,7 @@ def _shrink_trace(trace: Trace) -> tuple[Trace, bool]:
     if trace.loop:  # the loop starts in exactly the state that the search reached
         return trace, False
     layer = layer_named(trace.layer)
-    checker = Checker.of(layer, (invariant_named(layer, trace.invariant),))
+    checker = Checker.of(layer, (invariant_named(layer, trace.invariant, trace.defect or ""),))
     defect = defect_of(trace)
     with put_back(defect):
         run = Run(layer, trace.config, checker)

@@ -52,7 +52,7 @@ class LivenessSpace(DirectSpace):
         eventually = question.of_kind(Kind.EVENTUALLY)
         self.checker = Checker.of(question.layer, (*question.of_kind(*SAFETY_KINDS), *eventually))
         self._patient: Checker[Any] = Checker.of(question.layer, eventually)
-        self._ghosts = sorted({ghost.name for inv in eventually for ghost in inv.ghosts})
+        self._ghosts = sorted({ghost.name for inv in eventually for ghost in inv.all_ghosts})
         self._fingerprint_of = Fingerprinter()
         self._settle: set[Hashable] = set()
         self._late: tuple[int, ActionPath] | None = None

@@ -85,7 +85,7 @@ class Renamings:
         self.composed = [
             [at[tuple(map(_compose, one, other))] for other in orders] for one in orders
         ]
-        ghosts = chain.from_iterable(inv.ghosts for inv in question.invariants)
+        ghosts = chain.from_iterable(inv.all_ghosts for inv in question.invariants)
         self._hints = {ghost.name: _first_parameter_hint(ghost.fold) for ghost in ghosts} | {
             inv.name: _first_parameter_hint(inv.check) for inv in question.of_kind(Kind.HISTORY)
         }

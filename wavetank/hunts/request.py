@@ -191,7 +191,9 @@ class HuntRequest:
         refinements = refinement_invariants(self.layer) if self.refine else ()
         refinements = tuple(inv for inv in refinements if inv.name not in self.but)
         if self.invariant is not None:
-            return tuple(dict.fromkeys((invariant_named(self.layer, self.invariant), *refinements)))
+            defect = self.defect.id if self.defect else None
+            named = invariant_named(self.layer, self.invariant, defect)
+            return tuple(dict.fromkeys((named, *refinements)))
         invariants = invariants_for(self.layer, self.defect.id if self.defect else "")
         if self.defect is not None and not is_user_defect(self.defect):
             invariants = tuple(inv for inv in invariants if inv.sees != (Handled,))

@@ -149,7 +149,7 @@ def has_equal_ghosts(invariants: Iterable[Invariant], one: CheckerState, two: Ch
 
     A ghost variable that is still changing may yet satisfy an invariant.
     """
-    names = (ghost.name for inv in invariants for ghost in inv.ghosts)
+    names = (ghost.name for inv in invariants for ghost in inv.all_ghosts)
     return all(one.ghosts[name] == two.ghosts[name] for name in names)
 
 

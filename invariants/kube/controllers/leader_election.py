@@ -13,6 +13,7 @@ from attrs import frozen
 
 from wavetank.invariants.invariant import always, eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.state import processes
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.coordination import Lease, LeaseSpec
 from wavetank.model.client.candidacy import (
     ELECTION,
@@ -71,7 +72,10 @@ def one_leader_while_answers_are_quick(plane: ControlPlane) -> Iterator[str]:
 
 @always("kube", source="kubernetes/kubernetes issue 44887: no fencing", anomaly="K1")
 def one_leader_at_any_time(plane: ControlPlane) -> Iterator[str]:
-    """A component has at most one leader at any time."""
+    """A component has at most one leader at any time.
+
+    Outside a hunt for K1, ``one_leader_while_answers_are_quick`` checks this for the other runs.
+    """
     for rivals in _concurrent_leaders(plane):
         ends = ", ".join(f"{each.name} until t={each.until} s" for each in rivals)
         yield f"{_join_names(rivals)} are both leader at t={plane.clock} s ({ends})"
@@ -122,11 +126,31 @@ class LeaseHolders:
     writes: int = 0
 
 
+@trigger("kube", sees=(ApiEvent,))
+def lease_changed_hands_during_work(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """A Lease is written while another replica believes that it leads or has a write in flight."""
+    if seen.kind != Lease.kind or not seen.key.startswith(f"{LEADER_LEASES}/"):
+        return False
+    component = seen.key.removeprefix(f"{LEADER_LEASES}/")
+    holder = seen.obj.spec.holder_identity.rpartition("_")[0]
+    if not elects(after) or holder not in after.processes:  # a user wrote the Lease, or released it
+        return bool(holder) and (component,)
+    is_in_flight = after.sent or any(server.handling for server in after.servers.values())
+    is_handover = (
+        seen.before is None or seen.before.spec.holder_identity != seen.obj.spec.holder_identity
+    )
+    has_rival = any(each.component == component and each.name != holder for each in leaders(before))
+    return bool(has_rival or (is_in_flight and is_handover)) and (component,)
+
+
 @history(
     "kube",
     source="kubernetes/client-go issue 448: no fencing",
     start=LeaseHolders(),
     anomaly="K1",
+    unless=lease_changed_hands_during_work,
     sees=(ApiEvent,),
 )
 def only_who_has_the_lease_writes(
@@ -143,9 +167,10 @@ def only_who_has_the_lease_writes(
     if holder in ("", seen.by):
         return deposed
     deposed = LeaseHolders(deposed.holders, deposed.writes + 1)
-    yield (
+    yield about(
+        component_of(ProcessName(seen.by)),
         f"{seen.sentence()}, although {holder} now holds the leader Lease (writes by a former "
-        f"leader so far: {deposed.writes})"
+        f"leader so far: {deposed.writes})",
     )
     return deposed
 

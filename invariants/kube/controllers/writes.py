@@ -12,12 +12,13 @@ from typing import Any
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.controllers.work_queues import CHECKED_CONTROLLERS
 from wavetank.invariants.kube.oracle.field_names import json_field_name
-from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, TTL_CONTROLLER
+from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS, KUBELET_PREFIX, TTL_CONTROLLER
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
 from wavetank.model.client.observed import Asked
-from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Observation
@@ -128,11 +129,23 @@ def what_has_ended_is_deleted_by_uid(nothing: None, seen: Asked) -> Iterator[str
         )
 
 
+DELETE_BY_UID = (KUBELET_PREFIX, TTL_CONTROLLER, *GARBAGE_COLLECTORS)
+"""Name prefixes of the processes whose every deletion has a UID precondition upstream."""
+
+
+@trigger("kube", sees=(Asked,))
+def deletes_by_name(before: ControlPlane, seen: Asked, after: ControlPlane) -> Fired:
+    """A process that need not send UID preconditions deletes an object by name only."""
+    is_by_name = isinstance(seen.request, Delete) and not seen.request.uid
+    return is_by_name and not seen.process.startswith(DELETE_BY_UID) and (seen.process,)
+
+
 @history(
     "kube",
     source="kubernetes/kubernetes: taint manager and ReplicaSet delete by name",
     start=FrozenMap(),
     anomaly="A9",
+    unless=deletes_by_name,
     sees=(Asked, ApiEvent),
 )
 def delete_removes_the_observed_uid(
@@ -146,16 +159,18 @@ def delete_removes_the_observed_uid(
         write = seen.request
         if isinstance(write, Delete) and write.kind in seen.view.kinds:
             obj = seen.view.get(write.kind, write.key)
-            if obj is not None:
-                key = f"{seen.process} {write.kind} {write.key}"
-                wanted = wanted.set(key, obj.metadata.uid)
+            key = f"{seen.process} {write.kind} {write.key}"
+            if obj is None or write.uid:  # the API server enforces a precondition
+                return wanted.discard(key) if key in wanted else wanted
+            wanted = wanted.set(key, obj.metadata.uid)
         return wanted
-    if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete):
+    if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete) and not seen.request.uid:
         key = f"{seen.by} {seen.kind} {seen.key}"
         uid = wanted.get(key)
         if uid is not None and uid != seen.uid:
-            yield (
+            yield about(
+                seen.by,
                 f"{seen.by} intended to delete {seen.kind} {seen.key} with UID {uid}, but deleted "
-                f"the recreated object of that name with UID {seen.uid}"
+                f"the recreated object of that name with UID {seen.uid}",
             )
     return wanted

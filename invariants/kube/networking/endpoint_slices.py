@@ -15,12 +15,16 @@ from wavetank.invariants.kube.oracle.endpoints import (
     backend_pods,
     endpoint_conditions,
 )
+from wavetank.invariants.kube.oracle.names import SERVER_ERROR
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.invariants.kube.oracle.state import stored, was_fault_injected
+from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.sorts import Uid
 
 ENDPOINT_SLICE_CONTROLLER = "endpointslice-controller"
@@ -154,24 +158,69 @@ def _find_target_mismatches(
             yield f"the endpoint's nodeName or hostname does not match pod {pod.metadata.name}"
 
 
+def _service_key(each: EndpointSlice) -> str:
+    return f"{each.metadata.namespace}/{each.metadata.labels.get(SERVICE_NAME_LABEL, '')}"
+
+
+def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
+    """Yield each Service with an address that has different ports, pods or owners in two slices.
+
+    A slice that is being deleted counts as different.
+    """
+    found: dict[tuple[str, str], object] = {}
+    for each in plane.objects(EndpointSlice.kind):
+        service = _service_key(each)
+        for endpoint in each.endpoints:
+            place = each.ports, endpoint.target_ref, controller_of(each), is_deleting(each)
+            for address in endpoint.addresses:
+                if found.setdefault((service, address), place) != place:
+                    yield service
+
+
+@trigger(
+    "kube",
+    sees=(ApiEvent, Answered),
+    initially=lambda plane: [
+        *_services_with_moving_endpoints(plane),
+        *(_service_key(each) for each in plane.config.objects if isinstance(each, EndpointSlice)),
+    ],
+)
+def endpoint_moved_or_write_was_untracked(
+    before: ControlPlane, seen: ApiEvent | Answered, after: ControlPlane
+) -> Fired:
+    """An address moves to other ports, another pod or another owner, or a write is not tracked.
+
+    The controller does not track the writes of others, of its predecessor, or with a lost response.
+    """
+    if isinstance(seen, Answered):
+        return seen.response.code >= SERVER_ERROR and seen.process == ENDPOINT_SLICE_CONTROLLER
+    if seen.kind != EndpointSlice.kind or seen.verb == "deleted":
+        return False
+    if seen.by != ENDPOINT_SLICE_CONTROLLER or was_fault_injected(after, "crash process"):
+        return [_service_key(each) for each in (seen.before, seen.obj) if each is not None]
+    return after.config.controller_replicas > 1 or _services_with_moving_endpoints(after)
+
+
 @always(
     "kube",
     source="Kubernetes documentation: EndpointSlices, Duplicate endpoints",
+    when=stored,
     anomaly="J7",
+    unless=endpoint_moved_or_write_was_untracked,
 )
 def an_endpoint_is_in_one_slice(plane: ControlPlane) -> Iterator[str]:
     """No address is in two EndpointSlices of one Service at the same time."""
     found: dict[tuple[str, str], str] = {}
     for each in plane.objects(EndpointSlice.kind):
-        meta = each.metadata
-        service = f"{meta.namespace}/{meta.labels.get(SERVICE_NAME_LABEL, '')}"
+        meta, service = each.metadata, _service_key(each)
         for endpoint in each.endpoints:
             for address in endpoint.addresses:
                 first = found.setdefault((service, address), meta.name)
                 if first != meta.name:
-                    yield (
+                    yield about(
+                        service,
                         f"endpoint {endpoint.pod or address} of Service {service} is duplicated "
-                        f"in EndpointSlices {first} and {meta.name}"
+                        f"in EndpointSlices {first} and {meta.name}",
                     )
 
 

@@ -68,7 +68,7 @@ class RaftSpace(StateSpace):
     ) -> None:
         super().__init__()
         for inv in question.of_kind(*SAFETY_KINDS):
-            if inv.ghosts:
+            if inv.all_ghosts:
                 raise ReductionFailed("tables", f"{inv.name} reads ghost variables")
         self.plain = DirectSpace(question)
         self.places = places = GroupEncoding(question.layer.start(question.config), renamings)

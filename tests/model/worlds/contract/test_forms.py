@@ -52,7 +52,7 @@ def test_a_world_and_its_twin_go_on_alike(layer: Layer[Any]) -> None:
 
 
 def test_worlds_of_one_shape_have_followers_of_one_shape(layer: Layer[Any]) -> None:
-    told_by_worlds = tuple(each for each in invariants_for(layer) if not each.ghosts)
+    told_by_worlds = tuple(each for each in invariants_for(layer) if not each.all_ghosts)
     checker = Checker.of(layer, told_by_worlds)
     follower: dict[Any, tuple[Any, Any]] = {}
     for world in random_worlds(layer, seed=3, walks=6, every=10 * FEWER.get(layer.name, 1)):

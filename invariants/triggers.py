@@ -1,0 +1,95 @@
+"""Triggers: the cause of a known anomaly, which excuses only the runs that contain it.
+
+An invariant with ``anomaly=`` is false of the real system. Without ``unless=`` it is checked only
+in a hunt for that anomaly. With ``unless=`` it is checked in every run, and a violation is excused
+once the trigger has fired. A hunt for the anomaly itself excuses nothing::
+
+    @trigger("kube", sees=(ApiEvent,))
+    def pod_was_force_deleted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> bool:
+        '''A pod was deleted without a grace period.'''
+        return ...
+
+    @always("kube", source="...", anomaly="C3", unless=pod_was_force_deleted)
+    def one_pod_per_identity(plane: ControlPlane) -> Iterator[str]:
+        ...
+
+To excuse only the affected objects, the trigger yields their keys (any hashable *subjects*) instead
+of returning True, and the invariant yields ``about(subject, message)``. A plain message is excused
+by any subject.
+
+``unless=`` also accepts any ghost variable, for an excuse that needs history or that expires. Its
+value is a bool or a collection of subjects. It is read after the step, so a trigger excuses a
+violation in the same step. It is not passed to the invariant unless ``ghosts=`` also lists it.
+
+A trigger should state the cause, not the symptom, or it also excuses the bugs with that symptom.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Hashable, Iterable
+from typing import Any, TypeAlias
+
+from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.validation import describe_function
+
+Fired: TypeAlias = bool | Iterable[Hashable] | None
+"""The result of a trigger's predicate: True for the whole run, or the affected subjects."""
+
+Excused: TypeAlias = bool | frozenset[Hashable]
+"""The value of a trigger: True for the whole run, or the subjects for which it has fired."""
+
+
+class Evidence(str):
+    """An evidence message with the ``subject`` that it concerns."""
+
+    subject: Hashable
+
+
+def about(subject: Hashable, message: str) -> str:
+    """Return the message, marked so that only a trigger for this subject excuses it."""
+    evidence = Evidence(message)
+    evidence.subject = subject
+    return evidence
+
+
+def is_excused(message: str, excused: object) -> bool:
+    """Return whether a trigger with the value ``excused`` excuses this evidence."""
+    if isinstance(message, Evidence) and isinstance(excused, Container):
+        return message.subject in excused
+    return bool(excused)
+
+
+def _accumulate(excused: Excused, fired: Fired) -> Excused:
+    if fired is None or isinstance(fired, bool):
+        return fired or excused
+    if isinstance(excused, bool):
+        return excused or frozenset(fired) or False
+    subjects = frozenset(fired)
+    return excused if subjects <= excused else excused | subjects
+
+
+def trigger(
+    component: str,
+    *,
+    sees: tuple[type[Any], ...] = (),
+    when: Callable[[Any], Any] | None = None,
+    initially: Callable[[Any], Fired] = lambda part: False,
+) -> Callable[[Callable[[Any, Any, Any], Fired]], Ghost[Excused]]:
+    """Declare a trigger for ``unless=``. Once it has fired, it stays fired for the rest of the run.
+
+    The decorated ``fires(before, seen, after)`` returns a bool or yields subjects. ``sees`` and
+    ``when`` select the steps, as for a ghost variable. ``initially(part)`` is the same predicate
+    for the initial state, which may already contain the cause: the warm-up is not observed.
+    """
+
+    def declare(fires: Callable[[Any, Any, Any], Fired]) -> Ghost[Excused]:
+        def start(part: Any) -> Excused:
+            return _accumulate(False, initially(part))
+
+        def fold(excused: Excused, before: Any, seen: Any, after: Any) -> Excused:
+            return excused is True or _accumulate(excused, fires(before, seen, after))
+
+        fold.__module__ = fires.__module__
+        return Ghost(fires.__name__, component, describe_function(fires), start, fold, sees, when)
+
+    return declare
