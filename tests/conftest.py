@@ -9,6 +9,7 @@ from hypothesis import settings
 
 from tests.apart import Done, apart
 from wavetank.cli import GC_THRESHOLD, main
+from wavetank.runs.run import forget_initial_states
 
 gc.set_threshold(GC_THRESHOLD)  # as in a command
 
@@ -33,6 +34,12 @@ def brief_hunts() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("wavetank.hunts.hunt.MAX_POLISH_STEPS", 0)
         yield
+
+
+@pytest.fixture(autouse=True)
+def fresh_initial_states() -> None:
+    """A test that patches the model must not share cached initial states with other tests."""
+    forget_initial_states()
 
 
 @pytest.fixture

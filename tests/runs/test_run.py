@@ -13,13 +13,14 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.program import begin
 from wavetank.model.world import Action, Component, Layer, Observation, Rule, Schedule, Steps
 from wavetank.model.world import Transition as Moved
-from wavetank.runs.run import Run, state_digests
+from wavetank.runs.run import Run, forget_initial_states, state_digests
 from wavetank.runs.shrink import shrink
 from wavetank.runs.step_failures import (
     EVERY_STEP_ENDS,
     NO_STEP_HANGS,
     InvariantRaised,
     hang_watchdog,
+    small_steps_checked,
 )
 
 
@@ -303,3 +304,25 @@ def test_a_run_that_hangs_has_digests_and_is_replayed_like_any_other() -> None:
         digests = state_digests(LAYER, Settings(), run.actions)
     assert len(digests) == 3
     assert digests[1] == digests[2], "a step that does not end leaves the world as it is"
+
+
+def test_runs_of_one_configuration_share_its_initial_state() -> None:
+    started = []
+    layer = evolve(LAYER, start=lambda config: started.append(config) or Counter(1))
+    config, checker = Settings(), asked(never_one)
+    first = Run(layer, config, checker)
+    first.step(Add())
+    second = Run(layer, config, checker)
+    assert (second.world, second.actions) == (Counter(1), [])
+    assert [f.evidence for f in second.findings] == [("it is 1",)]
+    assert not Run(layer, config, Checker.of(layer, ())).findings
+    assert len(started) == 1
+    forget_initial_states()
+    Run(layer, config, checker)
+    assert len(started) == 2
+
+
+def test_small_steps_are_counted_in_schedules() -> None:
+    run, before = Run(LAYER, Settings(), Checker.of(LAYER, ())), small_steps_checked()
+    run.follow([AddTwice(), Add()])
+    assert small_steps_checked() - before == 3

@@ -22,6 +22,7 @@ import wavetank.defects as room
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.source_edit import apply_edits, edited_code
 from wavetank.model.world import Layer
+from wavetank.runs.run import forget_initial_states
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 _NON_DEFECT_MODULES = ("bank", "defect", "source_edit")
@@ -120,6 +121,7 @@ def _modules_in(prefixes: tuple[str, ...]) -> list[ModuleType]:
 
 
 def _clear_caches() -> None:
+    forget_initial_states()
     for module in _modules_in(("wavetank.model.", "wavetank.invariants.", "wavetank.drivers.")):
         namespace = vars(module)
         for name in _cache_names_in(module, len(namespace)):

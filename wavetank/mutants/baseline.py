@@ -28,6 +28,7 @@ from wavetank.mutants.import_hook import rewrite_imports
 from wavetank.mutants.mutations import Mutation, generate_mutations
 from wavetank.mutants.requests import MutationTestRequest
 from wavetank.mutants.schemata import InfectionProbes
+from wavetank.runs.run import forget_initial_states
 
 IMPORT_SOURCE = "import"
 """The ``source`` of the first record. It is not a trial, but lists the mutants that need a fresh
@@ -125,7 +126,8 @@ def run_baseline(
 
 
 def clear_caches(modules: Iterable[Any]) -> None:
-    """Clear the function caches of these modules."""
+    """Clear the function caches of these modules, and the initial states computed with them."""
+    forget_initial_states()
     for module in modules:
         for each in _cached_functions(module.__name__):
             each.cache_clear()

@@ -7,6 +7,7 @@ chose them.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from typing import Any, Generic, TypeVar
 
 from attrs import fields, frozen
@@ -16,7 +17,7 @@ from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.digest import digester
 from wavetank.model.evolve import evolve
-from wavetank.model.same import once
+from wavetank.model.same import Same, once
 from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Rule, Transition
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.fair_loops import check_loop_or_calm
@@ -32,6 +33,9 @@ from wavetank.runs.step_failures import (
 )
 
 W = TypeVar("W")
+
+INITIAL_STATES_KEPT = 32
+"""Number of recently used configurations whose initial state is cached."""
 
 
 @frozen
@@ -64,6 +68,25 @@ def _check_warm_up(checker: Checker[W], config: Any) -> tuple[CheckerState, tupl
     return run.readings, run.findings
 
 
+@lru_cache(INITIAL_STATES_KEPT)
+def _initial_state(layer: Same[Layer[W]], config: Same[Any]) -> W:
+    return layer.it.start(config.it)
+
+
+@lru_cache(INITIAL_STATES_KEPT)
+def _initial_check(
+    checker: Same[Checker[W]], world: Same[W]
+) -> tuple[CheckerState, tuple[Finding, ...]]:
+    return check_initial_state(checker.it, world.it)
+
+
+def forget_initial_states() -> None:
+    """Clear the cache of initial states. Call this after changing the model's code at run time."""
+    _initial_state.cache_clear()
+    _initial_check.cache_clear()
+    _check_warm_up.cache_clear()  # type: ignore[attr-defined]
+
+
 class Run(Generic[W]):
     """A run in progress.
 
@@ -73,6 +96,8 @@ class Run(Generic[W]):
     - ``calm``: the result of the calm phase, once it has run.
     - ``inherited``: the number of actions copied from the run that this one resumes.
     - ``observed``: the observations from the last small step.
+
+    The checked initial state is cached, so a second run of the same configuration object is cheap.
     """
 
     __slots__ = (
@@ -94,7 +119,7 @@ class Run(Generic[W]):
         self.checker = checker
         rounds = 0
         try:
-            self.world: W = layer.start(config)
+            self.world: W = _initial_state(Same(layer), Same(config))
         except Exception:
             # An exception during warm-up is a finding, so repeat the warm-up as recorded steps.
             rounds = getattr(config, "warm_up", 0)
@@ -105,7 +130,7 @@ class Run(Generic[W]):
         self.actions: list[Action] = []
         self.readings: CheckerState
         self.findings: tuple[Finding, ...]
-        self.readings, self.findings = check_initial_state(checker, self.world)
+        self.readings, self.findings = _initial_check(Same(checker), Same(self.world))
         self.calm: CalmResult[W] | None = None
         self.inherited = 0
         self.observed: tuple[Observation, ...] = ()

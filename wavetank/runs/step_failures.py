@@ -91,7 +91,8 @@ class _WatchdogState:
     """The watchdog's state.
 
     - ``action``: the current step's action, or None between steps.
-    - ``number``, ``seen``: the step counter, and its value at the last poll.
+    - ``number``, ``small_steps``: the number of actions begun, and of small steps checked.
+    - ``seen``: the sum of both at the last poll.
     - ``computed``: the process's CPU time in seconds when the step was first polled.
     - ``looks``: the number of polls since then.
     - ``period``: the seconds between polls, or 0 while no watchdog is active.
@@ -99,6 +100,7 @@ class _WatchdogState:
 
     action: Action | None = None
     number = 0
+    small_steps = 0
     seen = -1
     computed = 0.0
     looks = 0
@@ -117,7 +119,15 @@ def begin_step(action: Action) -> None:
 
 def record_progress() -> None:
     """Record progress by one small step, so that a long schedule does not count as hung."""
-    _watchdog.number += 1
+    _watchdog.small_steps += 1
+
+
+def small_steps_checked() -> int:
+    """Return the number of small steps that this process has checked, including calm phases.
+
+    Unchecked warm-up is not counted. Subtract two readings to measure the work between them.
+    """
+    return _watchdog.small_steps
 
 
 def end_step() -> None:
@@ -189,8 +199,9 @@ def _format_hang_location(error: StepHangs) -> str:
 
 def _poll_step() -> None:
     """Poll the current step; interrupt it after one period of CPU time or many of waiting."""
-    if _watchdog.action is None or _watchdog.number != _watchdog.seen:
-        _watchdog.seen, _watchdog.looks = _watchdog.number, 0
+    progress = _watchdog.number + _watchdog.small_steps
+    if _watchdog.action is None or progress != _watchdog.seen:
+        _watchdog.seen, _watchdog.looks = progress, 0
         _watchdog.computed = time.process_time()
         return
     _watchdog.looks += 1
