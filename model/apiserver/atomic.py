@@ -79,6 +79,19 @@ def to_next_write(store: Store, cache: WatchCache, handled: Handled) -> tuple[St
     return store, handled
 
 
+def before_next_write(store: Store, cache: WatchCache, handled: Handled) -> Handled:
+    """Advance the handler until its pending operation would change the store, or it finishes."""
+    handled = ask_itself(handled, cache)
+    while isinstance(handled.running, Waiting):
+        operation = handled.running.asked
+        assert not isinstance(operation, AskOfItself)
+        after, result = store.do(operation)
+        if after is not store:
+            break
+        handled = ask_itself(Handled(resume(handled.running, result), handled.mint), cache)
+    return handled
+
+
 def to_the_end(store: Store, cache: WatchCache, handled: Handled) -> tuple[Store, Mint, Any]:
     """Run the handler to its response, with no interleaving between its writes."""
     while not isinstance(handled.running, Finished):

@@ -7,12 +7,16 @@ value, so it can wait in an outbox, be sent twice or be lost. Objects are identi
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any, ClassVar
 
 from attrs import frozen
 
 from wavetank.model.api.causes import Cause
+from wavetank.model.api.json_text import json_text
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.wire import Json, thaw
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import NodeName, ObjectKey, Revision, Uid, Words
 
 
@@ -48,6 +52,29 @@ class UpdateStatus:
 
     obj: Any
     resource_version: Revision | None = None
+
+
+PATCH_TYPES = ("merge", "strategic", "json", "apply")
+"""The types of :class:`Patch`: JSON merge, strategic merge, JSON patch and server-side apply."""
+
+
+@frozen
+class Patch:
+    """A PATCH of one object.
+
+    - ``kind``, ``key``: the object to patch.
+    - ``body``: the patch, as frozen JSON.
+    - ``type``: one of :data:`PATCH_TYPES`. A server-side apply is forced.
+    - ``subresource``: "" for the object itself, or for example ``status`` or ``scale``.
+    - ``manager``: the field manager's name.
+    """
+
+    kind: str
+    key: ObjectKey
+    body: Json
+    type: str = "merge"
+    subresource: str = ""
+    manager: str = "kubectl-patch"
 
 
 @frozen
@@ -131,7 +158,7 @@ class Finalize:
     finalizers: tuple[str, ...] = ()
 
 
-Request = Create | Update | UpdateStatus | Delete | Bind | Evict | Get | List | Finalize
+Request = Create | Update | UpdateStatus | Delete | Bind | Evict | Get | List | Finalize | Patch
 
 
 @frozen(slots=False)
@@ -190,9 +217,48 @@ def describe(request: Any) -> str:
     verb = {"UpdateStatus": "update the status of"}.get(
         type(request).__name__, type(request).__name__.lower()
     )
+    if isinstance(request, Patch) and request.subresource:
+        verb = f"patch the {request.subresource} of"
     if isinstance(request, Create) and key.endswith("/"):
         key += request.obj.metadata.generate_name + "*"
     if isinstance(request, List) and key.endswith("/"):
         key = f"in namespace {key[:-1]}"
     bound = f" to node {request.node_name}" if isinstance(request, Bind) else ""
     return f"{verb} {kind} {key}{bound}".rstrip()
+
+
+def patched_fields(body: Json, type: str) -> str:
+    """Describe the fields that a patch changes, such as ``sets spec.replicas=2``."""
+    if type == "json":
+        return ", ".join(map(_json_operation, body)) or "changes nothing"
+    changes = ", ".join(_merged_fields(body, "", "applies" if type == "apply" else "sets"))
+    return changes or ("releases its applied fields" if type == "apply" else "changes nothing")
+
+
+def _json_operation(operation: Json) -> str:
+    if not isinstance(operation, FrozenMap):
+        return _short(operation)
+    verb, path = operation.get("op"), str(operation.get("path")).strip("/").replace("/", ".")
+    verb = {"add": "adds", "replace": "sets", "copy": "copies to", "move": "moves to"}.get(
+        verb, f"{verb}s"
+    )
+    value = f"={_short(operation['value'])}" if "value" in operation else ""
+    return f"{verb} {path.replace('~1', '/').replace('~0', '~')}{value}"
+
+
+def _merged_fields(body: Json, at: str, verb: str) -> Iterator[str]:
+    for key, value in body.items():
+        directive, _, name = key.partition("/")
+        if directive == "$deleteFromPrimitiveList":
+            yield f"removes {_short(value)} from {at}{name}"
+        elif value is None:
+            yield f"removes {at}{key}"
+        elif isinstance(value, FrozenMap) and value:
+            yield from _merged_fields(value, f"{at}{key}.", verb)
+        else:
+            yield f"{verb} {at}{key}={_short(value)}"
+
+
+def _short(value: Json, limit: int = 80) -> str:
+    text = json_text(thaw(value))
+    return text if len(text) <= limit else f"{text[: limit - 3]}..."

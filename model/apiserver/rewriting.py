@@ -70,7 +70,7 @@ def rewrite(kind: str, key: str, make: Make, terms: Terms, subresource: str = ""
         wanted = make(found)
         if isinstance(wanted, Response):
             return wanted
-        if kind == Service.kind and not subresource:
+        if kind == Service.kind and not subresource and terms.in_full:
             return (yield from _service_rewritten(found, wanted, terms))
 
         def of(obj: Any) -> Prepared | Response:

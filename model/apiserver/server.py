@@ -12,7 +12,7 @@ from typing import Any
 
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
-from wavetank.model.api.kinds import store_key
+from wavetank.model.api.kinds import kind_named, store_key
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
 from wavetank.model.api.runtime_class import RuntimeClass
@@ -42,6 +42,7 @@ from wavetank.model.apiserver.requests import (
     Finalize,
     Get,
     List,
+    Patch,
     Request,
     Response,
     Update,
@@ -102,6 +103,11 @@ def _handled(request: Request, now: Moment, terms: Terms) -> Handler:
             return (yield from update(request, terms))
         case UpdateStatus():
             return (yield from update_status(request, terms))
+        case Patch():
+            # Imported on demand: most runs send no patch, and the HTTP layer is slow to import.
+            from wavetank.model.apiserver.typed_patch import patch
+
+            return (yield from patch(request, now, terms))
         case Delete(kind=Namespace.kind):
             return (yield from delete_namespace(request, now, terms))
         case Delete():
@@ -161,6 +167,8 @@ _GOVERNING = frozenset(
 
 def _as_defined(request: Request, terms: Terms) -> Part:
     """Prune and default a request's custom resource by its CRD, and add that kind to the terms."""
+    if isinstance(request, Patch) and kind_named(request.kind).cls is CustomResource:
+        return request, evolve(terms, row=(yield from row_of_kind(request.kind)))
     if not isinstance(request, Create | Update | UpdateStatus):
         return request, terms
     if not isinstance(request.obj, CustomResource):

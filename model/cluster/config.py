@@ -29,6 +29,7 @@ from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
 from wavetank.model.apiserver.release import CURRENT, RELEASES
 from wavetank.model.client.flags import are_flags
+from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch, one_of
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
@@ -155,6 +156,10 @@ class KubeConfig:
     - ``user_operations``: the kinds of user operation that may happen, by action name (``scale``,
       ``roll_out``, ``drain``); None for all.
     - ``timely_heartbeats``: a node becomes NotReady only through a fault (``heartbeats.py``).
+    - ``patches``, ``deletions``: patches and deletions that users may send to any matching object,
+      including those that controllers create (``edits.py``).
+    - ``apply_with``: how users apply a manifest: as an ``update`` of the whole object, as a
+      client-side ``merge`` or ``strategic`` patch, or as a server-side ``apply``.
     """
 
     nodes: tuple[Node, ...] = (
@@ -192,3 +197,8 @@ class KubeConfig:
     taints: tuple[Taint, ...] = (MAINTENANCE,)
     user_operations: tuple[str, ...] | None = None
     timely_heartbeats: bool = False
+    patches: tuple[ObjectPatch, ...] = ()
+    deletions: tuple[ObjectDeletion, ...] = ()
+    apply_with: str = field(
+        default="update", validator=one_of("update", "merge", "strategic", "apply")
+    )

@@ -11,7 +11,7 @@ from __future__ import annotations
 from itertools import count
 
 from wavetank.model.apiserver.api_server import Handling
-from wavetank.model.apiserver.atomic import Handled, to_next_write
+from wavetank.model.apiserver.atomic import Handled, Running, to_next_write
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.apiserver.server import begun
 from wavetank.model.client.controller import Controller
@@ -65,6 +65,18 @@ def end_process(cast: Cast, plane: ControlPlane, process: ProcessName) -> Contro
     return crash(plane, cast[process])
 
 
+def handler_of(plane: ControlPlane, process: ProcessName, number: int) -> Running:
+    """Return the handler of a program's request: the one in progress, or else a new one."""
+    server = plane.server_of(process)
+    handling = server.handling.get((process, number))
+    if handling is not None and plane.etcd is None:
+        return handling.waiting
+    assert server.cache is not None
+    request = plane.processes[process].running[number].request
+    is_upgraded = server.name in plane.config.upgraded_api_servers
+    return begun(request, plane.clock, server.cache, is_upgraded)
+
+
 def send(plane: ControlPlane, controller: Controller, number: int, answered: bool = True) -> Moved:
     """Run the handler of a program's request up to its next write, or to completion.
 
@@ -76,17 +88,12 @@ def send(plane: ControlPlane, controller: Controller, number: int, answered: boo
     if server.cache is None:
         return hear(plane, controller, number, GONE)
     request = plane.processes[name].running[number].request
-    is_upgraded = server.name in plane.config.upgraded_api_servers
+    handled = Handled(handler_of(plane, name, number), plane.mint)
     if plane.etcd is not None:
         from wavetank.model.cluster.over_etcd import ask_etcd
 
-        first = Handled(begun(request, plane.clock, server.cache, is_upgraded), plane.mint)
-        return ask_etcd(plane, name, number, first)
-    handling = server.handling.get((name, number))
-    running = (
-        handling.waiting if handling else begun(request, plane.clock, server.cache, is_upgraded)
-    )
-    store, handled = to_next_write(plane.store, server.cache, Handled(running, plane.mint))
+        return ask_etcd(plane, name, number, handled)
+    store, handled = to_next_write(plane.store, server.cache, handled)
     plane, seen = moved_on(plane, store, name, request)
     if handled.mint is not plane.mint:
         plane = evolve(plane, mint=handled.mint)

@@ -25,7 +25,7 @@ from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
-from wavetank.model.apiserver.requests import Create, Delete, Evict, Get, Response, Update
+from wavetank.model.apiserver.requests import Create, Delete, Evict, Get, Request, Response, Update
 from wavetank.model.client.asks import (
     Ask,
     Recall,
@@ -229,6 +229,13 @@ def _with_what_others_set(stored: Any, wanted: Any) -> Any:
         return wanted
     rest = FrozenMap(kept).update(wanted.spec.rest)
     return evolve(wanted, spec=evolve(wanted.spec, rest=rest))
+
+
+@program
+def send_request(request: Request) -> Reconciling:
+    """Send one request without retrying, as ``kubectl patch`` does, and report a rejection."""
+    response: Response = yield request
+    return Reconciled(note="" if response.ok else f"{response.reason}: {response.message}")
 
 
 @program

@@ -6,11 +6,13 @@ from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import container_rules
 from wavetank.model.cluster.corruption import corruption_rules
+from wavetank.model.cluster.edit_operations import edit_rules
 from wavetank.model.cluster.failures import failure_rules
 from wavetank.model.cluster.rare_wishes import rare_rules
 from wavetank.model.cluster.restore import restore_rules
 from wavetank.model.cluster.servers import server_rules
 from wavetank.model.cluster.stalls import stall_rules
+from wavetank.model.cluster.suspension import suspension_rules
 from wavetank.model.cluster.users import user_rules
 from wavetank.model.cluster.work import work_rules
 from wavetank.model.world import Row
@@ -28,4 +30,6 @@ def plane_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:
         *stall_rules(),
         *corruption_rules(),
         *restore_rules(),
+        *edit_rules(cast),
+        *suspension_rules(),
     )

@@ -61,7 +61,7 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
     leases = [_lease(node) for node in config.nodes]
     server = start_api_server(ApiServer("api-1"), store)
     objects: tuple[KubeObject, ...] = (*config.nodes, *leases, *config.objects)
-    for obj in objects:
+    for obj in _as_created(objects, config, begins):
         before = store, mint
         store, mint, response = handle(store, mint, Create(obj), begins, server.cache)
         if response.code == 403:  # assume it predates the policy that forbids it
@@ -99,6 +99,21 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
     return plane
 
 
+def _as_created(
+    objects: tuple[KubeObject, ...], config: KubeConfig, now: Moment
+) -> tuple[KubeObject, ...]:
+    """Give the objects that have edits the record that lets a later apply remove their fields."""
+    if config.apply_with == "update":
+        return objects
+    from wavetank.model.cluster.kubectl_apply import as_applied
+
+    edited = {(obj.kind, key_of(obj)) for obj in config.edits}
+    return tuple(
+        as_applied(obj, config.apply_with, now) if (obj.kind, key_of(obj)) in edited else obj
+        for obj in objects
+    )
+
+
 def _lease(node: Node) -> Lease:
     name = node.metadata.name
     return Lease(ObjectMeta(name=name, namespace=NODE_LEASES), LeaseSpec(name))
@@ -129,6 +144,10 @@ def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: 
         return binds_claims(config)
     if stream in OF_SPREADING:
         return bool(config.schedulers)
+    if stream == "Namespace" and any(each.kind == stream for each in config.patches):
+        return True
+    if stream == Node.kind and any("trafficDistribution" in str(e.body) for e in config.patches):
+        return True
     if stream == "Namespace":
         return cast.brought is None or any(map(_is_labelled, (*config.objects, *config.edits)))
     if stream == "CSINode":

@@ -18,6 +18,7 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment
+from wavetank.model.apiserver.requests import Get
 from wavetank.model.client.asks import Reconciling
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
@@ -41,6 +42,7 @@ from wavetank.model.cluster.kubectl import (
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.processes import spawn
 from wavetank.model.cluster.start import add_node
+from wavetank.model.cluster.suspension import may_suspend
 from wavetank.model.evolve import evolve
 from wavetank.model.same import Same
 from wavetank.model.sorts import NodeName, ObjectKey
@@ -247,12 +249,13 @@ def _apply(plane: ControlPlane, action: Apply) -> Wish | None:
     wanted = configured(plane.config).get(action.obj)
     if wanted is None:
         return None
-    key = key_of(wanted)
-    return (
-        None
-        if applied(plane.stored_object(wanted.kind, key), wanted) is None
-        else (Wish(apply, (wanted,), key))
-    )
+    key, how = key_of(wanted), plane.config.apply_with
+    stored = plane.stored_object(wanted.kind, key)
+    if how == "update":
+        return None if applied(stored, wanted) is None else Wish(apply, (wanted,), key)
+    from wavetank.model.cluster.kubectl_apply import apply_by_patch, is_applied
+
+    return None if is_applied(stored, wanted, how) else Wish(apply_by_patch, (wanted, how), key)
 
 
 def _delete(plane: ControlPlane, action: DeleteObject) -> Wish | None:
@@ -299,7 +302,10 @@ Wished = Callable[[ControlPlane, Any], Wish | None]
 
 
 def ask_for(cast: Cast, plane: ControlPlane, wish: Wish) -> Moved:
-    """Start a user operation's program and run it until its first write has taken effect."""
+    """Start a user operation's program and run it until its first write has taken effect.
+
+    While a handler can still be suspended, that write is left pending instead, so that it can race.
+    """
     before = plane.processes[KUBECTL].running
     plane = evolve(plane, wishes=plane.wishes - 1)
     moved = spawn(plane, cast[KUBECTL], wish.key, wish.program, wish.arguments)
@@ -308,6 +314,8 @@ def ask_for(cast: Cast, plane: ControlPlane, wish: Wish) -> Moved:
     while not any(isinstance(each, ApiEvent) for each in seen):
         running = plane.processes[KUBECTL].running.get(fresh[0]) if fresh else None
         if running is None or running.sent:
+            break
+        if may_suspend(plane) and not isinstance(running.request, Get):
             break
         moved = send(plane, cast[KUBECTL], fresh[0], True)
         plane, seen = moved.world, (*seen, *moved.observed)

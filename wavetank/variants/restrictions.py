@@ -29,6 +29,8 @@ COMMON_OPERATIONS = {
     "drain": "drain",
     "remove_node": "remove_node",
     "add_node": "add_node",
+    "patch": "patch_object",
+    "delete_matching": "delete_matching",
 }
 RARE_OPERATIONS = {
     "rollback": "roll_back",

@@ -1,0 +1,103 @@
+"""Configuration of general user edits: patches and deletions of objects that match a pattern.
+
+A pattern is a key (``default/web``, ``n1``) or a prefix followed by ``*`` (``default/web-*``), so
+it can also address objects that controllers create. ``edit_operations.py`` has the operations.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import field, frozen
+
+from wavetank.model.api.wire import Json
+from wavetank.model.apiserver.requests import PATCH_TYPES, patched_fields
+from wavetank.model.frozen_map import FrozenMap
+
+
+def _frozen_json(value: Any) -> Json:
+    """Convert JSON data, frozen or not, to a frozen value. Raises ``ValueError``."""
+    if isinstance(value, dict | FrozenMap):
+        return FrozenMap({str(key): _frozen_json(item) for key, item in value.items()})
+    if isinstance(value, list | tuple):
+        return tuple(map(_frozen_json, value))
+    if value is not None and not isinstance(value, str | int):
+        raise ValueError(f"body: expected JSON with whole numbers only, found {value!r}")
+    return value
+
+
+def _is_pattern(edit: Any, attribute: Any, name: str) -> None:
+    if not name or "*" in name[:-1]:
+        raise ValueError(f"name: expected a key, or a prefix followed by *, found {name!r}")
+
+
+def one_of(*choices: str) -> Any:
+    """Return an attrs validator that accepts only ``choices``, and lists them in its error."""
+
+    def validate(instance: Any, attribute: Any, value: str) -> None:
+        if value not in choices:
+            expected = ", ".join(map(repr, choices))
+            raise ValueError(f"{attribute.name}: expected one of {expected}, found {value!r}")
+
+    return validate
+
+
+@frozen
+class ObjectPatch:
+    """A patch that users may send, as with ``kubectl patch``.
+
+    - ``kind``, ``name``: the kind of the target objects, and a pattern for their keys.
+    - ``body``: the patch, as dicts and lists or as frozen JSON. An ownerReference in
+      ``metadata.ownerReferences`` that has no ``uid`` gets that of the existing owner.
+    - ``type``: ``merge``, ``strategic``, ``json``, or ``apply`` for a forced server-side apply. All
+      applies share one field manager, so each removes the fields that only the previous one set.
+    - ``subresource``: "" for the object itself, or for example ``status`` or ``scale``.
+    """
+
+    kind: str
+    name: str = field(validator=_is_pattern)
+    body: Json = field(converter=_frozen_json)
+    type: str = field(default="merge", validator=one_of(*PATCH_TYPES))
+    subresource: str = ""
+
+    def __attrs_post_init__(self) -> None:
+        is_list = self.type == "json"
+        if not isinstance(self.body, tuple if is_list else FrozenMap):
+            expected = "a list of operations" if is_list else "an object"
+            raise ValueError(f"body: expected {expected} for a patch of type {self.type}")
+
+    def summary(self) -> str:
+        """Describe the patch, for example ``Pod: removes metadata.labels.app``."""
+        target = f"{self.kind}/{self.subresource}" if self.subresource else self.kind
+        return f"{target}: {patched_fields(self.body, self.type)}"
+
+
+@frozen
+class ObjectDeletion:
+    """A deletion that users may request, as with ``kubectl delete``.
+
+    - ``kind``, ``name``: the kind of the target objects, and a pattern for their keys.
+    - ``propagation``: Background, Foreground or Orphan; "" for the kind's default.
+    - ``grace``: the grace period in seconds; None for the object's own.
+    - ``evict``: use the Eviction API, which respects PodDisruptionBudgets. Only for pods, and
+      without the other two options.
+    """
+
+    kind: str
+    name: str = field(validator=_is_pattern)
+    propagation: str = field(default="", validator=one_of("", "Background", "Foreground", "Orphan"))
+    grace: int | None = None
+    evict: bool = False
+
+    def __attrs_post_init__(self) -> None:
+        if self.evict and (self.kind != "Pod" or self.propagation or self.grace is not None):
+            raise ValueError("evict: expected kind Pod, with neither propagation nor grace")
+
+    def summary(self) -> str:
+        """Describe the deletion, for example ``Pod: gracePeriodSeconds=0``."""
+        options = (
+            "eviction" if self.evict else "",
+            f"propagationPolicy={self.propagation}" if self.propagation else "",
+            "" if self.grace is None else f"gracePeriodSeconds={self.grace}",
+        )
+        return f"{self.kind}: {', '.join(filter(None, options))}".removesuffix(": ")

@@ -1,0 +1,96 @@
+"""Fault that suspends a request's handler between its reads and its next write.
+
+With the atomic store, ``Send`` runs a handler's reads and its next write in one step. This fault
+runs only the reads, so other requests can write in between and the handler's compare-and-swap can
+fail. The request stays pending: the next ``Send`` for it, also within ``CatchUp`` or the calm
+phase, resumes the handler. With a replicated etcd every read and write is already a separate step,
+so the fault is never enabled there.
+"""
+
+from __future__ import annotations
+
+from attrs import frozen
+
+from wavetank.model.apiserver.api_server import Handling
+from wavetank.model.apiserver.atomic import Handled, before_next_write
+from wavetank.model.apiserver.requests import Get, List
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.handling import handler_of, with_handling
+from wavetank.model.cluster.programs import OfProgram, Programs, request_of
+from wavetank.model.cluster.work import Send, why_not_send
+from wavetank.model.evolve import evolve
+from wavetank.model.faults import fault_rule
+from wavetank.model.program import Waiting
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Rule, Transition
+
+SUSPEND_HANDLER = "suspend handler"
+"""The name of the fault's budget."""
+
+
+@frozen
+class SuspendHandler(OfProgram):
+    """The API server reads what a request needs, and is suspended just before it writes."""
+
+    def sentence(self) -> str:
+        request = request_of(self.process, self.key)
+        return f"the API server reads for {request}, and is suspended before its write"
+
+    def resumed_by(self) -> Send:
+        """Return the action that resumes the handler. A driver delays it to prolong the race."""
+        return Send(self.process, self.key)
+
+
+def may_suspend(plane: ControlPlane) -> bool:
+    """Return whether a handler can still be suspended in this run."""
+    return plane.etcd is None and not plane.faults.is_spent(SUSPEND_HANDLER)
+
+
+def _suspended(plane: ControlPlane, process: ProcessName, number: int) -> Handled | None:
+    """Return the handler advanced to its next write; None if it has none, or is there already."""
+    cache = plane.cache_for(process)
+    assert cache is not None
+    running = handler_of(plane, process, number)
+    handled = before_next_write(plane.store, cache, Handled(running, plane.mint))
+    is_there = handled.running is running and (process, number) in plane.server_of(process).handling
+    return handled if isinstance(handled.running, Waiting) and not is_there else None
+
+
+def _why_not_suspend(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
+    if plane.etcd is not None:
+        return "with a replicated etcd, a handler's reads and writes are already separate steps"
+    why = why_not_send(plane, process, number)
+    if why is not None:
+        return why
+    is_read = isinstance(plane.processes[process].running[number].request, Get | List)
+    if is_read or _suspended(plane, process, number) is None:
+        return "the handler has no read that is followed by a write"
+    return None
+
+
+SUSPENDABLE = Programs(_why_not_suspend, "the process has no request to send")
+"""The programs whose request has a handler that can be suspended."""
+
+
+def _suspend(plane: ControlPlane, action: SuspendHandler) -> Transition[ControlPlane]:
+    process, number = action.process, SUSPENDABLE.number(plane, action)
+    assert number is not None
+    handled = _suspended(plane, process, number)
+    assert handled is not None
+    assert isinstance(handled.running, Waiting)
+    handling = Handling(plane.processes[process].running[number].request, handled.running)
+    return Transition(with_handling(evolve(plane, mint=handled.mint), process, number, handling))
+
+
+def suspension_rules() -> tuple[Rule[ControlPlane], ...]:
+    """Return the rule that suspends a handler."""
+    rule = fault_rule(
+        SUSPEND_HANDLER,
+        SuspendHandler,
+        _suspend,
+        SUSPENDABLE.domains,
+        SUSPENDABLE.refuse,
+        weight=4,
+        candidates=SUSPENDABLE.candidates(SuspendHandler),
+    )
+    return (evolve(rule, allowed=may_suspend),)
