@@ -1,0 +1,81 @@
+"""Coverage goals, and the components of the Kubernetes model that they belong to."""
+
+from __future__ import annotations
+
+from hashlib import blake2b
+from typing import NamedTuple, TypeAlias
+
+Site: TypeAlias = tuple[int, str, str, tuple[str, ...]]
+"""An instrumented expression: its line, function and text, and one outcome for each goal."""
+
+ENTERED = "entered"
+TRUTH = ("true", "false")
+BOUNDARY = ("below", "at", "above")
+WINNER = ("first wins", "second wins")
+SIZES = ("none", "one", "several")
+
+_COMPONENTS = {
+    "deployment": "deployment new_replica_set progress scaling",
+    "replicaset": "replica_set deletion_ranking",
+    "statefulset": "stateful_set",
+    "daemonset": "daemon_set",
+    "cronjob": "cron_job",
+    "hpa": "autoscaling",
+    "garbage-collector": "garbage_collector pod_garbage",
+    "namespace": "namespace service_accounts",
+    "endpoints": "endpoints core_endpoints slicing hints",
+    "disruption": "disruption budget",
+    "node-lifecycle": "node_lifecycle zones taint_eviction cordon_taint",
+    "volumes": "volumes binding attach_detach volume_protection",
+    "quota": "resource_quota",
+    "controller-utilities": "adoption expectations noticed reader revisions",
+}
+_CONTROLLERS = {name: title for title, names in _COMPONENTS.items() for name in names.split()}
+
+
+class Goal(NamedTuple):
+    """One outcome of one expression.
+
+    - ``component``: such as ``deployment`` or ``kubelet``.
+    - ``file``, ``line``, ``function``, ``text``: the expression's location and source.
+    - ``outcome``: ``true`` or ``false`` for a condition; ``below``, ``at`` or ``above`` for the
+      left side of a comparison; ``first wins`` or ``second wins`` for ``min`` and ``max``;
+      ``none``, ``one`` or ``several`` for a collection; ``entered`` for a function with goals.
+    - ``key``: an identifier that does not depend on line numbers or other functions.
+    """
+
+    component: str
+    file: str
+    line: int
+    function: str
+    text: str
+    outcome: str
+    key: str
+
+
+def component_of(file: str) -> str:
+    """Return the component of a file, given as in ``model/controllers/job/pods.py``."""
+    match file.removesuffix(".py").split("/"):
+        case ["model", "controllers", name, *_]:
+            return _CONTROLLERS.get(name, name.replace("_", "-"))
+        case ["model", "apiserver", "admission", "quota" | "usage"]:
+            return "quota"
+        case ["model", name, *_]:
+            return name
+        case parts:
+            return parts[0]
+
+
+def goals_of(file: str, sites: list[Site]) -> list[Goal]:
+    """Return the goals of one file, in the order of their numbers."""
+    component = component_of(file)
+    occurrences: dict[str, int] = {}
+    goals = []
+    for line, function, text, outcomes in sites:
+        compact = text.replace(" ", "")
+        for outcome in outcomes:
+            name = f"{file}|{function}|{compact}|{outcome}"
+            occurrence = occurrences[name] = occurrences.get(name, 0) + 1
+            key = blake2b(f"{name}|{occurrence}".encode(), digest_size=6).hexdigest()
+            goals.append(Goal(component, file, line, function, text, outcome, key))
+    return goals
