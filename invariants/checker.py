@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Iterable
 from functools import lru_cache
 from typing import Any, Generic, TypeVar
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.invariants.dispatch import Dispatcher, IndexedGhosts, Subscribers
 from wavetank.invariants.evaluation import (
@@ -32,6 +32,7 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import StepDiff
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Layer, Observation, Transition
 
 W = TypeVar("W")

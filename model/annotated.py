@@ -15,10 +15,10 @@ from types import FunctionType, NoneType, UnionType
 from typing import Any, NewType
 
 import attrs
-from attrs import frozen
 
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.sorts import ASCENDING
+from wavetank.model.values import frozen
 
 Hint = Any
 """A type annotation, as a run-time object."""

@@ -1,9 +1,10 @@
 """Copy-with-changes for frozen values, several times faster than ``attrs.evolve``.
 
 ``attrs.evolve`` inspects the class on every call and reads the fields one by one. This module
-inspects each class once. Values without slots, which include the most frequently copied ones, are
-copied through their ``__dict__`` (a tenth of the time, for 28 fields). Others are constructed from
-a tuple of their fields. If neither would give the same result, ``attrs.evolve`` is used.
+inspects each class once. Most model values have a generated function that copies their slots
+(``values.py``). Values without slots are copied through their ``__dict__``, and others are
+constructed from a tuple of their fields. If none of these would give the same result,
+``attrs.evolve`` is used.
 """
 
 from __future__ import annotations
@@ -16,14 +17,27 @@ from typing import Any, TypeAlias, TypeVar
 
 import attrs
 
+from wavetank.model.values import WRITABLE_COPIERS
+
 T = TypeVar("T")
 
 _new, _set = object.__new__, object.__setattr__
+_copier_of = WRITABLE_COPIERS.get
 
 
 def evolve(value: T, /, **changes: Any) -> T:
     """Return a copy of ``value`` with fields changed. Raises ``TypeError`` for an unknown field."""
     kind: Any = type(value)
+    copier = _copier_of(kind)
+    if copier is not None:
+        copy: T = copier(value)
+        try:
+            for name in changes:
+                setattr(copy, name, changes[name])
+        except AttributeError:
+            raise TypeError(f"{kind.__name__} has no field {name!r}") from None
+        copy.__class__ = kind
+        return copy
     size, places, read = _copying(kind)
     if size:
         fields = value.__dict__ | changes  # copies all fields at once

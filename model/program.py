@@ -30,10 +30,11 @@ from types import GeneratorType, GenericAlias
 from typing import Any, Generic, TypeAlias, TypeVar, TypeVarTuple, get_type_hints
 from weakref import ref
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.annotated import SORT
 from wavetank.model.digest import FUNCTION_NAME
+from wavetank.model.values import frozen
 
 Asked = TypeVar("Asked")
 Answer = TypeVar("Answer")
@@ -83,7 +84,7 @@ def _as_the_program_says(waiting: Any) -> Any:
     return _arguments_of(waiting.program, len(waiting.arguments))
 
 
-@frozen(slots=False)
+@frozen
 class Waiting(Generic[Asked, Answer, Result]):
     """A suspended program that is waiting for a response.
 
@@ -99,7 +100,7 @@ class Waiting(Generic[Asked, Answer, Result]):
     asked: Asked = field(eq=False, metadata={"digest": False})
 
 
-@frozen(slots=False)
+@frozen
 class Finished(Generic[Result]):
     """A program that has returned.
 

@@ -12,8 +12,6 @@ from functools import partial
 from operator import is_
 from typing import Any, TypeVar, get_args
 
-from attrs import frozen
-
 from wavetank.model.annotated import (
     Fields,
     Hint,
@@ -26,6 +24,7 @@ from wavetank.model.annotated import (
     structure,
 )
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 T = TypeVar("T")
 Change = Callable[[Any], Any]

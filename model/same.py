@@ -6,7 +6,9 @@ from collections.abc import Callable
 from functools import wraps
 from typing import Any, Generic, ParamSpec, TypeVar
 
-from attrs import field, frozen
+from attrs import field
+
+from wavetank.model.values import frozen
 
 T = TypeVar("T")
 P = ParamSpec("P")

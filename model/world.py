@@ -19,13 +19,14 @@ from itertools import product, starmap
 from typing import Any, Generic, TypeAlias, TypeVar
 
 import attrs
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.action import Action as Action
 from wavetank.model.action import Observation as Observation
 from wavetank.model.domains import drawn
 from wavetank.model.evolve import evolve
 from wavetank.model.renaming import Symmetry
+from wavetank.model.values import frozen
 
 W = TypeVar("W")
 V = TypeVar("V")

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import Any
 
+from attrs import fields
+
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
 from wavetank.invariants.raft.liveness import rounds_to_settle
 from wavetank.invariants.raft.quorums import Members, changed_members
@@ -59,7 +61,8 @@ def members_agree(members: Members) -> Iterator[str]:
 def _describe_store_difference(one: Store, other: Store) -> str:
     if (one.revision, one.keys) != (other.revision, other.keys):
         return f": {describe_store(one, other)} versus {describe_store(other, one)}"
-    return " in " + ", ".join(name for name, part in vars(one).items() if part != vars(other)[name])
+    names = (each.name for each in fields(Store))
+    return " in " + ", ".join(name for name in names if getattr(one, name) != getattr(other, name))
 
 
 @always("etcd", source="etcd issue 18055", reads=members_of, when=servers_and_disks)

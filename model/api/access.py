@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, ClassVar, TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import filled
@@ -18,6 +16,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.names import not_a_subdomain
 from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 Causes = Iterator[Cause]
 

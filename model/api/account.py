@@ -7,10 +7,9 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.wire import NOTHING, Rest
+from wavetank.model.values import frozen
 
 
 @frozen

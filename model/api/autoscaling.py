@@ -8,12 +8,11 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.meta import Condition, ObjectMeta
 from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Since
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from difflib import get_close_matches
 from typing import Any
 
-from attrs import frozen
+from wavetank.model.values import frozen
 
 INVALID = "FieldValueInvalid"
 REQUIRED = "FieldValueRequired"

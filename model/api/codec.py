@@ -17,7 +17,6 @@ from operator import is_
 from typing import Any, TypeVar
 
 import attrs
-from attrs import frozen
 
 from wavetank.model.annotated import without_sort
 from wavetank.model.api.causes import INVALID, REQUIRED, TYPE_INVALID, join, words
@@ -37,6 +36,7 @@ from wavetank.model.api.wire import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 T = TypeVar("T")
 

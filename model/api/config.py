@@ -7,11 +7,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -8,11 +8,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.sorts import Mark, Moment, Unread
+from wavetank.model.values import frozen
 
 NODE_LEASES = "kube-node-lease"
 """The namespace that holds node Leases."""

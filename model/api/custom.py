@@ -9,12 +9,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.wire import NOTHING, Rest, freeze, wire
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 
 @frozen

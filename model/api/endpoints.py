@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.carried import items_of, text_of, with_defaults
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.label_validation import is_supported, named, needed
@@ -24,6 +22,7 @@ from wavetank.model.api.names import (
 from wavetank.model.api.service_validation import special_use
 from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 
 @frozen

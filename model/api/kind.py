@@ -9,12 +9,13 @@ from collections.abc import Callable
 from typing import Any
 
 import attrs
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.api import defaults, validation
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.structural.schema import Schema
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 
 @frozen

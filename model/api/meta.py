@@ -13,12 +13,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Protocol
 
-from attrs import frozen
-
 from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Generation, Moment, Namespace, ObjectName, Since, Stamp, Uid
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -10,8 +10,6 @@ from collections.abc import Iterator
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import decode, filled
@@ -22,6 +20,7 @@ from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.wire import NOTHING, Rest, thaw
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 Causes = Iterator[Cause]
 

@@ -8,12 +8,11 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.meta import Condition, ObjectMeta, condition
 from wavetank.model.api.selectors import Taint
 from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 READY = "Ready"
 """The condition type that indicates that a node can accept pods."""

@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import Condition, ObjectMeta, condition, with_condition
@@ -20,6 +18,7 @@ from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Address, Mark, NodeName
+from wavetank.model.values import frozen
 
 TERMINAL = ("Succeeded", "Failed")
 """The terminal phases, which a pod never leaves."""

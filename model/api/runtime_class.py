@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.container_validation import resource_is_good
 from wavetank.model.api.label_validation import labels_are_good
@@ -20,6 +18,7 @@ from wavetank.model.api.placement_validation import toleration_is_good
 from wavetank.model.api.selectors import Toleration
 from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -8,13 +8,12 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.meta import Condition, ObjectMeta
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.sorts import Generation, Steady
+from wavetank.model.values import frozen
 
 
 @frozen

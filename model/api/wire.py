@@ -14,9 +14,9 @@ from enum import Enum
 from typing import Any
 
 import attrs
-from attrs import frozen
 
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 
 class Mark(Enum):

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.apiserver.asks import Ask
 from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.apiserver.watch_cache import WatchCache, fill, receive
@@ -18,6 +16,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Waiting
 from wavetank.model.sorts import MemberId, ProcessName
+from wavetank.model.values import frozen
 
 
 @frozen
@@ -34,7 +33,7 @@ class Handling:
     call: str = ""
 
 
-@frozen(slots=False)
+@frozen
 class ApiServer:
     """The state of one API server.
 

@@ -12,8 +12,6 @@ from __future__ import annotations
 from itertools import groupby
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.causes import UNKNOWN, Cause
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.schema import openapi
@@ -40,6 +38,7 @@ from wavetank.model.apiserver.managed_fields import (
 )
 from wavetank.model.apiserver.patch import without_nulls
 from wavetank.model.apiserver.unpatchable import malformed, unexpected
+from wavetank.model.values import frozen
 
 BEFORE_FIRST_APPLY = "before-first-apply"
 """The manager assigned to the existing fields when an object without managers is first applied."""

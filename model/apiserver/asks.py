@@ -9,12 +9,11 @@ from __future__ import annotations
 
 from typing import Any, TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.etcd.requests import Range, RangeReply, Txn, prefixed
 from wavetank.model.program import Program
 from wavetank.model.sorts import ObjectKey
+from wavetank.model.values import frozen
 
 
 @frozen

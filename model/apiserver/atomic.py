@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from typing import Any, TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.apiserver.asks import (
     AllFromCache,
     Ask,
@@ -27,6 +25,7 @@ from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache, fill
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.program import Finished, Waiting, resume
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 Running: TypeAlias = Waiting[Ask, Any, Any] | Finished[Any]
 """A handler that is waiting for a result or has returned its response."""

@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.schema.shapes import Shape
 from wavetank.model.apiserver.field_paths import (
@@ -23,6 +21,7 @@ from wavetank.model.apiserver.field_paths import (
     element_of_value,
     text_of,
 )
+from wavetank.model.values import frozen
 
 ABSENT = object()
 """Sentinel for a part that one of two compared objects lacks."""

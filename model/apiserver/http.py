@@ -13,8 +13,6 @@ import re
 from collections.abc import Callable, Mapping
 from functools import partial
 
-from attrs import frozen
-
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.rows import Kind
@@ -53,6 +51,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 ON_BY_DEFAULT = Admission()
 """The default admission configuration."""

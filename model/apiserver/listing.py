@@ -11,8 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.kinds import kind_named, store_key, store_prefix
 from wavetank.model.api.wire import freeze
@@ -26,6 +24,7 @@ from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache
 from wavetank.model.etcd.requests import KeyValue, Range, RangeReply, Refused, prefixed
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Revision
+from wavetank.model.values import frozen
 
 TOO_NEW = "Too large resource version: {wanted}, current: {now}"
 _TOO_LARGE = Cause("", "ResourceVersionTooLarge", "Too large resource version")

@@ -12,14 +12,13 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any, TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.schema.shapes import Schema, shape_of
 from wavetank.model.api.schema.unset import unset
 from wavetank.model.apiserver.by_shape import Comparison, compare
 from wavetank.model.apiserver.field_paths import Fields, fields_in, is_tree, tree_of
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 UPDATE, APPLY = "Update", "Apply"
 

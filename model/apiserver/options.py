@@ -12,8 +12,6 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import parse_qsl
 
-from attrs import frozen
-
 from wavetank.model.api.causes import (
     FORBIDDEN,
     INVALID,
@@ -33,6 +31,7 @@ from wavetank.model.apiserver.selecting import (
     parse_labels,
 )
 from wavetank.model.sorts import Uid
+from wavetank.model.values import frozen
 
 EXACT, NOT_OLDER = "Exact", "NotOlderThan"
 _MATCHES = ("", EXACT, NOT_OLDER)

@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 
-from attrs import frozen
-
 from wavetank.model.api.causes import FORBIDDEN, Cause
 from wavetank.model.api.ephemeral_containers import (
     MIRROR,
@@ -28,6 +26,7 @@ from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.transaction import Prepared, put_over
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -15,8 +15,6 @@ from ipaddress import ip_address, ip_network
 from itertools import chain
 from typing import Any, ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.address import IPAddress
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import ObjectMeta, Unread, key_of
@@ -29,6 +27,7 @@ from wavetank.model.apiserver.transaction import Prepared, put_over
 from wavetank.model.etcd.requests import Compare, DeleteRange, KeyValue, Put, Range, Txn, TxnReply
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 ADDRESSES: dict[str, str] = {"IPv4": "serviceips", "IPv6": "secondaryserviceips"}
 """The name of the cluster IP range of each IP family."""

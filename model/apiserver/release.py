@@ -6,7 +6,7 @@ exists to compare the API server with recordings of that release.
 
 from __future__ import annotations
 
-from attrs import frozen
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -11,8 +11,6 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.conversion import told_in
 from wavetank.model.api.custom import CustomResource
@@ -31,6 +29,7 @@ from wavetank.model.apiserver.spelling import spell_out
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
+from wavetank.model.values import frozen
 
 
 @frozen

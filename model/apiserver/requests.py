@@ -10,14 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, ClassVar
 
-from attrs import frozen
-
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.wire import Json, thaw
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import NodeName, ObjectKey, Revision, Uid, Words
+from wavetank.model.values import frozen
 
 
 @frozen
@@ -161,7 +160,7 @@ class Finalize:
 Request = Create | Update | UpdateStatus | Delete | Bind | Evict | Get | List | Finalize | Patch
 
 
-@frozen(slots=False)
+@frozen
 class Response:
     """The response to a typed request.
 

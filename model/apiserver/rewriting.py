@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import kind_named
@@ -39,6 +37,7 @@ from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.transaction import Prepared
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 MODIFIED = (
     "the object has been modified; please apply your changes to the latest version and try again"

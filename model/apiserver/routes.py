@@ -11,10 +11,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cache
 
-from attrs import frozen
-
 from wavetank.model.api.rows import ROWS, Kind
 from wavetank.model.apiserver.release import Release
+from wavetank.model.values import frozen
 
 _WHOLE = ("", "status", "resize", "ephemeralcontainers", "finalize")
 """Subresources that are read and written as the whole object."""

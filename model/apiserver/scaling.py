@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.structural.schema import Schema
@@ -18,6 +16,7 @@ from wavetank.model.apiserver.field_paths import Path
 from wavetank.model.apiserver.managed_fields import Owned, disowned, managed_in, with_managed
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 _SIGNS = {"In": "in", "NotIn": "notin"}
 

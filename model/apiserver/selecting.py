@@ -11,14 +11,13 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.job_selector import as_read
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.names import not_a_label_value, not_a_qualified_name
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.selectors import Requirement, satisfies
 from wavetank.model.apiserver.routes import Route
+from wavetank.model.values import frozen
 
 
 class BadSelector(ValueError):

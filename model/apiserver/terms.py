@@ -6,11 +6,10 @@ do. The same handlers serve both; :class:`Terms` describes what they skip for si
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.api.kind import Kind
 from wavetank.model.apiserver.admission.config import UNGOVERNED, Admission
 from wavetank.model.apiserver.release import CURRENT, Release
+from wavetank.model.values import frozen
 
 
 @frozen

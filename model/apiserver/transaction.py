@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.apiserver.requests import Removed, Response
 from wavetank.model.apiserver.terms import IN_WORLDS, Terms
@@ -24,6 +22,7 @@ from wavetank.model.etcd.requests import (
 )
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Count
+from wavetank.model.values import frozen
 
 
 @frozen

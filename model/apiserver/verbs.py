@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.job_selector import as_read
 from wavetank.model.api.kinds import store_key
@@ -57,6 +55,7 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 
 @frozen

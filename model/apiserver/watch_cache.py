@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator
 from operator import attrgetter
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
@@ -26,9 +26,10 @@ from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ObjectKey, Revision
+from wavetank.model.values import frozen
 
 
-@frozen(slots=False)
+@frozen
 class Cached:
     """A cached object, ``obj``, and the revision at which it was received, ``resource_version``."""
 
@@ -36,7 +37,7 @@ class Cached:
     resource_version: Revision
 
 
-@frozen(slots=False)
+@frozen
 class Change:
     """One watch event.
 
@@ -107,7 +108,7 @@ def _in_everything(change: Change) -> Change:
     return Change(change.deleted, key, change.obj, change.resource_version, change.previous)
 
 
-@frozen(slots=False)
+@frozen
 class WatchCache:
     """One API server's view of etcd.
 

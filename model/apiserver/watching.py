@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.admission.config import Admission
@@ -35,6 +33,7 @@ from wavetank.model.apiserver.selecting import Selecting
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS, Change, WatchCache, Window
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Revision
+from wavetank.model.values import frozen
 
 INITIAL_EVENTS_END = "k8s.io/initial-events-end"
 """The annotation on the bookmark that follows a watch's initial events."""

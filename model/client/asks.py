@@ -10,13 +10,14 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from typing import Any, TypeAlias
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.client.candidacy import Candidacy
 from wavetank.model.digest import digest
 from wavetank.model.machines.commands import MachineCommand
 from wavetank.model.program import Program
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 

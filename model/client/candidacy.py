@@ -10,11 +10,10 @@ monotonic clock). There is no fencing: writes from a former leader are not rejec
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.api.coordination import LeaseSpec
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Moment, ProcessName, Revision
+from wavetank.model.values import frozen
 
 LEASE_DURATION = 15
 """Seconds without a change to the Lease after which another candidate may acquire it."""

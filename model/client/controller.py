@@ -24,7 +24,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from typing import Any, TypeAlias
 
-from attrs import Factory, field, frozen
+from attrs import Factory, field
 
 from wavetank.model.api.custom import CustomKind
 from wavetank.model.api.kinds import owners_kind
@@ -33,9 +33,10 @@ from wavetank.model.client.asks import Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.program import program
 from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
+from wavetank.model.values import frozen
 
 
-@frozen(slots=False)
+@frozen
 class WatchEvent:
     """A change to an informer's cache.
 

@@ -11,13 +11,14 @@ from bisect import bisect_left
 from collections.abc import ItemsView, Iterable, Iterator, Mapping, ValuesView
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ObjectKey
+from wavetank.model.values import frozen
 
 Index = FrozenMap[str, tuple[str, ...]]
 """A map from an indexed value to the sorted keys of the objects that have it."""

@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.apiserver.requests import Request, Response, describe
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 
-@frozen(slots=False)
+@frozen
 class Notified(Observation):
     """The delivery of events to an informer's handlers.
 
@@ -32,7 +33,7 @@ class Notified(Observation):
         return f"{self.process} receives {self.stream.partition('@')[0]} events: {events}"
 
 
-@frozen(slots=False)
+@frozen
 class ReconcileBegan(Observation):
     """The start of a reconcile of ``key`` by ``process``, with its ``view`` and ``memory`` then."""
 
@@ -52,7 +53,7 @@ class ReconcileBegan(Observation):
         return str(key)
 
 
-@frozen(slots=False)
+@frozen
 class Asked(Observation):
     """An API request issued by a process.
 
@@ -74,7 +75,7 @@ class Asked(Observation):
         return f"{self.process} requests: {describe(self.request)}"
 
 
-@frozen(slots=False)
+@frozen
 class Answered(Observation):
     """The API server's ``response`` to a ``request``, as received by ``process``."""
 
@@ -87,7 +88,7 @@ class Answered(Observation):
         return f"{self.process} receives {outcome} for: {describe(self.request)}"
 
 
-@frozen(slots=False)
+@frozen
 class ReconcileRan(Observation):
     """The end of a reconcile.
 
@@ -107,7 +108,7 @@ class ReconcileRan(Observation):
         return f"{self.process} finishes reconciling {self.key}"
 
 
-@frozen(slots=False)
+@frozen
 class OfElection(Observation):
     """A wrapper around an observation, ``seen``, that belongs to leader election.
 
@@ -120,7 +121,7 @@ class OfElection(Observation):
         return self.seen.sentence()
 
 
-@frozen(slots=False)
+@frozen
 class MakesRoom(Observation):
     """A preemption decision by the scheduler.
 
@@ -141,7 +142,7 @@ class MakesRoom(Observation):
         return f"the scheduler nominates node {self.node} for pod {self.pod} and preempts {victims}"
 
 
-@frozen(slots=False)
+@frozen
 class Reserves(Observation):
     """A scheduler's reservation of a node for a pod whose binding may be delayed.
 

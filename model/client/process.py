@@ -12,8 +12,6 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable
 from typing import Any, get_args
 
-from attrs import frozen
-
 from wavetank.model.apiserver.requests import (
     Create,
     Request,
@@ -59,6 +57,7 @@ from wavetank.model.program import (
     resume,
 )
 from wavetank.model.sorts import Moment, ProcessName, Revision
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 ASKED_MOST = 10_000
@@ -81,7 +80,7 @@ _OURS = "wavetank.model."
 Step = Waiting[Any, Any, Reconciled | None] | Finished[Reconciled | None]
 
 
-@frozen(slots=False)
+@frozen
 class Running:
     """A program that is waiting for an API response.
 
@@ -111,7 +110,7 @@ class Running:
         return request
 
 
-@frozen(slots=False)
+@frozen
 class Process:
     """The state of one process.
 
@@ -144,7 +143,7 @@ class Process:
         return tuple(number for number, each in self.running.items() if not each.sent)
 
 
-@frozen(slots=False)
+@frozen
 class Around:
     """The environment of a process during one step.
 
@@ -160,7 +159,7 @@ class Around:
     tracks: bool = False
 
 
-@frozen(slots=False)
+@frozen
 class Stepped:
     """The result of a step: the new ``process`` and ``machine``, and what was ``observed``."""
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import warnings
 from typing import Any, TypeVar, overload
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.api.custom import CustomKind, CustomResource
 from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name, suggest_kind
@@ -21,6 +21,7 @@ from wavetank.model.client.flags import FLAGS
 from wavetank.model.client.index import Cache
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 Obj = TypeVar("Obj")
 NOTHING = Cache()
@@ -31,7 +32,7 @@ def _deprecated(what: str) -> None:
     warnings.warn(message, DeprecationWarning, stacklevel=3)
 
 
-@frozen(slots=False)
+@frozen
 class View(Queries):
     """A snapshot of one process's informer caches. Only the watched kinds can be queried.
 

@@ -16,7 +16,7 @@ from itertools import count
 from typing import Any
 from urllib.parse import quote
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.atomic import Handled, to_the_end
@@ -38,6 +38,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, begin, program
 from wavetank.model.sorts import Revision
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation, Rule, Transition
 
 Moved = Transition[ControlPlane]
@@ -179,7 +180,7 @@ class Delivered(Observation):
         )
 
 
-@frozen(slots=False)
+@frozen
 class OpenWatch:
     """An external client's open watch.
 

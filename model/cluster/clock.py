@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from attrs import frozen
-
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.leadership import end_late_leaders, next_tries
@@ -18,6 +16,7 @@ from wavetank.model.cluster.processes import wake
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.life import next_end
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 PASSING = (10, 60, 310)

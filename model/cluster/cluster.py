@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from attrs import frozen
-
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind_names import (
@@ -43,6 +41,7 @@ from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.machine import Machine
 from wavetank.model.sorts import Count, Moment, NodeName, ObjectKey, ProcessName, Revision
+from wavetank.model.values import frozen
 
 if TYPE_CHECKING:
     from wavetank.model.etcd.cluster import EtcdWorld
@@ -102,7 +101,7 @@ class Sent:
     request: Request
 
 
-@frozen(slots=False)
+@frozen
 class ControlPlane(Queries):
     """The complete state of the ``kube`` and ``network`` models. Queries read the objects in etcd.
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 from attrs.validators import ge, le, max_len
 
 from wavetank.model.api.batch import Job, JobSpec
@@ -34,6 +34,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.values import frozen
 
 GIB = 1024**3
 

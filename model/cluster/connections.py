@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from attrs import frozen
-
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import CHANCES, Ask, ask, asked_for, door_now, why_not_ask
@@ -22,6 +20,7 @@ from wavetank.model.machines.forwarding import Backend, Connection
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.services.outcome import ANSWERED, LOST, Continued, Outcome, Requested, who
 from wavetank.model.sorts import NodeName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]

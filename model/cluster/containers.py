@@ -11,8 +11,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.client.process import enqueue
@@ -25,6 +23,7 @@ from wavetank.model.machines.container import ContainerRun, ended, stage_of
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.same import once
 from wavetank.model.sorts import NodeName, ObjectKey
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]

@@ -13,7 +13,6 @@ from collections.abc import Iterator
 from typing import Any
 
 import attrs
-from attrs import frozen
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
@@ -23,6 +22,7 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 TIES = ("labels", "match_labels", "selector", "owner_references", "node_name", "replicas")

@@ -10,8 +10,6 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.kinds import kind_named, store_key
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.wire import Json, freeze
@@ -24,6 +22,7 @@ from wavetank.model.cluster.users import Wish, Wished, wish_rule
 from wavetank.model.domains import OpenDomain
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ObjectKey
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule
 
 Edit = ObjectPatch | ObjectDeletion

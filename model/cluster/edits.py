@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.api.wire import Json
 from wavetank.model.apiserver.requests import PATCH_TYPES, patched_fields
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 
 def _frozen_json(value: Any) -> Json:

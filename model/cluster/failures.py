@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, process_and_stream
@@ -24,6 +22,7 @@ from wavetank.model.faults import fault_rule
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.observed import PodStopped
 from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]

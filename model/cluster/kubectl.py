@@ -14,8 +14,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.batch import Job
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import kind_named
@@ -42,6 +40,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.static_pods import MIRROR
 from wavetank.model.program import Program, program
 from wavetank.model.sorts import NodeName, Uid
+from wavetank.model.values import frozen
 
 DRAIN_RETRY_SECONDS = 5
 

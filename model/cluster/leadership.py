@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from attrs import frozen
-
 from wavetank.model.client.candidacy import ELECTION, Candidacy
 from wavetank.model.client.leader_election import campaign, release
 from wavetank.model.cluster.cast import Cast
@@ -22,6 +20,7 @@ from wavetank.model.cluster.processes import spawn, start_process, with_process
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation, Rule, Transition
 
 Moved = Transition[ControlPlane]

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from attrs import frozen
-
 from wavetank.model.apiserver.requests import Request
 from wavetank.model.sorts import Moment, NodeName, ObjectKey, ProcessName, Revision, Uid
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 if TYPE_CHECKING:
@@ -17,7 +16,7 @@ GIVEN_UP = ", given up"
 """Suffix of a writer's name if it had stopped waiting when its write took effect."""
 
 
-@frozen(slots=False)
+@frozen
 class ApiEvent(Observation):
     """A write took effect.
 

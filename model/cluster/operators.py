@@ -9,9 +9,8 @@ it.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation, Rule, Transition
 
 OPERATOR = "operator"

@@ -9,11 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 
-from attrs import frozen
-
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.domains import OpenDomain
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 

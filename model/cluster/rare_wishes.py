@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, owned_by
 from wavetank.model.api.node import Node
@@ -36,6 +34,7 @@ from wavetank.model.controllers.new_replica_set import HASH_LABEL, REVISION
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ObjectKey
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]

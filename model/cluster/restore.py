@@ -7,8 +7,6 @@ the future, so it waits silently. The fault limit is 0 unless a configuration ra
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.apiserver.api_server import start_api_server
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
@@ -16,6 +14,7 @@ from wavetank.model.etcd.requests import Range
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 AGES = (1, 2, 3, 4, 6, 8, 16, 32)

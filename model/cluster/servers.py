@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator, Sequence
 
-from attrs import frozen
-
 from wavetank.model.apiserver.api_server import ApiServer, follow, start_api_server
 from wavetank.model.client.process import changed
 from wavetank.model.cluster.cast import Cast
@@ -21,6 +19,7 @@ from wavetank.model.cluster.informers import disconnect
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]

@@ -7,12 +7,11 @@ new events, and a process that restarts against this server starts from stale st
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.servers import OfApiServer
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.values import frozen
 from wavetank.model.world import Rule, Transition
 
 Moved = Transition[ControlPlane]

@@ -9,8 +9,6 @@ so the fault is never enabled there.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.apiserver.api_server import Handling
 from wavetank.model.apiserver.atomic import Handled, before_next_write
 from wavetank.model.apiserver.requests import Get, List
@@ -22,6 +20,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.program import Waiting
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Rule, Transition
 
 SUSPEND_HANDLER = "suspend handler"

@@ -12,8 +12,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort
@@ -38,6 +36,7 @@ from wavetank.model.services.outcome import (
     who,
 )
 from wavetank.model.sorts import NodeName, ObjectKey
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]

@@ -11,8 +11,6 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -46,6 +44,7 @@ from wavetank.model.cluster.suspension import may_suspend
 from wavetank.model.evolve import evolve
 from wavetank.model.same import Same
 from wavetank.model.sorts import NodeName, ObjectKey
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 

@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Sequence
 from functools import cache, partial
 
-from attrs import frozen
-
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import free_keys, why_not_reconcile
 from wavetank.model.cluster.cast import Cast
@@ -27,6 +25,7 @@ from wavetank.model.cluster.servers import follow_etcd, may_follow
 from wavetank.model.domains import OpenDomain
 from wavetank.model.scheduler.memory import Memory as SchedulerMemory
 from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Row, Rule, Schedule, Steps, Transition
 
 Moved = Transition[ControlPlane]

@@ -9,10 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from attrs import frozen
-
 from wavetank.model.controllers.scaling import resolve_int_or_percent
 from wavetank.model.sorts import Uid
+from wavetank.model.values import frozen
 
 DELETION_TIMEOUT = 120
 """Seconds after an eviction during which the pod counts as disrupted."""

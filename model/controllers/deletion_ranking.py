@@ -15,11 +15,10 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from math import inf
 
-from attrs import frozen
-
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import NodeName, ObjectName, Uid
+from wavetank.model.values import frozen
 
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 """Annotation that lets users influence which pods are kept."""

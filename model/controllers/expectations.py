@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.annotated import SORT
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -26,6 +26,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 from wavetank.model.sorts import Moment, Uid, Unread
+from wavetank.model.values import frozen
 
 EXPECTATIONS_TTL = 300
 """Seconds after which unmet expectations expire (ExpectationsTimeout)."""

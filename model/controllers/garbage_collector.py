@@ -14,8 +14,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import defined_kinds, find_kind, is_owner, kind_named, owners_kind
@@ -37,6 +35,7 @@ from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
 from wavetank.model.sorts import ObjectKey, ProcessName
+from wavetank.model.values import frozen
 
 HOLDS, WAITS, GONE, UNSEEN = "holds", "waits", "gone", "unseen"
 """Owner states: present; waiting for its dependents; deleted; present but not yet in the cache."""

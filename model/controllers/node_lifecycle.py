@@ -15,8 +15,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from attrs import frozen
-
 from wavetank.model.api.coordination import NODE_LEASES, Lease
 from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import READY, Node
@@ -45,6 +43,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.sorts import Moment, NodeName, ObjectKey, ProcessName
+from wavetank.model.values import frozen
 
 MONITOR = "monitor"
 MONITOR_SECONDS = 5

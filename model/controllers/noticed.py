@@ -4,9 +4,8 @@ A bare number would not be recognized as a time. The state's canonical form woul
 while the controller waits, which looks like a livelock.
 """
 
-from attrs import frozen
-
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 
 @frozen

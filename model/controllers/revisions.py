@@ -12,8 +12,6 @@ from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.codec import decode, encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
@@ -29,6 +27,7 @@ from wavetank.model.controllers.adoption import claim
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
+from wavetank.model.values import frozen
 
 HASH = "controller-revision-hash"
 """Label that holds a pod's revision, or a ControllerRevision's hash."""

@@ -13,9 +13,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -10,10 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 
-from attrs import frozen
-
 from wavetank.model.api.service import Endpoint, EndpointPort, EndpointSlice
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 Ports = tuple[EndpointPort, ...]
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from attrs import frozen
-
 from wavetank.model.etcd.backend import after_batch
 from wavetank.model.etcd.client_actions import ASK_FOR_ALL, CLIENT_RULES
 from wavetank.model.etcd.cluster import EtcdWorld, cannot_commit_backend, commit_backend
@@ -22,6 +20,7 @@ from wavetank.model.etcd.snapshot_actions import (
 from wavetank.model.etcd.watch_actions import WATCH_RULES
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Row, Rule, Transition
 
 

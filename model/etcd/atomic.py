@@ -7,8 +7,6 @@ only by the responses that its client has not yet received.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.client import Client, Subscription, answered, taken
@@ -19,6 +17,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.values import frozen
 from wavetank.model.world import Transition
 
 FIRST = MemberId(1)

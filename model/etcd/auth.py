@@ -10,8 +10,6 @@ from collections.abc import Iterable
 from functools import reduce
 from operator import attrgetter
 
-from attrs import frozen
-
 from wavetank.model.etcd.auth_requests import (
     AuthDisable,
     AuthEnable,
@@ -52,6 +50,7 @@ from wavetank.model.etcd.errors import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Ascending
+from wavetank.model.values import frozen
 
 ROOT = "root"
 """The role with all permissions. It can be granted to users before it is added."""

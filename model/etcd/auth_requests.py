@@ -5,9 +5,8 @@ Simplifications: a token is its user's name, and passwords are stored in plain t
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.sorts import Revision
+from wavetank.model.values import frozen
 
 
 @frozen

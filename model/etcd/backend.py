@@ -8,12 +8,11 @@ shrinks only on defragmentation. Sizes are bytes of records, excluding page over
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.records import records
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Index, Revision
+from wavetank.model.values import frozen
 
 COMPACTION_BATCH = 2
 """Number of records deleted per compaction batch (``--compaction-batch-limit``)."""

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from attrs import frozen
-
 from wavetank.model.etcd.requests import (
     DeleteRange,
     Put,
@@ -16,6 +14,7 @@ from wavetank.model.etcd.requests import (
     is_serializable,
 )
 from wavetank.model.same import Same
+from wavetank.model.values import frozen
 
 ITSELF = "etcd"
 """Client name for a server's internal requests, which need no permission and await no response."""

@@ -11,14 +11,13 @@ from __future__ import annotations
 
 from typing import Protocol, Self
 
-from attrs import frozen
-
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.requests import Reply, Request
 from wavetank.model.etcd.watch import Response
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.values import frozen
 from wavetank.model.world import Transition
 
 

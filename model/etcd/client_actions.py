@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 
-from attrs import frozen
-
 from wavetank.model.etcd import requests
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.client import Client
@@ -22,6 +20,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
 
 Moved = Transition[EtcdWorld]

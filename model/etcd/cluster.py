@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.etcd.auth import secured
 from wavetank.model.etcd.backend import Backend, committed_index
 from wavetank.model.etcd.call import Call
@@ -41,6 +39,7 @@ from wavetank.model.raft.group.config import REPLICATION_ONLY, RaftConfig
 from wavetank.model.raft.group.group import RaftGroup, start_group
 from wavetank.model.raft.node import NONE, Node
 from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation, Transition
 
 Moved = Transition["EtcdWorld"]

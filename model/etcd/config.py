@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from attrs import field, frozen
+from attrs import field
 from attrs.validators import deep_iterable, ge, in_
+
+from wavetank.model.values import frozen
 
 SUBJECTS = (
     "compaction",

@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from attrs import frozen
-
 from wavetank.model.etcd.call import ITSELF, Call
 from wavetank.model.etcd.client import Client
 from wavetank.model.etcd.client_actions import KEPT_CALL, Ask, cannot_ask, send_next
@@ -28,6 +26,7 @@ from wavetank.model.etcd.observed import SecondPassed
 from wavetank.model.etcd.requests import Compare, Put, Request, Txn, TxnReply
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import LeaseId, MemberId, Revision
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[EtcdWorld]

@@ -5,9 +5,8 @@ Times are whole seconds, as in the API. ``lessor.py`` tracks expiry.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.sorts import LeaseId, Revision
+from wavetank.model.values import frozen
 
 
 @frozen(cache_hash=True)

@@ -6,8 +6,6 @@ clock: a lease ends only when it is revoked, and the leader tracks expiry.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.errors import LEASE_EXISTS, LEASE_NOT_FOUND, LEASE_TTL_TOO_LARGE
 from wavetank.model.etcd.lease_requests import (
     LeaseCheckpoint,
@@ -29,6 +27,7 @@ from wavetank.model.etcd.requests import KeyValue, Refused
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Ascending, LeaseId, Revision
+from wavetank.model.values import frozen
 
 TTL_LEAST = 2
 """Minimum lease TTL in seconds: one and a half election timeouts of one second, rounded up."""

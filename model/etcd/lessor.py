@@ -6,14 +6,13 @@ of a lease's remaining TTL. A new leader knows only what was written to the log.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.lease_requests import LeaseCheckpoint, LeaseRevoke
 from wavetank.model.etcd.leases import Lease, Leases
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.node import Node, Role
 from wavetank.model.sorts import LeaseId
+from wavetank.model.values import frozen
 
 FAILOVER_EXTENSION = 1
 """Seconds by which a new leader extends every lease: one election timeout."""

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.member_requests import MemberList
 from wavetank.model.sorts import Ascending, Index, MemberId, Revision, Term
+from wavetank.model.values import frozen
 
 NOSPACE, CORRUPT = "NOSPACE", "CORRUPT"
 """The alarm types."""

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.errors import (
     MEMBER_EXISTS,
     MEMBER_NOT_FOUND,
@@ -22,6 +20,7 @@ from wavetank.model.etcd.member_requests import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Ascending, MemberId
+from wavetank.model.values import frozen
 
 LEARNERS_MOST = 1
 """Maximum number of learners in a cluster (``--max-learners``)."""

@@ -14,8 +14,6 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.etcd.alarms import after_alarm, alarm_reply
 from wavetank.model.etcd.auth import Auth
 from wavetank.model.etcd.auth_requests import AuthRequest
@@ -54,6 +52,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import LeaseId, Revision
+from wavetank.model.values import frozen
 
 
 @frozen(cache_hash=True)
@@ -84,7 +83,7 @@ NEVER = -1
 """etcd's compaction revision before the first compaction (``compactMainRev``)."""
 
 
-@frozen(slots=False)
+@frozen
 class Store:
     """The current keys, and the history of all changes that have not been compacted.
 

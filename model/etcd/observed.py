@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.requests import KeyValue, RangeReply, Refused, Reply, TxnReply, ranges_in
 from wavetank.model.sorts import Index, MemberId, Revision
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 

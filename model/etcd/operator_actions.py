@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from attrs import frozen
-
 from wavetank.model.etcd.auth import CLIENTS, ROOT
 from wavetank.model.etcd.auth_requests import (
     AuthDisable,
@@ -50,6 +48,7 @@ from wavetank.model.etcd.observed import GaveUp
 from wavetank.model.etcd.requests import Compact, Request, prefixed
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 OPERATOR = "operator"

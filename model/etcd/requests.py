@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Protocol
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.annotated import SORT
 from wavetank.model.etcd.auth_requests import AuthReply, AuthRequest
@@ -24,6 +24,7 @@ from wavetank.model.etcd.lease_requests import (
 from wavetank.model.etcd.maintenance_requests import Alarm, LocalRequest, MaintenanceReply
 from wavetank.model.etcd.member_requests import MemberChange, MembersReply
 from wavetank.model.sorts import LeaseId, Revision, Version
+from wavetank.model.values import frozen
 
 TO_THE_END = "\0"
 """The ``range_end`` that selects every key from ``key`` on."""

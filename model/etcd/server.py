@@ -16,8 +16,6 @@ from __future__ import annotations
 from collections.abc import Hashable
 from functools import lru_cache
 
-from attrs import frozen
-
 from wavetank.model.etcd.alarms import why_alarmed
 from wavetank.model.etcd.backend import Backend, DbFile, revision_at_start, scheduled
 from wavetank.model.etcd.call import ITSELF, Call
@@ -37,6 +35,7 @@ from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.node import ReadState
 from wavetank.model.same import Same
 from wavetank.model.sorts import Index, MemberId
+from wavetank.model.values import frozen
 
 
 @frozen(slots=False)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.cluster import EtcdWorld, react
 from wavetank.model.etcd.hosting import hosting
 from wavetank.model.etcd.quiet import replication
@@ -13,6 +11,7 @@ from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.clocks import TICK
 from wavetank.model.raft.group.links import DROP, HEAL
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
 
 

@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Generator
 
-from attrs import frozen
-
 from wavetank.model.etcd.actions import RULES, CommitBackend
 from wavetank.model.etcd.client_actions import Ask, AskFor, Put, cannot_ask
 from wavetank.model.etcd.cluster import EtcdWorld
@@ -22,6 +20,7 @@ from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.stories import leader_of
 from wavetank.model.raft.group.work import PASSES_MOST, is_possible, turns
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Schedule, Steps
 
 _Part = Generator[Action, EtcdWorld, EtcdWorld]

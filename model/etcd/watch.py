@@ -8,12 +8,11 @@ bookmarkable.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.ranges import is_within
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Revision
+from wavetank.model.values import frozen
 
 
 @frozen

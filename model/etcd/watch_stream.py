@@ -6,8 +6,6 @@ canceled responses. Nothing is delayed: everything pending is sent with the next
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.etcd.errors import COMPACTED, EMPTY_WATCH, GRPC_CODES, WATCH_EXISTS
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.permissions import why_denied
@@ -24,6 +22,7 @@ from wavetank.model.etcd.watch import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Revision
+from wavetank.model.values import frozen
 
 FRAGMENT_BYTES = 2 * 1024 * 1024
 """Response size in bytes at which fragmenting starts: the request limit plus gRPC overhead."""

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from attrs import frozen
-
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseKeepAlive,
@@ -30,6 +28,7 @@ from wavetank.model.etcd.requests import (
     prefixed,
 )
 from wavetank.model.sorts import Revision
+from wavetank.model.values import frozen
 
 LEASE = 1
 """The id of the lease that clients share."""

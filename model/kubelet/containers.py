@@ -14,12 +14,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from attrs import frozen
-
 from wavetank.model.api.pod import Pod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun
 from wavetank.model.sorts import Moment, ObjectKey, Uid
+from wavetank.model.values import frozen
 
 FIRST_BACK_OFF = 10
 LONGEST_BACK_OFF = 300

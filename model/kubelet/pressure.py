@@ -12,8 +12,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import Node
@@ -27,6 +25,7 @@ from wavetank.model.machines.commands import EvictPod
 from wavetank.model.machines.life import disk_of, memory_of
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
+from wavetank.model.values import frozen
 
 MEMORY, DISK = "MemoryPressure", "DiskPressure"
 """Node pressure condition types."""

@@ -14,8 +14,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import ceil
 
-from attrs import frozen
-
 from wavetank.model.api.codec import decode
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.api.wire import NOTHING, Rest, thaw
@@ -23,6 +21,7 @@ from wavetank.model.kubelet.hooks import POST_START, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import IN_ITS_HOOK, UNPROBED, ContainerRun
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 STARTUP, LIVENESS = "startup", "liveness"
 

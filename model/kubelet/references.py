@@ -12,8 +12,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.apiserver.requests import Get, Response
@@ -24,6 +22,7 @@ from wavetank.model.machines.commands import Inspect, Note
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 from wavetank.model.sorts import Revision
+from wavetank.model.values import frozen
 
 ROOT_CA = "kube-root-ca.crt"
 """ConfigMap that every namespace has. The model never creates it and assumes that it exists."""

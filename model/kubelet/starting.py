@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.container_status import Terminated
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, Pod
@@ -49,6 +47,7 @@ from wavetank.model.machines.container import (
 from wavetank.model.machines.life import living
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
+from wavetank.model.values import frozen
 
 LOST = 255
 """Exit code of a container that the machine has lost."""

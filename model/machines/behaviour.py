@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
+
+from wavetank.model.values import frozen
 
 
 def _is_no_time(config: Any, attribute: Any, seconds: int | None) -> None:

@@ -8,14 +8,13 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.forwarding import Chain, with_service
 from wavetank.model.machines.life import KILLED, lived_until, told_to_stop
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodStarted, PodStopped, RulesWritten
 from wavetank.model.sorts import Moment, ObjectKey, Uid
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 

@@ -7,13 +7,12 @@ with 1 if its image is bad.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.sorts import Count, Mark, Moment, Revision
+from wavetank.model.values import frozen
 
 EXIT_CODES = "wavetank.dev/exit-codes"
 """The pod annotation that lists the exit codes of successive runs.

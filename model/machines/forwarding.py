@@ -9,11 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Address, Count, Moment, ObjectKey, Uid
+from wavetank.model.values import frozen
 
 AT_NODES = "node"
 """The placeholder for the node's own address in a destination, as in ``node:30080``."""

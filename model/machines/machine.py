@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from attrs import frozen
-
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
@@ -18,6 +16,7 @@ from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.forwarding import NO_RULES, Forwarding
 from wavetank.model.sorts import Count, Mark, Moment, ObjectKey, Revision, Since, Uid
+from wavetank.model.values import frozen
 
 PODS = "pods"
 

@@ -11,11 +11,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Generic, TypeVar
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Ascending
+from wavetank.model.values import frozen
 
 A = TypeVar("A")
 M = TypeVar("M")

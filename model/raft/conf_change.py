@@ -8,9 +8,8 @@ from __future__ import annotations
 
 from enum import Enum
 
-from attrs import frozen
-
 from wavetank.model.sorts import Ascending, MemberId
+from wavetank.model.values import frozen
 
 
 class ChangeType(Enum):

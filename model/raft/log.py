@@ -9,10 +9,9 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import Protocol, cast
 
-from attrs import frozen
-
 from wavetank.model.raft.conf_change import ConfChange, Configuration
 from wavetank.model.sorts import Index, Term
+from wavetank.model.values import frozen
 
 
 class Sized(Protocol):

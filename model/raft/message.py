@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from enum import Enum
 
-from attrs import frozen
-
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.values import frozen
 
 APPEND_THREAD = MemberId(-1)
 """Address of a member's local append thread, used with asynchronous storage writes."""

@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from enum import Enum
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
@@ -19,6 +17,7 @@ from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.notes import Note
 from wavetank.model.raft.progress import Progress
 from wavetank.model.sorts import Ascending, Bytes, Index, MemberId, Term, Ticks
+from wavetank.model.values import frozen
 
 NONE = MemberId(0)
 """The null member id, meaning no vote or no known leader."""

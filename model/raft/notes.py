@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 
-from attrs import frozen
+from wavetank.model.values import frozen
 
 DEBUG, INFO, WARN, ERROR = "DEBUG", "INFO", "WARN", "ERROR"
 LEVELS = (DEBUG, INFO, WARN, ERROR, "FATAL", "NONE")

@@ -8,10 +8,9 @@ from __future__ import annotations
 
 from enum import Enum
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Bytes, Index
+from wavetank.model.values import frozen
 
 
 class ProgressState(Enum):

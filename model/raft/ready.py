@@ -12,8 +12,6 @@ A Ready is immutable, and :func:`take_ready` is the only way to obtain one.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.apply import accept_applying, committed_to_apply
 from wavetank.model.raft.log import Entry, Snapshot
@@ -21,6 +19,7 @@ from wavetank.model.raft.message import APPEND_THREAD, APPLY_THREAD, Message, Me
 from wavetank.model.raft.node import NONE, Node, NodeConfig, ReadState, Role, Unstable
 from wavetank.model.raft.step import step
 from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.values import frozen
 
 
 @frozen

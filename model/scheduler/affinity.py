@@ -9,14 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.pod import Pod
 from wavetank.model.same import once
 from wavetank.model.scheduler.refusal import Refusal, never
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.scheduler.tally import tally
 from wavetank.model.scheduler.terms import AWAY, NEAR, PREFERRED, Namespaces, Term, terms_of
+from wavetank.model.values import frozen
 
 Domains: TypeAlias = tuple[str, Mapping[str, int]]
 """A topology key, and the number of pods for each of its values."""

@@ -6,12 +6,13 @@ defaults. It is plain data, so that it can be part of a simulation's configurati
 
 from __future__ import annotations
 
-from attrs import field, frozen
+from attrs import field
 from attrs.validators import ge, in_, le, min_len
 
 from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 DEFAULT_SCHEDULER = "default-scheduler"
 

@@ -9,13 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from operator import add
 
-from attrs import frozen
-
 from wavetank.model.api.pod import Pod
 from wavetank.model.scheduler.preemption import Preemption
 from wavetank.model.scheduler.profile import CURRENT, Profile, first_refusal, prepared
 from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+from wavetank.model.values import frozen
 
 AT_LEAST = 100
 """Minimum number of feasible nodes to search for, whatever the percentage."""

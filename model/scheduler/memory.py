@@ -7,8 +7,6 @@ pod key and include the UID, so a recreated pod of the same name inherits nothin
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.evolve import evolve
@@ -16,6 +14,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.sorts import Mark, Moment, NodeName, ObjectKey, Revision, Uid
+from wavetank.model.values import frozen
 
 DEFAULT = SchedulerConfig()
 

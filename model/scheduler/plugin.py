@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, TypeAlias
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.asks import Ask
@@ -19,6 +19,7 @@ from wavetank.model.client.view import View
 from wavetank.model.program import Program
 from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -10,8 +10,6 @@ from collections.abc import Callable, Sequence
 from functools import cached_property
 from math import inf
 
-from attrs import frozen
-
 from wavetank.model.api.meta import Condition
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -19,6 +17,7 @@ from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.scheduler.profile import CURRENT, Profile, first_refusal, prepared
 from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, only_with, with_node, with_pods
+from wavetank.model.values import frozen
 
 
 @frozen

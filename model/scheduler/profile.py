@@ -10,8 +10,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.causes import nearest
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
@@ -22,6 +20,7 @@ from wavetank.model.scheduler.plugins import PREEMPTION, default_plugins
 from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.release_1_20 import plugins_1_20
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+from wavetank.model.values import frozen
 
 Filter: TypeAlias = Callable[[Pod, NodeInfo, Any], Refusal | None]
 

@@ -14,7 +14,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.node import Node
@@ -34,6 +34,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 from wavetank.model.scheduler.storage import Storage, storage_of
 from wavetank.model.scheduler.terms import Namespaces, Term, terms_of
+from wavetank.model.values import frozen
 
 
 def selects(pod: Pod, node: Node) -> bool:

@@ -11,8 +11,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from math import inf, log
 from typing import TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.claims import ZONE
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod, TopologySpreadConstraint
@@ -31,6 +29,7 @@ from wavetank.model.scheduler.scores import MAX_NODE_SCORE
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.scheduler.tally import tally
 from wavetank.model.scheduler.terms import narrowed
+from wavetank.model.values import frozen
 
 Constraints: TypeAlias = tuple[TopologySpreadConstraint, ...]
 

@@ -11,8 +11,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.claims import claimant, class_of, volumes_for
 from wavetank.model.api.meta import key_of
@@ -26,6 +24,7 @@ from wavetank.model.api.storage import (
 )
 from wavetank.model.api.wire import Rest
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 MIGRATED = (
     ("awsElasticBlockStore", "volumeID", "kubernetes.io/aws-ebs", "ebs.csi.aws.com"),

@@ -10,13 +10,12 @@ from collections.abc import Iterable, Mapping
 from functools import cached_property, lru_cache
 from typing import TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.affinity import Affinity, PodAffinityTerm, namespace_selector_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, Requirement, matches
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
+from wavetank.model.values import frozen
 
 Namespaces: TypeAlias = FrozenMap[str, FrozenMap[str, str]]
 """Namespace labels by namespace name. An unknown namespace has only its name label."""

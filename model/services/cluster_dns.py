@@ -11,8 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from attrs import frozen
-
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service, ServicePort
 from wavetank.model.client.asks import Reconciled, Reconciling
 from wavetank.model.client.controller import Controller
@@ -20,6 +18,7 @@ from wavetank.model.client.view import View
 from wavetank.model.program import program
 from wavetank.model.services.proxy import address_of, service_of
 from wavetank.model.sorts import Address, Namespace, ProcessName
+from wavetank.model.values import frozen
 
 ZONE = ".svc.cluster.local"
 """The DNS suffix of all Service names."""

@@ -13,8 +13,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from attrs import frozen
-
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
@@ -28,6 +26,7 @@ from wavetank.model.program import program
 from wavetank.model.services.endpoints import by_port, usable
 from wavetank.model.services.proxy import service_of
 from wavetank.model.sorts import ObjectKey, ProcessName
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from attrs import frozen
-
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cluster import ControlPlane
@@ -36,6 +34,7 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT
 from wavetank.model.sorts import MemberId, Moment, ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Component, Layer, Row, Rule, Schedule, Steps, Transition
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.full_form import form_of

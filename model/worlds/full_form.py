@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.canonical import Form, canonical, counted_from
 from wavetank.model.cluster import form as of_plane
 from wavetank.model.cluster.cluster import Sent
@@ -21,6 +19,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group import form as of_group
 from wavetank.model.raft.group.member import Member
 from wavetank.model.sorts import Index, Revision
+from wavetank.model.values import frozen
 from wavetank.model.worlds.full_world import FullWorld
 
 

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.kind_names import AnyKind
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import Queries
@@ -24,6 +22,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import REPLICATION_ONLY, RaftConfig, RaftGroup
 from wavetank.model.sorts import MemberId, Moment
+from wavetank.model.values import frozen
 from wavetank.model.world import Transition
 
 Moved = Transition["FullWorld"]

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from attrs import frozen
-
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cluster import ControlPlane
@@ -20,6 +18,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Component, Layer
 from wavetank.model.worlds.kube import STOCK, kube_layer
 

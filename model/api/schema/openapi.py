@@ -22,8 +22,6 @@ from functools import cache
 from math import isfinite
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.causes import (
     INVALID,
     NOT_SUPPORTED,
@@ -38,6 +36,7 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 from wavetank.model.api.schema.tables import TABLES
 from wavetank.model.api.times import parse_time
+from wavetank.model.values import frozen
 
 _FIELD = re.compile(
     r"(?P<name>[^:!]+)(?P<required>!?):(?P<type>[^#@~^=]+)(?P<atomic>#?)"

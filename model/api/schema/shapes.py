@@ -12,9 +12,8 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any, Protocol, TypeAlias
 
-from attrs import frozen
-
 from wavetank.model.api.schema import openapi
+from wavetank.model.values import frozen
 
 
 class Shape(Protocol):

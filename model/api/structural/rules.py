@@ -13,12 +13,11 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Protocol
 
-from attrs import frozen
-
 from wavetank.model.api.causes import INVALID, Cause, join
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.structural.schema import RULES, Node, of_field, of_items
 from wavetank.model.api.wire import ABSENT
+from wavetank.model.values import frozen
 
 NOWHERE = "<nil>"
 """The field path that the API server reports for the root of an object."""

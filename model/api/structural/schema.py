@@ -9,10 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.custom import CustomResourceDefinition, CustomResourceVersion
 from wavetank.model.api.wire import thaw
+from wavetank.model.values import frozen
 
 Node = Mapping[str, Any]
 """The schema of one value; ``{}`` imposes no constraints."""

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import kind_named, store_key
 from wavetank.model.apiserver.asks import FromCache, Part, read
 from wavetank.model.apiserver.errors import forbidden
 from wavetank.model.apiserver.requests import Response
+from wavetank.model.values import frozen
 
 CREATE, UPDATE, DELETE = "CREATE", "UPDATE", "DELETE"
 RESIZE = "resize"

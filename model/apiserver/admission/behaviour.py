@@ -11,9 +11,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Protocol
 
-from attrs import frozen
-
 from wavetank.model.api.wire import Json
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -9,12 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from attrs import frozen
-
 from wavetank.model.api.causes import nearest
 from wavetank.model.api.structural.rules import Rules
 from wavetank.model.apiserver.admission.behaviour import Answers, Down, Webhook
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 LIFECYCLE = "NamespaceLifecycle"
 LIMIT_RANGER = "LimitRanger"

@@ -12,8 +12,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.codec import Undecodable, decode
@@ -42,6 +40,7 @@ from wavetank.model.apiserver.requests import Response, Told
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.unpatchable import Unpatchable
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 _CONFIGURATIONS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
 _BEHAVES = "(behaves)"

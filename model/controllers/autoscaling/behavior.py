@@ -11,11 +11,10 @@ from __future__ import annotations
 from math import ceil
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.carried import full_behavior
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 DOWN_WINDOW = 300
 """Default scale-down stabilization window, in seconds."""

@@ -11,11 +11,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from math import ceil
 
-from attrs import frozen
-
 from wavetank.model.api.meta import condition, is_deleting
 from wavetank.model.api.pod import READY, Pod
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 TOLERANCE = 0.1
 """Largest relative deviation of usage from the target that does not trigger scaling."""

@@ -9,10 +9,9 @@ from __future__ import annotations
 import re
 from functools import cache
 
-from attrs import frozen
-
 from wavetank.model.api.time_zones import ZONES
 from wavetank.model.api.times import format_time, parse_time
+from wavetank.model.values import frozen
 
 DAY = 86400
 

@@ -13,11 +13,10 @@ from collections.abc import Iterator
 from functools import cache
 from itertools import islice, pairwise
 
-from attrs import frozen
-
 from wavetank.model.api.schedules import FIELDS
 from wavetank.model.api.times import format_time
 from wavetank.model.controllers.cron_job.clock import DAY, Zone, weekday
+from wavetank.model.values import frozen
 
 WORDS = {
     "@yearly": "0 0 1 1 *",

@@ -11,8 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import is_deleting, key_of
@@ -46,6 +44,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.sorts import Moment, ProcessName
+from wavetank.model.values import frozen
 
 BURST_REPLICAS = 250
 """Maximum number of pods created, and of pods deleted, in one sync."""

@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
-from attrs import frozen
-
 from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
@@ -18,6 +16,7 @@ from wavetank.model.api.pod import Pod, is_available, is_terminal
 from wavetank.model.controllers.daemon_set.nodes import node_for, should_run
 from wavetank.model.controllers.revisions import HASH
 from wavetank.model.controllers.scaling import resolve_int_or_percent
+from wavetank.model.values import frozen
 
 ByNode = Mapping[str, Sequence[Pod]]
 """One DaemonSet's pods by target node, oldest first."""

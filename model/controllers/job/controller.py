@@ -12,8 +12,6 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.batch import CronJob, Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.meta import (
     Condition,
@@ -78,6 +76,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 
 MANAGER = "kubernetes.io/job-controller"
 """This controller's ``managedBy`` value. Jobs with another value, and their pods, are skipped."""

@@ -7,12 +7,11 @@ counts. Times are in seconds on the controller's clock.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.api.batch import Job, OnExitCodes, PodFailurePolicyRule
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.values import frozen
 
 FIRST_BACK_OFF = 10
 LONGEST_BACK_OFF = 600

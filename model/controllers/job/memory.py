@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.asks import Ask, Recall, Remember
 from wavetank.model.client.controller import WatchEvent
@@ -27,6 +25,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 from wavetank.model.sorts import Moment
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from attrs import frozen
-
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, is_active
@@ -24,6 +22,7 @@ from wavetank.model.controllers.job.failures import (
 from wavetank.model.controllers.job.indexes import Indexes, index_of, indexes_of, parse_indexes
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 TRACKING = "batch.kubernetes.io/job-tracking"
 """Finalizer on pods that have not been counted yet."""

@@ -13,8 +13,6 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, available_in
@@ -57,6 +55,7 @@ from wavetank.model.controllers.stateful_set.status import status_of
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 
 Working = Generator[Ask, Any, Response | None]
 """One step of a sync. Returns None to continue, or a response (failed or not) to stop."""

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from attrs import frozen
-
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.api.pod import Pod, PodTemplate, is_available
@@ -17,6 +15,7 @@ from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.controllers.revisions import HASH
 from wavetank.model.controllers.stateful_set.claims import volumes_for
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 POD_NAME = "statefulset.kubernetes.io/pod-name"
 POD_INDEX = "apps.kubernetes.io/pod-index"

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle
 from wavetank.model.raft.conf_change import Transition as JointTransition
 from wavetank.model.raft.group.actions import (
@@ -23,6 +21,7 @@ from wavetank.model.raft.log import unplaced
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NONE, Role
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Rule
 
 

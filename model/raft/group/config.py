@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import Attribute, field, frozen
+from attrs import Attribute, field
 from attrs.validators import deep_iterable, ge, le, optional
 
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.node import NodeConfig, ReadOnly
 from wavetank.model.sorts import MemberId, Ticks
+from wavetank.model.values import frozen
 
 
 def _above_the_heartbeat(config: RaftConfig, attribute: Attribute[int], value: int) -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.raft.group.actions import Moved, OfMember, is_down, members
@@ -11,6 +9,7 @@ from wavetank.model.raft.group.disk import left_after_crash
 from wavetank.model.raft.group.group import RaftGroup, became
 from wavetank.model.raft.group.member import Outcome, crash_member, restart_member, tear_member
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Rule
 
 KEPT = ("nothing", "part", "everything")

@@ -8,14 +8,13 @@ that needs no sync (only the commit index) becomes durable with the next sync.
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Stable
 from wavetank.model.raft.ready import Ready
 from wavetank.model.sorts import Index
+from wavetank.model.values import frozen
 
 
 @frozen

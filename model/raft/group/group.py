@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
@@ -23,6 +21,7 @@ from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, Role, Stable
 from wavetank.model.sorts import Ascending, MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Transition
 
 

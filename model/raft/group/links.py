@@ -7,13 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.raft.group.actions import Moved, OfMember, OnLink, links, members, never
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import MessageType
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
 

@@ -15,8 +15,6 @@ from collections.abc import Hashable, Sequence
 from enum import Enum
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.configure import apply_conf_change
@@ -59,6 +57,7 @@ from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
 from wavetank.model.raft.timers import tick, time_out
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 

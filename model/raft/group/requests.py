@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.raft.group.actions import Moved, OfMember, bounded, cannot_ask, proposed
 from wavetank.model.raft.group.group import RaftGroup, became
 from wavetank.model.raft.group.member import read_asked
 from wavetank.model.raft.group.observed import ReadInvoked
 from wavetank.model.raft.log import unplaced
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Rule, Transition
 
 

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Generator
 
-from attrs import frozen
-
 from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.actions import OfMember, why_spent
 from wavetank.model.raft.group.administration import CHANGES, JOINTLY
@@ -17,6 +15,7 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.work import PASSES_MOST, is_possible, turns
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Schedule, Steps
 
 _Part = Generator[Action, RaftGroup, RaftGroup]

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.model.raft.group.actions import Moved, OfMember, allowed, links, message_to
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import Role
 from wavetank.model.raft.progress import Progress, ProgressState
 from wavetank.model.sorts import MemberId
+from wavetank.model.values import frozen
 from wavetank.model.world import Rule
 
 

@@ -1,0 +1,164 @@
+"""``frozen``: the class decorator for model values, a faster equivalent of ``attrs.frozen``.
+
+The result is an ordinary frozen attrs class, and assigning to a field raises. Only the generated
+methods differ:
+
+- ``__init__`` stores the fields directly, where attrs calls ``object.__setattr__`` for each. The
+  instance belongs to a writable subclass until it is filled, and no other code runs meanwhile.
+- ``__eq__`` does not descend into identical fields. Successive states share most of their parts.
+- Methods are compiled once for each number of fields, not for each class, which halves the time
+  that it takes to import the model.
+
+A class with options or fields that these methods do not support keeps those of attrs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import cache, partial, update_wrapper
+from types import CodeType, FunctionType
+from typing import TYPE_CHECKING, Any
+
+import attrs
+
+WRITABLE_COPIERS: dict[type, Callable[[Any], Any]] = {}
+"""By class, a function that returns a writable copy of an instance, for ``evolve`` to freeze."""
+
+_CACHED_HASH = "_attrs_cached_hash"
+"""The slot in which attrs keeps the hash of a class with ``cache_hash``."""
+
+_GENERATED = frozenset({"__eq__", "__ne__", "__hash__", "__repr__", "__init__"})
+
+_set_class = vars(object)["__class__"].__set__
+
+
+def _frozen(cls: Any = None, /, **options: Any) -> Any:
+    """Turn a class into a frozen attrs class. The options are those of ``attrs.frozen``."""
+    if cls is None:
+        return partial(_frozen, **options)
+    if options.keys() - {"cache_hash"} or not _GENERATED.isdisjoint(vars(cls)):
+        made = attrs.frozen(cls, **options)
+    else:
+        caches_hash = options.get("cache_hash", False)
+        made = attrs.frozen(cls, eq=False, repr=False, unsafe_hash=caches_hash or None, **options)
+        _add_comparison(made, caches_hash)
+        made.__repr__ = _repr
+    if "__init__" not in vars(cls) and _is_plain(made, options):
+        _add_construction(made)
+    return made
+
+
+if TYPE_CHECKING:
+    from attrs import frozen as frozen
+else:
+    frozen = _frozen
+
+
+def _repr(self: Any) -> str:
+    shown = (
+        f"{each.name}={(repr if each.repr is True else each.repr)(getattr(self, each.name))}"
+        for each in attrs.fields(type(self))
+        if each.repr is not False
+    )
+    return f"{type(self).__qualname__.rpartition('>.')[2]}({', '.join(shown)})"
+
+
+def _add_comparison(cls: Any, caches_hash: bool) -> None:
+    fields = attrs.fields(cls)
+    if any(each.eq_key or each.hash is not None for each in fields):
+        raise TypeError(f"{cls.__name__} customizes how a field is compared; use attrs.frozen")
+    names = [each.name for each in fields if each.eq]
+    scope = {"_salt": hash(cls.__qualname__)}
+    cls.__eq__ = _method(cls, _eq_source, names, scope)
+    if not caches_hash:
+        cls.__hash__ = _method(cls, _hash_source, names, scope)
+
+
+def _is_plain(cls: Any, options: dict[str, Any]) -> bool:
+    """Return whether the constructor does nothing but store its arguments in slots."""
+    return (
+        not cls.__dictoffset__
+        and hasattr(cls, _CACHED_HASH) == options.get("cache_hash", False)
+        and not hasattr(cls, "__attrs_pre_init__")
+        and not hasattr(cls, "__attrs_post_init__")
+        and all(
+            each.init
+            and each.alias == each.name
+            and not (each.kw_only or each.converter or each.validator)
+            and not isinstance(each.default, attrs.Factory)  # type: ignore[arg-type]
+            for each in attrs.fields(cls)
+        )
+    )
+
+
+def _add_construction(cls: Any) -> None:
+    names, caches_hash = [each.name for each in attrs.fields(cls)], hasattr(cls, _CACHED_HASH)
+    unguarded = {"__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
+    general = cls.__init__
+    scope = {
+        "_frozen": cls,
+        "_writable": type(cls)(cls.__name__, (cls,), {"__slots__": (), **unguarded}),
+        "_general": general,
+        "_set_class": _set_class,
+        "_new": object.__new__,
+        "_type": type,
+    }
+    WRITABLE_COPIERS[cls] = _method(cls, _copy_source, names, scope, caches_hash)
+    if len(names) > 1:  # changing the class twice costs more than one guarded assignment
+        cls.__init__ = update_wrapper(
+            _method(cls, _init_source, names, scope, caches_hash), general
+        )
+        cls.__init__.__defaults__ = general.__defaults__
+
+
+# -- templates: method sources in which _0, _1, ... stand for the names of the fields --------------
+
+
+def _eq_source(fields: Sequence[str]) -> str:
+    equal = " and ".join(f"(self.{f} is other.{f} or self.{f} == other.{f})" for f in fields)
+    return f"""def __eq__(self, other):
+        if other.__class__ is not self.__class__:
+            return NotImplemented
+        return self is other or ({equal or True})"""
+
+
+def _hash_source(fields: Sequence[str]) -> str:
+    return f"def __hash__(self): return hash((_salt, {''.join(f'self.{f}, ' for f in fields)}))"
+
+
+def _init_source(fields: Sequence[str], caches_hash: bool) -> str:
+    return f"""def __init__(self, {", ".join(fields)}):
+        if _type(self) is not _frozen:
+            return _general(self, {", ".join(fields)})
+        _set_class(self, _writable)
+        {"; ".join(f"self.{f} = {f}" for f in fields)}
+        {f"self.{_CACHED_HASH} = None" if caches_hash else ""}
+        self.__class__ = _frozen"""
+
+
+def _copy_source(fields: Sequence[str], caches_hash: bool) -> str:
+    return f"""def writable_copy(self):
+        copy = _new(_writable)
+        {"; ".join(f"copy.{f} = self.{f}" for f in fields)}
+        {f"copy.{_CACHED_HASH} = None" if caches_hash else ""}
+        return copy"""
+
+
+@cache
+def _template(source: Callable[..., str], size: int, *options: bool) -> CodeType:
+    module = compile(source([f"_{n}" for n in range(size)], *options), "<generated method>", "exec")
+    return next(each for each in module.co_consts if isinstance(each, CodeType))
+
+
+def _method(
+    cls: type, source: Callable[..., str], names: list[str], scope: dict[str, Any], *options: bool
+) -> Any:
+    """Return the template's function for these field names, with ``scope`` as its globals."""
+    code = _template(source, len(names), *options)
+    real = {f"_{n}": name for n, name in enumerate(names)}
+    code = code.replace(
+        co_names=tuple([real.get(each, each) for each in code.co_names]),
+        co_varnames=tuple([real.get(each, each) for each in code.co_varnames]),
+        co_qualname=f"{cls.__qualname__}.{code.co_name}",
+    )
+    return FunctionType(code, scope)
