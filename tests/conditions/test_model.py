@@ -1,0 +1,34 @@
+"""The instrumented Kubernetes model has the same states, and defects still take effect."""
+
+import pytest
+
+from tests.shipped_traces import shipped_traces
+from wavetank.conditions.recording import record_conditions
+from wavetank.defects.bank import put_back
+from wavetank.extensions import invariants_for
+from wavetank.traces.replay import defect_of, replay, run_enabled_steps
+from wavetank.traces.trace_file import read_trace
+from wavetank.worlds import layer_named
+
+PACKAGES = [f"wavetank.model.controllers.{x}" for x in ("deployment", "scaling", "replica_set")]
+
+
+@pytest.fixture
+def trace():
+    return read_trace(shipped_traces("kube-B5-")[0])
+
+
+@pytest.mark.parametrize("thorough", [False, True])
+def test_a_trace_replays_with_the_same_digests(trace, thorough):
+    with record_conditions(thorough, PACKAGES) as probes:
+        result = replay(trace)
+    assert (result.outcome, result.drifted) == ("same", None)
+    assert {probes.goals[goal].component for goal in probes.take()} == {"deployment", "replicaset"}
+
+
+def test_a_defect_that_is_injected_before_the_recording_takes_effect(trace):
+    invariants = invariants_for(layer_named(trace.layer), trace.defect)
+    with put_back(defect_of(trace)), record_conditions(packages=PACKAGES) as probes:
+        run = run_enabled_steps(trace, trace.config, invariants)
+    assert trace.invariant in {finding.invariant.name for finding in run.findings}
+    assert probes.take()
