@@ -1,0 +1,59 @@
+"""The shipped seed corpus: scenarios that together reach the rare conditions of the model.
+
+Each line of a file in ``seeds/`` is a JSON object with a ``cluster`` recipe and a ``script``, whose
+commands are separated by semicolons. Seeds only guide the search. They hold no expected results.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from functools import cache
+from pathlib import Path
+
+from attrs import frozen
+
+from wavetank.generation.choices import Recipe
+
+SEEDS_FOLDER = Path(__file__).with_name("seeds")
+
+TYPICAL_STEPS = 100
+
+
+@frozen(eq=False)
+class Scenario:
+    """A cluster's ``recipe`` and a ``script``. ``steps`` estimates the actions that it takes."""
+
+    recipe: Recipe
+    script: tuple[str, ...]
+    steps: int = TYPICAL_STEPS
+
+    def to_json(self) -> str:
+        """Return the scenario as a line of a seed file."""
+        script = "; ".join(self.script)
+        return json.dumps({"cluster": self.recipe, "script": script, "steps": self.steps})
+
+    @classmethod
+    def from_json(cls, line: str) -> Scenario:
+        """Parse a line of a seed file."""
+        data = json.loads(line)
+        script = tuple(filter(None, map(str.strip, data["script"].split(";"))))
+        return cls(data["cluster"], script, data.get("steps", TYPICAL_STEPS))
+
+
+def read_scenarios(path: Path) -> list[Scenario]:
+    """Read one seed file."""
+    lines = path.read_text(encoding="utf-8").splitlines()
+    return [Scenario.from_json(line) for line in lines if line.strip()]
+
+
+def format_scenarios(scenarios: Iterable[Scenario]) -> str:
+    """Return the text of a seed file."""
+    return "".join(f"{each.to_json()}\n" for each in scenarios)
+
+
+@cache
+def shipped_seeds() -> tuple[Scenario, ...]:
+    """Return the shipped seeds, the most valuable first."""
+    files = sorted(SEEDS_FOLDER.glob("*.jsonl"))
+    return tuple(seed for path in files for seed in read_scenarios(path))
