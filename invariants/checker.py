@@ -199,9 +199,13 @@ class Checker(Generic[W]):
         """
         statuses = []
         for inv in self._of_kind(Kind.EVENTUALLY):
+            part = self._part(inv, world)
+            if inv.needs is not None and not inv.needs(part):
+                statuses.append(LivenessStatus(inv, ()))
+                continue
             missing: list[str] = []
             ghost_values = () if readings is None else ghost_arguments(inv, readings.ghosts)
-            value = drain_generator(inv.check(self._part(inv, world), *ghost_values), missing)
+            value = drain_generator(inv.check(part, *ghost_values), missing)
             if missing and readings is not None:
                 unmet = without_excused([(inv, each) for each in missing], readings.ghosts)
                 missing = [message for _, message in unmet]

@@ -104,8 +104,8 @@ class Invariant:
     - ``within``: the bound of an ``eventually`` invariant in rounds of the fair schedule, or a
       function that computes it from the component at the start of the calm phase (see ``rounds``).
     - ``lasting``: the number of rounds for which an ``eventually`` invariant must keep holding.
-    - ``needs``: a predicate on the initial component: whether a ``sometimes`` coverage target is
-      reachable in that configuration.
+    - ``needs``: a predicate on the component: whether a ``sometimes`` coverage target is reachable
+      in that configuration, or whether an ``eventually`` invariant applies to it.
     - ``anomaly``: the id of the known anomaly by which real systems violate it too, or "".
     - ``unless``: the trigger that excuses a violation, except in a hunt for ``anomaly``. An
       invariant with an anomaly and no trigger is checked only in that hunt.
@@ -345,6 +345,7 @@ def eventually(
     source: str = "",
     within: int | Callable[[Any], int],
     lasting: int = DEFAULT_LASTING_ROUNDS,
+    needs: Callable[[Any], bool] | None = None,
     anomaly: str = "",
     unless: Ghost[Any] | None = None,
     ghosts: tuple[Ghost[Any], ...] = (),
@@ -357,8 +358,11 @@ def eventually(
     ``check(part)`` yields the unmet conditions, and nothing once the property holds. The property
     must then hold for ``lasting`` rounds, during which its return value, if any (the leader's id,
     for example), must not change.
+
+    ``needs(part)`` returns whether the property applies, for example whether the controllers that
+    establish it are running.
     """
-    more: dict[str, Any] = {"lasting": lasting, "ghosts": ghosts}
+    more: dict[str, Any] = {"lasting": lasting, "needs": needs, "ghosts": ghosts}
     more |= {"anomaly": anomaly, "unless": unless}
     return lambda f: _declare(f, component, Kind.EVENTUALLY, source, within=within, **more)
 

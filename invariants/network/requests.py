@@ -16,6 +16,8 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.endpoints import backend_pods, endpoint_conditions
+from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
@@ -132,6 +134,7 @@ def last_requests(
     "network",
     source="Kubernetes documentation: Service; Ingress; DNS for Services and Pods",
     within=rounds_to_converge,
+    needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
     ghosts=(last_requests,),
 )
 def every_service_with_a_ready_pod_answers(

@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.network.kube_proxy import slices_of
 from wavetank.invariants.network.requests import serving_pod_keys
 from wavetank.model.api.node import Node
@@ -36,6 +38,7 @@ def zone_of(plane: ControlPlane, node: str) -> str:
     "network",
     source="Kubernetes documentation: Service, trafficDistribution",
     within=rounds_to_converge,
+    needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
 )
 def endpoints_are_meant_for_their_zone(plane: ControlPlane) -> Iterator[str]:
     """Each ready endpoint of a Service with trafficDistribution gets a hint for its own zone."""

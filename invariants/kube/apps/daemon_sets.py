@@ -16,7 +16,11 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
     may_have_missed_node_update,
     target_node,
 )
-from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL, TERMINAL_PHASES
+from wavetank.invariants.kube.oracle.names import (
+    REVISION_HASH_LABEL,
+    SCHEDULER_PROCESS,
+    TERMINAL_PHASES,
+)
 from wavetank.invariants.kube.oracle.ownership import (
     created_dependent,
     has_orphans,
@@ -32,7 +36,7 @@ from wavetank.invariants.kube.oracle.pods import (
 )
 from wavetank.invariants.kube.oracle.rollouts import resolve_percentage
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
-from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.kube.oracle.status_updates import find_status_mismatches, status_update_of
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.controller_revision import ControllerRevision
@@ -68,7 +72,12 @@ def _checked_daemon_sets(owners: Iterable[DaemonSet]) -> Iterator[DaemonSet]:
             yield owner
 
 
-@eventually("kube", source="DaemonSet documentation", within=rounds_to_converge)
+@eventually(
+    "kube",
+    source="DaemonSet documentation",
+    within=rounds_to_converge,
+    needs=runs_controllers(DAEMON_SET_CONTROLLER, SCHEDULER_PROCESS),
+)
 def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
     """A DaemonSet eventually has one up-to-date pod on each eligible node, and none elsewhere."""
     for owner in _checked_daemon_sets(plane.objects(DaemonSet.kind)):

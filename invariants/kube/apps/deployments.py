@@ -17,7 +17,12 @@ from attrs import frozen
 from wavetank.invariants.invariant import eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit, rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
-from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER, TERMINAL_PHASES
+from wavetank.invariants.kube.oracle.names import (
+    DEPLOYMENT_CONTROLLER,
+    REPLICA_SET_CONTROLLER,
+    SCHEDULER_PROCESS,
+    TERMINAL_PHASES,
+)
 from wavetank.invariants.kube.oracle.ownership import (
     has_controller_uid,
     has_orphans,
@@ -32,7 +37,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     owned_replica_sets,
     rollout_bounds,
 )
-from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.kube.oracle.status_updates import (
     cached_status,
     find_status_mismatches,
@@ -59,6 +64,7 @@ from wavetank.model.world import Action, Observation
     "kube",
     source="Deployment documentation: rollouts",
     within=rounds_to_converge,
+    needs=runs_controllers(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER, SCHEDULER_PROCESS),
     ghosts=(unwoken,),
 )
 def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
@@ -498,6 +504,7 @@ MAX_PROGRESS_DEADLINE = 300
     "kube",
     source="Deployment documentation: progressDeadlineSeconds",
     within=rounds_to_converge,
+    needs=runs_controllers(DEPLOYMENT_CONTROLLER),
 )
 def a_stuck_rollout_is_told(plane: ControlPlane) -> Iterator[str]:
     """A rollout that is not paused eventually completes or reports ProgressDeadlineExceeded."""
@@ -579,6 +586,7 @@ def pods_on_their_way_out_count_as_surge(
     "kube",
     source="kubernetes/kubernetes issue 56539",
     within=rounds_to_converge,
+    needs=runs_controllers(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER, SCHEDULER_PROCESS),
     anomaly="B10",
 )
 def what_fits_can_be_rolled_out(plane: ControlPlane) -> Iterator[str]:

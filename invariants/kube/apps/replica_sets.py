@@ -23,6 +23,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_active_for,
     is_ready,
 )
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -37,7 +38,12 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
 
 
-@eventually("kube", source="ReplicaSet documentation", within=rounds_to_converge)
+@eventually(
+    "kube",
+    source="ReplicaSet documentation",
+    within=rounds_to_converge,
+    needs=runs_controllers(REPLICA_SET_CONTROLLER),
+)
 def replicas_converge(plane: ControlPlane) -> Iterator[str]:
     """Every ReplicaSet eventually has exactly spec.replicas active pods.
 

@@ -14,7 +14,11 @@ from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.admission import has_quota_on
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
-from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL, STATEFUL_SET_CONTROLLER
+from wavetank.invariants.kube.oracle.names import (
+    REVISION_HASH_LABEL,
+    SCHEDULER_PROCESS,
+    STATEFUL_SET_CONTROLLER,
+)
 from wavetank.invariants.kube.oracle.ownership import (
     created_dependent,
     has_orphans,
@@ -22,6 +26,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 )
 from wavetank.invariants.kube.oracle.pod_health import can_be_ready, stays_healthy
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.status_updates import (
     cached_status,
     find_status_mismatches,
@@ -310,7 +315,11 @@ def a_stateful_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[
 
 
 @eventually(
-    "kube", source="StatefulSet documentation", within=rounds_to_converge, ghosts=(unwoken,)
+    "kube",
+    source="StatefulSet documentation",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
+    ghosts=(unwoken,),
 )
 def stateful_sets_converge(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
     """A StatefulSet eventually has exactly one pod for each ordinal, at the expected revision.
@@ -426,6 +435,7 @@ def _may_have_waited_for_a_claim(plane: ControlPlane, owner: StatefulSet) -> boo
     source="pkg/controller/statefulset/stateful_set.go: PersistentVolumeClaim events are not "
     "handled; KEP-1847",
     within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
     anomaly="C10",
 )
 def a_pod_comes_once_its_old_claim_is_gone(plane: ControlPlane) -> Iterator[str]:
@@ -441,6 +451,7 @@ def a_pod_comes_once_its_old_claim_is_gone(plane: ControlPlane) -> Iterator[str]
     "kube",
     source="kubernetes/kubernetes issue 67250",
     within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
     anomaly="C1",
 )
 def a_mended_stateful_set_recovers(plane: ControlPlane) -> Iterator[str]:
@@ -453,6 +464,7 @@ def a_mended_stateful_set_recovers(plane: ControlPlane) -> Iterator[str]:
     "kube",
     source="kubernetes/kubernetes issue 128529; StatefulSet documentation: partitions",
     within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
     anomaly="C6",
 )
 def a_partition_is_an_ordinal(plane: ControlPlane) -> Iterator[str]:
@@ -474,6 +486,7 @@ def a_partition_is_an_ordinal(plane: ControlPlane) -> Iterator[str]:
     "kube",
     source="kubernetes/kubernetes issue 141876",
     within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER),
     anomaly="C9",
 )
 def an_adopted_pod_gets_its_volumes(plane: ControlPlane) -> Iterator[str]:
@@ -562,6 +575,7 @@ def _has_owner_of_kind(claim: PersistentVolumeClaim, kind: str) -> bool:
     source="kubernetes/kubernetes issues 74374 and 89910; StatefulSet documentation: stable "
     "storage",
     within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER),
     ghosts=(lost_claims,),
 )
 def stateful_pods_have_their_claims(plane: ControlPlane, gone: frozenset[str]) -> Iterator[str]:

@@ -15,9 +15,9 @@ from wavetank.invariants.kube.oracle.endpoints import (
     backend_pods,
     endpoint_conditions,
 )
-from wavetank.invariants.kube.oracle.names import SERVER_ERROR
+from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, SERVER_ERROR
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
-from wavetank.invariants.kube.oracle.state import stored, was_fault_injected
+from wavetank.invariants.kube.oracle.state import runs_controllers, stored, was_fault_injected
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -26,8 +26,6 @@ from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.sorts import Uid
-
-ENDPOINT_SLICE_CONTROLLER = "endpointslice-controller"
 
 EndpointCounts = Counter[tuple[str, str, EndpointConditions]]
 """A multiset of endpoints: (pod UID, address, conditions)."""
@@ -44,7 +42,12 @@ def _count_endpoints(endpoints: Iterable[Endpoint]) -> EndpointCounts:
     )
 
 
-@eventually("kube", source="EndpointSlice documentation", within=rounds_to_converge)
+@eventually(
+    "kube",
+    source="EndpointSlice documentation",
+    within=rounds_to_converge,
+    needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
+)
 def endpoints_converge(plane: ControlPlane) -> Iterator[str]:
     """A Service's endpoints eventually are exactly its pods, once each, with matching conditions.
 

@@ -16,8 +16,11 @@ from wavetank.invariants.kube.oracle.config_references import (
     required_references,
     volumes_of,
 )
+from wavetank.invariants.kube.oracle.names import ATTACH_CONTROLLER, BINDER_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
+from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.cluster.cluster import ControlPlane
@@ -130,9 +133,17 @@ def _probe_succeeds(
     return in_time and (port is None or not open_ports or int(port) in open_ports)
 
 
+_runs_volume_controllers = runs_controllers(BINDER_CONTROLLER, ATTACH_CONTROLLER)
+
+
 def _can_get_volume(plane: ControlPlane, namespace: str, volume: Mapping[str, Any]) -> bool:
-    """Return False for an unbound claim once a user has deleted any StorageClass."""
+    """Return False for an unbound claim once a user has deleted any StorageClass.
+
+    Also return False for any claim if a controller that binds or attaches volumes is not running.
+    """
     source = volume.get("persistentVolumeClaim")
+    if source and has_volume_binder(plane) and not _runs_volume_controllers(plane):
+        return False
     claim = source and plane.object("PersistentVolumeClaim", f"{namespace}/{source['claimName']}")
     return (
         not claim

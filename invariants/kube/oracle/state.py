@@ -6,7 +6,7 @@ share one of these objects therefore share the work of finding what the step cha
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from operator import attrgetter
 from typing import Any
 
@@ -32,6 +32,11 @@ informers = attrgetter("informers")
 
 def no_state(plane: ControlPlane) -> None:
     """Read no state, so that an invariant is checked only when its ghost variables change."""
+
+
+def runs_controllers(*controllers: str) -> Callable[[ControlPlane], bool]:
+    """Return a predicate for ``needs=``: the cluster is configured to run all these controllers."""
+    return lambda plane: all(name in plane.processes for name in controllers)
 
 
 def all_objects(plane: ControlPlane) -> Iterator[Any]:

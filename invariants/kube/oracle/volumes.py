@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from math import inf
 from typing import Any
 
+from wavetank.invariants.kube.oracle.names import BINDER_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
@@ -156,6 +157,8 @@ def _is_held_by_another_pod(plane: ControlPlane, pod: Pod, key: str, claim: Any)
 
 def _is_provisioned_on_any_node(plane: ControlPlane, claim: Any) -> bool:
     """Return whether a volume will be provisioned wherever the claim's first pod is scheduled."""
+    if BINDER_CONTROLLER not in plane.processes:
+        return False
     storage_class = plane.object(CLASS, claim.spec.storage_class_name or "")
     if storage_class is None or storage_class.provisioner == "kubernetes.io/no-provisioner":
         return False

@@ -32,6 +32,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
     placed_in_snapshot,
     scheduling_decision,
 )
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import (
     CLAIM,
     VOLUME,
@@ -121,7 +122,10 @@ def pods_go_where_their_volumes_are(nothing: None, seen: Asked) -> Generator[str
 
 
 @eventually(
-    "kube", source="Kubernetes documentation: Kubernetes Scheduler", within=rounds_to_converge
+    "kube",
+    source="Kubernetes documentation: Kubernetes Scheduler",
+    within=rounds_to_converge,
+    needs=runs_controllers(SCHEDULER_PROCESS),
 )
 def pods_are_bound_where_they_fit(plane: ControlPlane) -> Iterator[str]:
     """A pod does not stay pending while it fits on some node."""
@@ -334,7 +338,10 @@ def schedulers_do_not_give_room_twice(
 
 
 @eventually(
-    "kube", source="Kubernetes documentation: Kubernetes Scheduler", within=rounds_to_converge
+    "kube",
+    source="Kubernetes documentation: Kubernetes Scheduler",
+    within=rounds_to_converge,
+    needs=runs_controllers(SCHEDULER_PROCESS),
 )
 def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
     """A pod does not stay pending if the feasibility solver can place it beside the bound pods."""

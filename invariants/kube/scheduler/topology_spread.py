@@ -13,9 +13,10 @@ from collections.abc import Generator, Iterator
 from wavetank.invariants.invariant import always, eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.filters import MAX_SKEW_EXCEEDED
+from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.kube.oracle.scheduling import needs_scheduling
-from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.kube.scheduler.placement import find_conflict
 from wavetank.invariants.kube.scheduler.preemption import LOOP_THRESHOLD
 from wavetank.invariants.plurals import format_count
@@ -88,6 +89,7 @@ def pods_are_spread_after_evictions(plane: ControlPlane) -> Iterator[str]:
     "kube",
     source="Pod Topology Spread Constraints: conflicting constraints",
     within=rounds_to_converge,
+    needs=runs_controllers(SCHEDULER_PROCESS),
     anomaly="G7",
 )
 def spreading_leaves_a_node(plane: ControlPlane) -> Iterator[str]:

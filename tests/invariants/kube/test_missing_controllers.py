@@ -1,0 +1,64 @@
+"""No liveness invariant requires the work of a controller that the cluster does not run."""
+
+import pytest
+from attrs import evolve
+
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.cluster.users import RollOut
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+from wavetank.worlds import layer_named, variants_of
+
+CHECKER = Checker.of(KUBE, invariants_for(KUBE))
+
+
+def without(config, controller):
+    names = KUBE.start(evolve(config, warm_up=0)).names
+    assert controller in names
+    kept = [name for name in names if name != controller and not name.startswith("kube")]
+    return evolve(config, controllers=tuple(kept))
+
+
+@pytest.mark.parametrize(
+    "controller",
+    ["deployment-controller", "replicaset-controller", "scheduler", "endpointslice-controller"],
+)
+def test_a_rollout_without_one_of_its_controllers(controller):
+    run = Run(KUBE, without(KubeConfig(warm_up=2), controller), CHECKER)
+    assert not run.step(RollOut("default/web", "web:2"))
+    assert not run.settle()
+
+
+@pytest.mark.parametrize(
+    ("variant", "controller"),
+    [
+        ("updates", "statefulset-controller"),
+        ("updates", "daemonset-controller"),
+        ("updates", "scheduler"),
+        ("disks", "persistentvolume-binder-controller"),
+        ("disks", "attachdetach-controller"),
+    ],
+)
+def test_other_workloads_without_one_of_their_controllers(variant, controller):
+    assert not Run(KUBE, without(variants_of("kube")[variant], controller), CHECKER).settle()
+
+
+def test_an_invariant_applies_while_its_controller_runs():
+    def unmet(config):
+        run = Run(KUBE, config, CHECKER)
+        statuses = CHECKER.reached(run.world, run.readings)
+        return {each.invariant.name for each in statuses if each.missing}
+
+    assert "endpoints_converge" in unmet(KubeConfig())
+    assert "endpoints_converge" not in unmet(without(KubeConfig(), "endpointslice-controller"))
+
+
+def test_raft_invariants_see_the_entries_of_the_warm_up():
+    full = layer_named("full")
+    kube = KubeConfig(nodes=(example_node("n1", "a"),), objects=(web_deployment(1),), warm_up=1)
+    run = Run(full, evolve(full.config(), kube=kube), Checker.of(full, invariants_for(full)))
+    revision = run.world.plane.store.revision
+    assert not run.follow(full.calm(run.world))
+    assert run.world.plane.store.revision > revision
