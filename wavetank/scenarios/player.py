@@ -194,11 +194,19 @@ class Player:
 
     def _edit(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
-            self.run.follow(edit.make)
+            self._perform(edit.make)
 
     def _revert(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
-            self.run.follow(edit.revert)
+            self._perform(edit.revert)
+
+    def _perform(self, actions: Iterable[Action]) -> None:
+        """Take actions. A user's requests are complete before anything else happens."""
+        for action in actions:
+            self._force(action)
+            self._steps_left = MAX_WORK_STEPS
+            while self._try(Send(KUBECTL)):
+                pass
 
     def _set_order(self, number: str) -> None:
         self._order = int(number)
@@ -214,7 +222,7 @@ class Player:
         actions = [each for each in enabled if not words or _has_words(each, words)]
         if actions:
             action = actions[nth % len(actions)]
-            self.run.take(row, action)
+            self._perform((action,))
             if isinstance(action, CrashNode | CutNode):
                 self._hold(f"node:{action.node}")
 
