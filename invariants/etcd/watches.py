@@ -12,6 +12,7 @@ from collections.abc import Generator, Iterator
 
 from attrs import frozen
 
+from wavetank.invariants.differences import describe_differences
 from wavetank.invariants.etcd.consistency import initial_key_space, was_rejected_early
 from wavetank.invariants.etcd.servers import rounds_to_serve, servers_and_disks
 from wavetank.invariants.etcd.specification import KeySpace, apply_with_changes
@@ -170,7 +171,8 @@ def watch_atomic(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep
     if seen.events != expected:
         words = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in expected) or "none"
         delivered = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in seen.events)
-        other = " (the values or key metadata differ)" if delivered == words else ""
+        pairs = zip(seen.events, expected, strict=True) if delivered == words else ()
+        other = "".join(f" ({e.key}: {describe_differences(d, e)})" for d, e in pairs if d != e)
         yield (
             f"{seen.sentence()}, but the matching events of revision {seen.events[0].revision} "
             f"are: {words}{other}"

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import Any
 
+from wavetank.invariants.differences import describe_differences
 from wavetank.invariants.etcd.servers import describe_changed_keys, stores_to_converge
 from wavetank.invariants.invariant import eventually, sometimes, transition
 from wavetank.model.api.kinds import store_key
@@ -56,6 +57,9 @@ def api_servers_show_what_etcd_has(
                 "(resourceVersion in the cache and in etcd, 0 if absent): "
                 f"{describe_changed_keys(shows, has)}"
             )
+            for key, cached, stored in has.changes_from(shows):
+                if cached and stored and cached[1] == stored[1]:
+                    yield f"in the cached {key}, {describe_differences(cached[0], stored[0])}"
 
 
 @transition(

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
 from wavetank.model.cluster.cluster import ControlPlane
@@ -57,12 +58,6 @@ def _rule_matches_create(rule: Any, kind: str) -> bool:
     return matches and rule.get("scope") in (None, "*")
 
 
-def _was_already_admitted(plane: ControlPlane, event: ApiEvent) -> bool:
-    """Return whether an API server was already handling the request, and so had admitted it."""
-    in_flight = (each for server in plane.servers.values() for each in server.handling.values())
-    return any(each.request is event.request for each in in_flight)
-
-
 @transition("kube", source="Kubernetes documentation: Dynamic Admission Control", sees=(ApiEvent,))
 def what_a_webhook_denies_is_not_made(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
@@ -72,7 +67,7 @@ def what_a_webhook_denies_is_not_made(
         if (
             event.verb != "created"
             or event.kind in _EXEMPT_KINDS
-            or _was_already_admitted(before, event)
+            or is_in_flight(before, event.request)  # it may have been admitted earlier
         ):
             continue
         for name, hook in _deny_all_webhooks(before):

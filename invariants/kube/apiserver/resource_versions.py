@@ -11,7 +11,7 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.state import stored, stored_keys
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
-from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
+from wavetank.model.apiserver.requests import Create, Patch, Update, UpdateStatus
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Corrupted
@@ -64,7 +64,7 @@ def an_answer_tells_what_was_written(
     store = after.store
     for answered in observed:
         request, response = answered.request, answered.response
-        if not response.ok or not isinstance(request, Create | Update | UpdateStatus):
+        if not response.ok or not isinstance(request, Create | Update | UpdateStatus | Patch):
             continue
         version, obj = response.resource_version, response.obj
         if obj is None or version <= store.compact_revision:

@@ -14,7 +14,7 @@ from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.apiserver.requests import Bind, Update, UpdateStatus
+from wavetank.model.apiserver.requests import Bind, Patch, Update, UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
@@ -83,6 +83,12 @@ def spec_and_status_are_written_apart(
         if event.verb == "created" and event.kind == "Pod" and event.obj.status.phase != "Pending":
             yield f"{event.sentence()} in phase {event.obj.status.phase}; a new pod must be Pending"
     for event, was, now in updated_objects(observed):
-        written, kept = _WRITTEN_AND_KEPT.get(type(event.request), ("", ""))
+        request = event.request
+        verb: type[Any] = type(request)
+        if isinstance(request, Patch) and request.kind == event.kind:
+            verb = {"": Update, "scale": Update, "status": UpdateStatus}.get(
+                request.subresource, verb
+            )
+        written, kept = _WRITTEN_AND_KEPT.get(verb, ("", ""))
         if kept and getattr(was, kept, None) != getattr(now, kept, None):
             yield f"{event.sentence()}: a {written} update also changed the {kept}"

@@ -14,6 +14,7 @@ from operator import attrgetter
 
 from attrs import frozen
 
+from wavetank.invariants.differences import describe_differences
 from wavetank.invariants.invariant import sometimes, transition
 from wavetank.invariants.kube.apiserver.reads import versions_at
 from wavetank.model.api.kinds import store_key
@@ -55,11 +56,26 @@ def a_watch_cache_shows_a_state_that_was(
             differs = _compare_snapshot(after.store, cache)
         else:
             differs = _compare_increment(after.store, was, cache)
+            yield from _wrong_contents(name, after.store, was, cache)
         for key, version in differs:
             how = f"at resourceVersion {version}" if version else "absent, as in etcd"
             yield (
                 f"the watch cache of {name} is at resourceVersion {cache.revision}, but its entry "
                 f"for {key} is wrong; expected it to be {how}"
+            )
+
+
+def _wrong_contents(name: str, store: Store, was: WatchCache, now: WatchCache) -> Iterator[str]:
+    """Yield evidence for each newly cached object that differs from etcd's at the same version."""
+    for event in store.events_after(was.revision, now.revision):
+        obj = event.current.value
+        cached = now.objects.get(obj.kind, NO_CACHED_OBJECTS).get(key_of(obj))
+        if cached is None or cached.obj is obj or cached.resource_version != event.revision:
+            continue
+        if differences := describe_differences(cached.obj, obj):
+            yield (
+                f"the watch cache of {name} and etcd both have {event.key} at resourceVersion "
+                f"{event.revision}, but in the cache {differences}"
             )
 
 

@@ -14,11 +14,13 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.requests_in_flight import requests_in_flight
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS, PORTS
-from wavetank.model.apiserver.requests import Get, List, Update
+from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS, PORTS, RangeAllocation
+from wavetank.model.apiserver.requests import Get, List, Patch, Update
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -48,19 +50,44 @@ def allocations_of(service: Service) -> Iterator[str]:
         yield f"port {spec.rest['healthCheckNodePort']}"
 
 
+AllocationTimes = FrozenMap[str, int]
+"""A time in seconds for each Service, by key."""
+
+
+@ghost("kube", start=lambda plane: AllocationTimes(), sees=(ApiEvent,))
+def patch_allocation_times(
+    times: AllocationTimes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> AllocationTimes:
+    """The time at which each unfinished patch of a Service first wrote to an allocator."""
+    if not isinstance(seen.request, Patch):
+        return times
+    key = seen.request.key
+    if seen.kind == RangeAllocation.kind:
+        return times if key in times else times.set(key, seen.at)
+    others = (each for each in requests_in_flight(before) if each is not seen.request)
+    is_last = not any(isinstance(each, Patch) and each.key == key for each in others)
+    return times.discard(key) if seen.kind == Service.kind and is_last else times
+
+
 @history(
     "kube",
     source="kubernetes/kubernetes issues 37488, 54885; Service documentation",
     start=FrozenMap(),
     sees=(ApiEvent,),
+    ghosts=(patch_allocation_times,),
 )
 def each_service_has_an_address_of_its_own(
-    holders: AllocationOwners, seen: ApiEvent
+    holders: AllocationOwners, seen: ApiEvent, patched_since: AllocationTimes
 ) -> Generator[str, None, AllocationOwners]:
     """No two Services have the same cluster IP or node port.
 
-    A Service whose creation took more than three minutes is exempt.
+    A Service whose creation or patch took more than three minutes is exempt. So is a value that a
+    patch has released: ``Store.Update`` releases it before the write, which can be late or fail.
     """
+    is_patch = isinstance(seen.request, Patch)
+    if is_patch and (seen.kind, seen.verb) == (RangeAllocation.kind, "updated"):
+        released = _allocated_values(seen.before) - _allocated_values(seen.obj)
+        return FrozenMap({each: key for each, key in holders.items() if each not in released})
     if seen.kind != Service.kind:
         return holders
     old = set() if seen.before is None else set(allocations_of(seen.before))
@@ -68,10 +95,10 @@ def each_service_has_an_address_of_its_own(
     for each in sorted(old - new):
         if holders.get(each) == seen.key:
             holders = holders.discard(each)
-    if (
-        seen.verb == "created"
-        and seen.at - seen.obj.metadata.creation_timestamp > MAX_CREATE_SECONDS
-    ):
+    began = patched_since.get(seen.key, seen.at) if is_patch else seen.at
+    if seen.verb == "created":
+        began = seen.obj.metadata.creation_timestamp
+    if seen.at - began > MAX_CREATE_SECONDS:
         return holders
     for each in sorted(new - old):
         holder = holders.get(each, seen.key)
@@ -94,6 +121,32 @@ def a_service_keeps_its_address(
             old, new = seen.before.spec.cluster_ip, seen.obj.spec.cluster_ip
             if old and new and old != new:
                 yield f"{seen.sentence()}: the immutable clusterIP changed from {old} to {new}"
+
+
+@transition(
+    "kube",
+    source="pkg/registry/core/service/allocator/storage: tryUpdate",
+    sees=(ApiEvent,),
+    of=(RangeAllocation.kind,),
+)
+def an_allocator_write_changes_one_value(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A request for a Service allocates one free value or releases one value in each write.
+
+    It thus never takes a value twice, nor undoes the allocation of a concurrent request.
+    """
+    for seen in observed:
+        if seen.verb != "updated" or isinstance(
+            getattr(seen.request, "obj", None), RangeAllocation
+        ):
+            continue
+        old, new = seen.before.given, seen.obj.given
+        if len({*old} ^ {*new}) != 1 or len({*new}) != len(new):
+            yield (
+                f"{seen.sentence()}: the allocated values went from {list(old)} to {list(new)}; "
+                "expected exactly one to be added or removed"
+            )
 
 
 REPAIR_CONTROLLER = ProcessName("address-repair")
@@ -148,7 +201,9 @@ class RepairPass:
 
 
 def _allocated_values(allocation: Any) -> frozenset[str]:
-    are_ports, network = allocation.metadata.name == PORTS, ip_network(NETWORKS["IPv4"])
+    name = allocation.metadata.name
+    are_ports = name == PORTS
+    network = ip_network(NETWORKS["IPv6" if name == ADDRESSES["IPv6"] else "IPv4"])
     return frozenset(f"port {n}" if are_ports else str(network[n]) for n in allocation.given)
 
 

@@ -19,6 +19,7 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
     pods_covered_by,
 )
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
+from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
 from wavetank.invariants.kube.oracle.state import stored_keys
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
@@ -256,6 +257,8 @@ def an_eviction_is_paid_for(
                     f"{seen.sentence()}: an eviction changed disruptionsAllowed from "
                     f"{allowed_before} to {allowed_now}; it must be positive and drop by exactly 1"
                 )
+            continue
+        if is_in_flight(before, seen.request):  # its handler read the pod in an earlier step
             continue
         pod = before.object(Pod.kind, seen.request.key)
         if pod is None or is_deleting(pod) or pod.status.phase != "Running":

@@ -8,9 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.requests_in_flight import requests_in_flight
+from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import parse_quantity
@@ -19,6 +22,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -47,6 +51,12 @@ def no_quota_is_overdrawn(
                 )
 
 
+def _is_direct(request: Any) -> bool:
+    """Return whether a request writes a ResourceQuota itself, rather than through admission."""
+    kind = getattr(getattr(request, "obj", request), "kind", "")
+    return kind == ResourceQuota.kind or "/resourcequotas" in getattr(request, "path", "")
+
+
 @transition(
     "kube",
     source="Resource Quotas documentation",
@@ -61,9 +71,7 @@ def no_quota_is_charged_beyond_its_limit(
     Direct writes to the ResourceQuota may report higher usage.
     """
     for seen in observed:
-        written, path = getattr(seen.request, "obj", None), getattr(seen.request, "path", "")
-        is_direct = isinstance(written, ResourceQuota) or "/resourcequotas/" in path
-        if (seen.kind, seen.verb) != (ResourceQuota.kind, "updated") or is_direct:
+        if (seen.kind, seen.verb) != (ResourceQuota.kind, "updated") or _is_direct(seen.request):
             continue
         hard, used = (seen.obj.status.rest.get(name) or {} for name in ("hard", "used"))
         used_before = seen.before.status.rest.get("used") or {}
@@ -72,6 +80,90 @@ def no_quota_is_charged_beyond_its_limit(
                 yield (
                     f"{seen.sentence()}: usage of {name} is now {used[name]}, above the hard "
                     f"limit of {hard[name]}"
+                )
+
+
+Charges = FrozenMap[str, int]
+"""For each enforced ResourceQuota, by key, the number of objects that may still be created."""
+
+
+def _is_enforced(plane: ControlPlane, quota: ResourceQuota) -> bool:
+    """Return whether the quota has no scopes and is in the watch cache of every API server."""
+    if quota.spec.rest.get("scopes") or quota.spec.rest.get("scopeSelector"):
+        return False
+    caches = (each.cache for each in plane.servers.values() if each.cache is not None)
+    known = (cache.objects.get(quota.kind, FrozenMap()).get(key_of(quota)) for cache in caches)
+    return all(each is not None and each.obj.metadata.uid == quota.metadata.uid for each in known)
+
+
+def _limits(quota: ResourceQuota, obj: Any) -> bool:
+    """Return whether the quota limits the count of the object's kind, or what it requests."""
+    row = kind_named(obj.kind)
+    names = {f"count/{row.plural}.{row.group}".removesuffix(".")}
+    if obj.kind in ("Pod", "Service", "PersistentVolumeClaim", "ConfigMap", "Secret"):
+        names.add(row.plural)
+    if isinstance(obj, Pod) and obj.spec.resources is None:
+        requested = (n for n in ("cpu", "memory") for c in obj.spec.containers if c.requests.get(n))
+        names.update(prefix + name for name in requested for prefix in ("", "requests."))
+    hard = quota.status.rest.get("hard") or ()
+    return quota.metadata.namespace == obj.metadata.namespace and not names.isdisjoint(hard)
+
+
+def _initial_charges(plane: ControlPlane) -> Charges:
+    quotas = (each for each in plane.objects(ResourceQuota.kind) if _is_enforced(plane, each))
+    return FrozenMap(dict.fromkeys(map(key_of, quotas), len(requests_in_flight(plane))))
+
+
+def _limiting(charges: Charges, plane: ControlPlane, obj: Any) -> Iterator[str]:
+    for key in charges:
+        quota = plane.object(ResourceQuota.kind, key)
+        if quota is not None and _limits(quota, obj):
+            yield key
+
+
+@ghost("kube", start=_initial_charges, sees=(ApiEvent,))
+def unused_charges(
+    charges: Charges, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Charges:
+    """For each quota, its charges minus the objects created, since its last direct write.
+
+    A request that was in flight at that write may have passed admission, and counts as charged.
+    """
+    if seen.kind != ResourceQuota.kind:
+        if seen.verb != "created" or not charges:
+            return charges
+        return charges.update(
+            {key: charges[key] - 1 for key in _limiting(charges, before, seen.obj)}
+        )
+    if not _is_direct(seen.request):
+        return charges.set(seen.key, charges[seen.key] + 1) if seen.key in charges else charges
+    if seen.verb == "deleted" or not _is_enforced(before, seen.obj):
+        return charges.discard(seen.key)
+    others = (each for each in requests_in_flight(before) if each is not seen.request)
+    return charges.set(seen.key, sum(1 for _ in others))
+
+
+@transition(
+    "kube", source="Resource Quotas documentation", sees=(ApiEvent,), ghosts=(unused_charges,)
+)
+def every_admitted_object_is_charged(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    charges: Charges,
+) -> Iterator[str]:
+    """An object that a ResourceQuota limits is created only after that quota was charged for it.
+
+    No charge exceeds the limit, so admitted objects exceed it only if the controller or a user has
+    written too low a usage. Quotas with scopes are not checked.
+    """
+    for seen in observed if charges else ():
+        for key in _limiting(charges, before, seen.obj) if seen.verb == "created" else ():
+            if charges[key] < 0:
+                yield (
+                    f"{seen.sentence()} without a charge to ResourceQuota {key}, which can now be "
+                    "exceeded"
                 )
 
 

@@ -1,0 +1,115 @@
+"""Conflicts: the API server retries a failed compare-and-swap unless the client set a precondition.
+
+Sources: Kubernetes API conventions (concurrency control), and ``checkQuotas`` in
+apiserver/pkg/admission/plugin/resourcequota/controller.go.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import sometimes, transition
+from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.plurals import format_count
+from wavetank.model.api.quota import ResourceQuota
+from wavetank.model.apiserver.requests import Create, Delete, Patch, Update, UpdateStatus
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.suspension import may_suspend
+from wavetank.model.etcd.requests import Txn
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+QUOTA_ATTEMPTS = 4
+"""Number of times that quota admission tries to charge a quota before it reports the conflict."""
+
+WritesByRequest = FrozenMap[tuple[str, int], int]
+"""A count for each request in flight, by its process and the number of its program."""
+
+
+def _has_precondition(request: Any) -> bool:
+    match request:
+        case Create():
+            return False
+        case Update() | UpdateStatus():
+            return request.resource_version is not None or bool(request.obj.metadata.uid)
+        case Delete():  # a terminating namespace also answers with a conflict
+            is_given = request.uid is not None or request.resource_version is not None
+            return is_given or request.kind == "Namespace"
+        case Patch():
+            return any(name in str(request.body) for name in ("resourceVersion", "uid"))
+        case _:  # a binding requires an unbound pod, for example
+            return True
+
+
+def _is_pending(plane: ControlPlane, process: Any, number: int) -> bool:
+    """Return whether the program's request is being handled, or its response is in flight."""
+    program = plane.processes[process].running.get(number)
+    is_handled = (process, number) in plane.server_of(process).handling
+    return is_handled or (program is not None and program.sent)
+
+
+@ghost("kube", start=lambda plane: WritesByRequest(), sees=(ApiEvent, Answered))
+def concurrent_quota_writes(
+    writes: WritesByRequest, before: ControlPlane, seen: ApiEvent | Answered, after: ControlPlane
+) -> WritesByRequest:
+    """The number of writes to ResourceQuotas during the handling of each request."""
+    if isinstance(seen, Answered):
+        if not writes or seen.response.code == 409:
+            return writes
+        return FrozenMap({key: n for key, n in writes.items() if _is_pending(after, *key)})
+    if seen.kind != ResourceQuota.kind:
+        return writes
+    handled = (key for server in before.servers.values() for key in server.handling)
+    return writes.update({key: writes.get(key, 0) + 1 for key in handled})
+
+
+@transition(
+    "kube",
+    source=f"{CONVENTIONS}: concurrency control; resourcequota/controller.go: checkQuotas",
+    sees=(Answered,),
+    ghosts=(concurrent_quota_writes,),
+)
+def a_conflict_needs_a_precondition(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Answered, ...],
+    writes: WritesByRequest,
+) -> Iterator[str]:
+    """A write without a resourceVersion or UID precondition does not fail with 409 Conflict.
+
+    Quota admission may give up after it has lost four races for a ResourceQuota.
+    """
+    for seen in observed:
+        response = seen.response
+        if response.code != 409 or response.reason != "Conflict" or _has_precondition(seen.request):
+            continue
+        races = max((n for (process, _), n in writes.items() if process == seen.process), default=0)
+        if races < QUOTA_ATTEMPTS:
+            cause = f" after {format_count(races, 'concurrent quota write')}" if races else ""
+            yield (
+                f"{seen.sentence()}{cause}, although the request has no precondition; the API "
+                "server must retry a failed compare-and-swap"
+            )
+
+
+@sometimes(
+    "kube",
+    source="apiserver/pkg/storage/etcd3: GuaranteedUpdate",
+    needs=may_suspend,
+    when=lambda plane: plane.store,
+)
+def a_suspended_handler_loses_a_race(plane: ControlPlane) -> bool:
+    """A handler is about to write a key that another request has changed since its read."""
+    for server in plane.servers.values():
+        for handling in server.handling.values():
+            pending = handling.waiting.asked
+            for compare in pending.compares if isinstance(pending, Txn) else ():
+                found = plane.store.get(compare.key)
+                if compare.value != (0 if found is None else found.mod_revision):
+                    return True
+    return False

@@ -1,0 +1,145 @@
+"""Patches: a patch takes effect, and changes only the fields that it names.
+
+Sources: Kubernetes API concepts (Updates to existing resources), RFC 7386, RFC 6902 and the
+Server-Side Apply documentation. Objects are compared as JSON, and a list counts as one field.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.invariants.invariant import transition
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.webhooks import MutatingWebhookConfiguration
+from wavetank.model.apiserver.requests import Patch
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+UPDATES = "Kubernetes API concepts: updates to existing resources"
+
+Path = tuple[str, ...]
+
+_SET_BY_SERVER: tuple[Path, ...] = (("metadata", "generation"), ("metadata", "managedFields"))
+
+_SERVICE_SWITCHES = ("type", "externalTrafficPolicy", "sessionAffinity", "ipFamilyPolicy")
+"""Fields of a Service's spec whose change makes the API server set or clear other fields."""
+
+
+def _merged_paths(body: Any, at: Path = ()) -> Iterator[Path]:
+    """Yield the fields that a merge patch, strategic merge patch or apply configuration names."""
+    if not isinstance(body, Mapping) or "$patch" in body or "$retainKeys" in body:
+        yield at
+        return
+    for key, value in body.items():
+        yield from _merged_paths(value, (*at, key.partition("/")[2] if key[:1] == "$" else key))
+
+
+def _owned_paths(tree: Mapping[str, Any], at: Path = ()) -> Iterator[Path]:
+    """Yield the fields in the ``fieldsV1`` of a ``managedFields`` entry."""
+    fields = [key for key in tree if key.startswith("f:")]
+    if not fields or "." in tree:
+        yield at
+    for key in fields:
+        yield from _owned_paths(tree[key], (*at, key.removeprefix("f:")))
+
+
+def _named_paths(request: Patch, before: Any) -> Iterator[Path]:
+    """Yield the fields that the patch may change, each with everything below it."""
+    if request.subresource == "scale":
+        yield ("spec", "replicas") if hasattr(before.spec, "replicas") else ("spec",)
+    elif request.type == "json":
+        for each in request.body:
+            pointers = (each["path"], *((each["from"],) if each["op"] == "move" else ()))
+            for pointer in () if each["op"] == "test" else pointers:
+                yield tuple(p.replace("~1", "/").replace("~0", "~") for p in pointer.split("/")[1:])
+    else:
+        yield from _merged_paths(request.body)
+    if request.type == "apply":  # it removes the fields that its manager no longer applies
+        for entry in before.metadata.rest.get("managedFields") or ():
+            if (entry.get("manager"), entry.get("operation")) == (request.manager, "Apply"):
+                yield from filter(None, _owned_paths(entry.get("fieldsV1") or {}))
+
+
+def _changes(old: Any, new: Any, at: Path = ()) -> Iterator[tuple[Path, Any, Any]]:
+    """Yield (field, old value, new value) for each difference. An absent value is None."""
+    if old == new:
+        return
+    if isinstance(old, dict | None) and isinstance(new, dict | None):
+        old, new = old or {}, new or {}
+        for key in sorted({*old, *new}):
+            yield from _changes(old.get(key), new.get(key), (*at, key))
+    else:
+        yield at, old, new
+
+
+def _is_defaulted(kind: str, path: Path, old: Any, new: Any) -> bool:
+    """Return whether defaulting or built-in admission can explain a change. They only add."""
+    if (kind, path) == ("Pod", ("spec", "tolerations")):
+        return all(each in (new or ()) for each in old or ())
+    return old is None and (
+        path[0] == "spec" or (kind, path[:2]) == ("Job", ("metadata", "labels"))
+    )
+
+
+def _may_be_mutated(plane: ControlPlane) -> bool:
+    """Return whether a mutating webhook, which may change any field, can be in effect."""
+    kind, config = MutatingWebhookConfiguration.kind, plane.config
+    return bool(plane.objects(kind)) or any(
+        e.kind == kind for e in (*config.objects, *config.edits)
+    )
+
+
+@transition("kube", source=UPDATES, sees=(ApiEvent,))
+def a_patch_changes_only_its_fields(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A patch changes only the fields that it names, so it never undoes a concurrent update.
+
+    The API server may also add defaults, and adjust a Service to a new type or policy. A cluster
+    with a mutating admission webhook is exempt.
+    """
+    for event in observed:
+        request = event.request
+        if not isinstance(request, Patch) or (request.kind, request.key) != (event.kind, event.key):
+            continue
+        if event.verb != "updated" or _may_be_mutated(before):
+            continue
+        named = [*_named_paths(request, event.before), *_SET_BY_SERVER]
+        if event.kind == "Service" and any(("spec", each) in named for each in _SERVICE_SWITCHES):
+            named.append(("spec",))
+        for path, old, new in _changes(encode_object(event.before), encode_object(event.obj)):
+            is_named = any(path[: len(each)] == each[: len(path)] for each in named)
+            if not is_named and not _is_defaulted(event.kind, path, old, new):
+                yield (
+                    f"{event.sentence()}: {'.'.join(path)} changed from {old!r:.80} to "
+                    f"{new!r:.80}, although the patch does not name that field"
+                )
+
+
+@transition("kube", source=UPDATES, sees=(Answered,), by=(KUBECTL,))
+def an_acknowledged_patch_is_applied(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """After a successful patch, the object has the labels and annotations that the patch sets.
+
+    The API server may restore the labels of a Job or Namespace. JSON patches, subresources and
+    clusters with a mutating admission webhook are exempt.
+    """
+    for seen in observed:
+        request = seen.request
+        if not isinstance(request, Patch) or request.type == "json" or request.subresource:
+            continue
+        if not seen.response.ok or _may_be_mutated(before):
+            continue
+        metadata = request.body.get("metadata") or {}
+        for part in ("annotations", "labels")[: 1 if request.kind in ("Job", "Namespace") else 2]:
+            wanted, found = metadata.get(part) or {}, getattr(seen.response.obj.metadata, part)
+            for key in () if "$patch" in wanted else wanted:
+                if found.get(key) != wanted[key] and (wanted[key] or request.type != "apply"):
+                    yield (
+                        f"{seen.sentence()}, but metadata.{part}.{key} is {found.get(key)!r:.80}; "
+                        f"the patch set it to {wanted[key]!r:.80}"
+                    )

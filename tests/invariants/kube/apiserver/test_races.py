@@ -1,0 +1,213 @@
+"""A suspended handler loses its compare-and-swap. The model retries; a faulty retry is found."""
+
+from functools import cache
+
+import pytest
+from attrs import evolve
+
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
+from wavetank.model.api.quota import ResourceQuota
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.api.wire import freeze
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
+from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.suspension import SuspendHandler
+from wavetank.model.cluster.users import Apply
+from wavetank.model.cluster.work import Send
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.worlds.full import FULL
+from wavetank.model.worlds.full_world import FullConfig
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+from wavetank.variants.restrictions import Restrictions
+
+WEB = FrozenMap({"app": "web"})
+BASE = KubeConfig(nodes=(), objects=(), faults=FrozenMap({"suspend handler": 5}), wishes=9)
+
+
+def pod(name):
+    return Pod(ObjectMeta(name), PodSpec((Container("app", "app:1"),)))
+
+
+def quota(pods):
+    limit = ResourceQuota(ObjectMeta("all"), Unread(freeze({"hard": {"pods": str(pods)}})))
+    return evolve(BASE, objects=(limit,), edits=tuple(map(pod, "abcde")), warm_up=1)
+
+
+def service(name):
+    return Service(ObjectMeta(name), ServiceSpec(WEB, (ServicePort(80, 8080),), type="NodePort"))
+
+
+QUOTA_OF_ONE = quota(1)
+QUOTA_OF_FIVE = evolve(quota(5), apply_with="merge")  # kubectl then sends each creation only once
+SERVICES = evolve(BASE, edits=(service("a"), service("b")), gives_addresses=True)
+ONE_POD = evolve(
+    BASE,
+    objects=(pod("a"),),
+    patches=(
+        ObjectPatch("Pod", "*", {"metadata": {"labels": {"first": "1"}}}),
+        ObjectPatch("Pod", "*", {"metadata": {"finalizers": ["example.com/keep"]}}),
+    ),
+    deletions=(ObjectDeletion("Pod", "*"),),
+)
+BUDGET = evolve(
+    BASE,
+    nodes=(example_node("n1", "zone-a"),),
+    objects=(
+        web_deployment(2),
+        PodDisruptionBudget(
+            ObjectMeta("web"), PodDisruptionBudgetSpec(selector=LabelSelector(WEB), min_available=1)
+        ),
+    ),
+    deletions=(ObjectDeletion("Pod", "*", evict=True),),
+    warm_up=4,
+)
+
+
+@cache
+def checker():
+    return Checker.of(KUBE, invariants_for(KUBE, ""))
+
+
+def race(config, first, *others):
+    """Run each of ``others`` to completion between a read and a write of ``first``'s handler."""
+    run = Run(KUBE, config, checker())
+    run.step(first)
+    suspension = SuspendHandler("kubectl")
+    for other in others:
+        run.step(suspension)
+        run.step(other)
+        programs = run.world.processes["kubectl"].running
+        sending = Send("kubectl", programs[max(programs)].name)
+        while run.try_step(sending):
+            pass
+    while not run.findings and run.try_step(suspension.resumed_by()):
+        pass
+    return run
+
+
+def creations(kind, names):
+    return [Apply(f"{kind} default/{name}") for name in names]
+
+
+def names(run, kind):
+    assert not run.findings
+    return [obj.metadata.name for obj in run.world.objects(kind)]
+
+
+def test_the_loser_of_a_race_for_the_last_pod_of_a_quota_is_refused():
+    assert names(race(QUOTA_OF_ONE, *creations("Pod", "ab")), "Pod") == ["b"]
+
+
+def test_quota_admission_gives_up_after_four_lost_races():
+    assert names(race(QUOTA_OF_FIVE, *creations("Pod", "abcd")), "Pod") == [*"abcd"]
+    assert names(race(QUOTA_OF_FIVE, *creations("Pod", "abcde")), "Pod") == [*"bcde"]
+
+
+def test_racing_services_get_different_addresses_and_ports():
+    run = race(SERVICES, *creations("Service", "ab"))
+    assert names(run, "Service") == ["a", "b"]
+    a, b = (each.spec for each in run.world.objects("Service"))
+    assert (a.cluster_ip, b.cluster_ip) == ("10.0.0.18", "10.0.0.17")
+    assert a.ports[0].rest["nodePort"] != b.ports[0].rest["nodePort"]
+
+
+def test_only_one_of_two_racing_evictions_gets_the_last_disruption():
+    run = race(BUDGET, DeleteMatching(0, "default/web-1-1"), DeleteMatching(0, "default/web-1-2"))
+    assert not run.findings
+    assert [bool(each.metadata.deletion_timestamp) for each in run.world.objects("Pod")] == [0, 1]
+
+
+LABEL, FINALIZER = PatchObject(0, "default/a"), PatchObject(1, "default/a")
+DELETION = DeleteMatching(0, "default/a")
+
+
+def test_a_patch_is_applied_again_to_the_object_that_won():
+    metadata = race(ONE_POD, LABEL, FINALIZER).world.object("Pod", "default/a").metadata
+    assert (metadata.labels["first"], metadata.finalizers) == ("1", ("example.com/keep",))
+
+
+def test_a_deletion_respects_a_finalizer_that_was_added_after_its_read():
+    assert names(race(ONE_POD, DELETION, FINALIZER), "Pod") == ["a"]
+
+
+def edit(module, function, old, new):
+    return SourceEdit(f"wavetank.model.apiserver.{module}", function, old, new)
+
+
+DEFECTS = {
+    "quota admission does not retry": (
+        edit("admission.quota", "within_quota", "range(RETRIES + 1)", "range(1)"),
+        (QUOTA_OF_FIVE, *creations("Pod", "ab")),
+        "a_conflict_needs_a_precondition",
+    ),
+    "quota admission ignores the conflict": (
+        edit("admission.quota", "within_quota", "if not result.succeeded:", "if False:"),
+        (QUOTA_OF_ONE, *creations("Pod", "ab")),
+        "every_admitted_object_is_charged",
+    ),
+    "the allocator ignores the conflict": (
+        edit("ranges", "_keep", "return result.succeeded", "return True"),
+        (SERVICES, *creations("Service", "ab")),
+        "each_service_has_an_address_of_its_own",
+    ),
+    "the allocator writes unconditionally": (
+        edit("ranges", "_keep", "Txn((unchanged,),", "Txn((),"),
+        (SERVICES, *creations("Service", "ab")),
+        "an_allocator_write_changes_one_value",
+    ),
+    "an update writes unconditionally": (
+        edit("transaction", "_if_still", '(Compare(key, "mod_revision", mod_revision),)', "()"),
+        (ONE_POD, LABEL, FINALIZER),
+        "a_patch_changes_only_its_fields",
+    ),
+    "an update reports a lost race as a success": (
+        edit(
+            *("guaranteed_update", "guaranteed_update", "(current,) = ranges_in(result)"),
+            "return Response(obj=found.value, resource_version=found.mod_revision)",
+        ),
+        (ONE_POD, LABEL, FINALIZER),
+        "an_acknowledged_patch_is_applied",
+    ),
+    "a deletion does not retry": (
+        edit(
+            *("guaranteed_update", "guaranteed_update", "(current,) = ranges_in(result)"),
+            'return Response(409, "Conflict")',
+        ),
+        (ONE_POD, DELETION, LABEL),
+        "a_conflict_needs_a_precondition",
+    ),
+}
+
+
+@pytest.mark.parametrize(("defect", "scenario", "invariant"), DEFECTS.values(), ids=DEFECTS)
+def test_a_faulty_retry_is_detected_and_the_correct_one_is_not(defect, scenario, invariant):
+    assert not race(*scenario).findings
+    with apply_edits([defect]):
+        findings = race(*scenario).findings
+    assert invariant in [finding.invariant.name for finding in findings]
+
+
+def test_the_calm_phase_resumes_a_suspended_handler():
+    run = Run(KUBE, QUOTA_OF_ONE, checker())
+    run.follow((Apply("Pod default/a"), SuspendHandler("kubectl")))
+    assert run.world.servers["api-1"].handling
+    assert KUBE.why_not(run.world, SuspendHandler("kubectl")) is not None
+    assert not run.settle()
+    assert run.calm.world.object("Pod", "default/a") is not None
+
+
+def test_the_fault_needs_a_budget_and_the_atomic_store():
+    plain = KubeConfig(nodes=(), objects=())
+    for layer, config, is_allowed in ((KUBE, plain, True), (FULL, FullConfig(plain), False)):
+        rule = layer.rule_of(SuspendHandler("kubectl"))
+        assert not rule.allowed(layer.start(config))
+        limited = Restrictions(faults={"suspend_handler": 1}).apply(layer, config)
+        assert rule.allowed(layer.start(limited)) is is_allowed
