@@ -237,7 +237,7 @@ def patched_fields(body: Json, type: str) -> str:
 def _json_operation(operation: Json) -> str:
     if not isinstance(operation, FrozenMap):
         return _short(operation)
-    verb, path = operation.get("op"), str(operation.get("path")).strip("/").replace("/", ".")
+    verb, path = str(operation.get("op")), str(operation.get("path")).strip("/").replace("/", ".")
     verb = {"add": "adds", "replace": "sets", "copy": "copies to", "move": "moves to"}.get(
         verb, f"{verb}s"
     )

@@ -96,7 +96,7 @@ def _changes_nothing(request: Patch, stored: Same[Any]) -> bool:
     return _comparable(after) == _comparable(before)
 
 
-def _comparable(data: Any) -> Any:
+def _comparable(data: Any) -> object:
     """Drop ``managedFields``, and the metadata's empty values, which decode like absent ones."""
     metadata = data.get("metadata") if isinstance(data, dict) else None
     if not isinstance(metadata, dict):
@@ -115,7 +115,8 @@ def _document(request: Patch, route: Route, stored: Any, version: int) -> dict[s
     """Return the JSON to which the patch applies: the object, or its Scale."""
     if request.subresource == "scale":
         return scale_data(stored, version, route.row.schema)
-    data = encode_object(stored) | {"apiVersion": route.api_version, "kind": route.row.kind}
+    data = encode_object(stored)
+    data.update(apiVersion=route.api_version, kind=route.row.kind)
     data["metadata"]["resourceVersion"] = str(version)
     return data
 

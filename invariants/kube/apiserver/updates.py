@@ -67,8 +67,15 @@ def _spec_of(obj: Any) -> Any:
     return obj.spec if hasattr(obj, "spec") else evolve(obj, metadata=ObjectMeta())
 
 
-_WRITTEN_AND_KEPT = {UpdateStatus: ("status", "spec"), Update: ("spec", "status")}
-"""For each request type, the part of the object that it writes and the part that it keeps."""
+def _written_and_kept(event: ApiEvent) -> tuple[str, str]:
+    """Return the part of the object that the request writes and the part that it must keep."""
+    request = event.request
+    part = (
+        request.subresource if isinstance(request, Patch) and request.kind == event.kind else None
+    )
+    if isinstance(request, UpdateStatus) or part == "status":
+        return "status", "spec"
+    return ("spec", "status") if isinstance(request, Update) or part in ("", "scale") else ("", "")
 
 
 @transition("kube", source=f"{CONVENTIONS}: spec and status", sees=(ApiEvent,))
@@ -83,12 +90,6 @@ def spec_and_status_are_written_apart(
         if event.verb == "created" and event.kind == "Pod" and event.obj.status.phase != "Pending":
             yield f"{event.sentence()} in phase {event.obj.status.phase}; a new pod must be Pending"
     for event, was, now in updated_objects(observed):
-        request = event.request
-        verb: type[Any] = type(request)
-        if isinstance(request, Patch) and request.kind == event.kind:
-            verb = {"": Update, "scale": Update, "status": UpdateStatus}.get(
-                request.subresource, verb
-            )
-        written, kept = _WRITTEN_AND_KEPT.get(verb, ("", ""))
+        written, kept = _written_and_kept(event)
         if kept and getattr(was, kept, None) != getattr(now, kept, None):
             yield f"{event.sentence()}: a {written} update also changed the {kept}"
