@@ -13,8 +13,11 @@ is sound for revisions that are only compared with ``=`` and ``<``; a running ti
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import cache
+from itertools import chain, cycle, repeat
+from operator import attrgetter
 from typing import Any
 
 from wavetank.model.annotated import (
@@ -28,6 +31,7 @@ from wavetank.model.annotated import (
     made_from,
     structure,
 )
+from wavetank.model.same import once
 
 Treatment = Callable[[Sequence[Any]], Mapping[Any, Hashable]]
 """A function from a sort's distinct values, in order of first occurrence, to their replacements."""
@@ -42,18 +46,20 @@ def canonical(value: object, treatments: Mapping[Hint, Treatment]) -> Form:
     A sort without a treatment is grouped with its base type if that has one. A treatment of ``str``
     therefore covers all strings that have no more specific treatment.
     """
-    row: list[Any] = []
-    places: dict[Hint, list[int]] = {}
-    _walk_as(Any)(value, row, places)
+    flat = _flattened(value)
+    row = flat.row
     by_treatment: dict[Hint, list[int]] = {}
-    for sort, positions in places.items():
-        by_treatment.setdefault(_treated_as(sort, treatments), []).extend(positions)
+    for of_sort, positions in flat.places.items():
+        by_treatment.setdefault(_treated_as(of_sort.sort, treatments), []).extend(positions)
     by_treatment.pop(None, None)
     for sort, positions in by_treatment.items():
         positions.sort()
-        replacements = treatments[sort](tuple(dict.fromkeys(row[place] for place in positions)))
-        for place in positions:
-            row[place] = replacements[row[place]]
+        values = [row[place] for place in positions]
+        replacements = treatments[sort](tuple(dict.fromkeys(values)))
+        for place, each in zip(positions, values, strict=True):
+            row[place] = replacements[each]
+    for place, start, end in flat.repeats:
+        row[place : place + end - start] = row[start:end]
     return tuple(row)
 
 
@@ -65,10 +71,8 @@ def _treated_as(sort: Hint, treatments: Mapping[Hint, Treatment]) -> Hint | None
 
 def values_of(value: object, sort: Hint) -> tuple[Any, ...]:
     """Return the distinct values of a sort in ``value``, in order of first occurrence."""
-    row: list[Any] = []
-    places: dict[Hint, list[int]] = {}
-    _walk_as(Any)(value, row, places)
-    return tuple(dict.fromkeys(row[place] for place in places.get(sort, ())))
+    flat = _last_flattened(value)
+    return tuple(dict.fromkeys([flat.row[place] for place in flat.places.get(_of_sort(sort), ())]))
 
 
 # -- treatments ------------------------------------------------------------------------------------
@@ -124,90 +128,138 @@ def at_most(most: int) -> Treatment:
 
 # -- traversal, compiled once for each annotation --------------------------------------------------
 
-_Walk = Callable[[Any, list[Any], dict[Hint, list[int]]], None]
+
+class _OfSort:
+    """Marks a leaf that has a ``sort``. Unlike an annotation, it is cheap to hash."""
+
+    def __init__(self, sort: Hint) -> None:
+        self.sort = sort
 
 
-@cache
-def _walk_as(hint: Hint) -> _Walk:
-    """Return the traversal for values with this annotation. It dispatches on the value's class."""
-    known: dict[type, _Walk] = {}
+_of_sort: Callable[[Hint], _OfSort] = cache(_OfSort)
 
-    def walk(value: Any, row: list[Any], places: dict[Hint, list[int]]) -> None:
-        kind = type(value)
-        step = known.get(kind)
+
+class _Flattening:
+    """A value being flattened into ``row``.
+
+    - ``places``: the positions of each sort's values, outside ``repeats``.
+    - ``spans``: by id, each object visited so far, with its start and end.
+    - ``repeats``: the position of each later occurrence of an object, with the span of the first.
+      A stored object is also in many caches, but is traversed and normalized only once.
+    """
+
+    def __init__(self) -> None:
+        self.row: list[Any] = []
+        self.places: defaultdict[_OfSort, list[int]] = defaultdict(list)
+        self.spans: dict[int, tuple[Any, int, int]] = {}
+        self.repeats: list[tuple[int, int, int]] = []
+
+
+_Walk = Callable[[Any, _Flattening], None]
+
+
+class _Steps(dict[type, _Walk | _OfSort | None]):
+    """By class, how to flatten a value with the annotation ``hint``. None is for a plain leaf."""
+
+    def __init__(self, hint: Hint) -> None:
+        self.hint = hint
+
+    def __missing__(self, kind: type) -> _Walk | _OfSort | None:
+        step = self[kind] = _compiled(kind, self.hint)
+        return step
+
+
+_steps_as: Callable[[Hint], _Steps] = cache(_Steps)
+
+
+def _flattened(value: object) -> _Flattening:
+    flat = _Flattening()
+    _append((_steps_as(Any),), (value,), flat)
+    return flat
+
+
+_last_flattened = once(_flattened)
+
+
+def _append(steps: Iterable[_Steps], values: Iterable[Any], flat: _Flattening) -> None:
+    """Flatten each value with the steps for its annotation. ``steps`` may be endless."""
+    row = flat.row
+    for by_class, value in zip(steps, values):  # noqa: B905  (a keyword slows down the call)
+        step = by_class[type(value)]
         if step is None:
-            step = known[kind] = _compiled(kind, hint)
-        step(value, row, places)
+            row.append(value)
+        elif isinstance(step, _OfSort):
+            flat.places[step].append(len(row))
+            row.append(value)
+        else:
+            step(value, flat)
 
-    return walk
 
-
-def _compiled(kind: type, hint: Hint) -> _Walk:
+def _compiled(kind: type, hint: Hint) -> _Walk | _OfSort | None:
     match structure(kind, hint):
-        case Leaf(None):
-            return _walk_plain
         case Leaf(sort):
-            return _walk_of_sort(sort)
+            return None if sort is None else _of_sort(sort)
         case Fields(of, _):
-            return _walk_of_fields(kind, tuple((name, _walk_of_field(inner)) for name, inner in of))
+            return _walk_of_fields(kind, of)
         case Items(each, _):
-            return _walk_of_items(_walk_as(each))
+            return _walk_of_items(_steps_as(each))
         case Places(of):
-            return _walk_of_places(tuple(map(_walk_as, of)))
+            return _walk_of_places(tuple(map(_steps_as, of)))
         case Pairs(keys, values):
-            return _walk_of_pairs(_walk_as(keys), _walk_as(values))
+            return _walk_of_pairs((_steps_as(keys), _steps_as(values)))
 
 
-def _walk_plain(value: Any, row: list[Any], places: dict[Hint, list[int]]) -> None:
-    row.append(value)
+def _walk_of_fields(kind: type, fields: tuple[tuple[str, Hint], ...]) -> _Walk:
+    names, hints = [name for name, _ in fields], [hint for _, hint in fields]
+    read = attrgetter(*names) if len(names) > 1 else lambda it: [getattr(it, n) for n in names]
+    is_told = any(isinstance(hint, Told) for hint in hints)
+    fixed = () if is_told else tuple(map(_steps_as, hints))
+    is_generic = bool(getattr(kind, "__parameters__", ()))  # its sorts depend on where it occurs
 
-
-def _walk_of_sort(sort: Hint) -> _Walk:
-    def walk(value: Any, row: list[Any], places: dict[Hint, list[int]]) -> None:
-        places.setdefault(sort, []).append(len(row))
-        row.append(value)
-
-    return walk
-
-
-def _walk_of_fields(kind: type, fields: tuple[tuple[str, _Walk | Told], ...]) -> _Walk:
-    def walk(value: Any, row: list[Any], places: dict[Hint, list[int]]) -> None:
+    def walk(value: Any, flat: _Flattening) -> None:
+        row = flat.row
+        start, first = len(row), flat.spans.get(id(value))
+        if first is not None:
+            flat.repeats.append((start, first[1], first[2]))
+            row += row[first[1] : first[2]]
+            return
         row.append(kind)
-        for name, step in fields:
-            if isinstance(step, Told):
-                step = _walk_as(step.by(value))
-            step(getattr(value, name), row, places)
+        _append(_steps_for(value, hints) if is_told else fixed, read(value), flat)
+        if not is_generic:
+            flat.spans[id(value)] = value, start, len(row)
 
     return walk
 
 
-def _walk_of_field(hint: Hint) -> _Walk | Told:
-    return hint if isinstance(hint, Told) else _walk_as(hint)
+def _steps_for(value: Any, hints: list[Hint]) -> list[_Steps]:
+    return [_steps_as(hint.by(value) if isinstance(hint, Told) else hint) for hint in hints]
 
 
-def _walk_of_items(item: _Walk) -> _Walk:
-    def walk(value: Any, row: list[Any], places: dict[Hint, list[int]]) -> None:
-        row.append(len(value))
-        for each in value:
-            item(each, row, places)
+def _walk_of_items(item: _Steps) -> _Walk:
+    steps = repeat(item)
 
-    return walk
-
-
-def _walk_of_places(items: tuple[_Walk, ...]) -> _Walk:
-    def walk(value: Any, row: list[Any], places: dict[Hint, list[int]]) -> None:
-        row.append(len(value))
-        for item, each in zip(items, value, strict=True):
-            item(each, row, places)
+    def walk(value: Any, flat: _Flattening) -> None:
+        flat.row.append(len(value))
+        if value:
+            _append(steps, value, flat)
 
     return walk
 
 
-def _walk_of_pairs(key: _Walk, item: _Walk) -> _Walk:
-    def walk(value: Any, row: list[Any], places: dict[Hint, list[int]]) -> None:
-        row.append(len(value))
-        for each, held in value.items():
-            key(each, row, places)
-            item(held, row, places)
+def _walk_of_places(items: tuple[_Steps, ...]) -> _Walk:
+    def walk(value: Any, flat: _Flattening) -> None:
+        if len(value) != len(items):
+            raise ValueError(f"{value!r:.60} is annotated as a tuple of {len(items)} items")
+        flat.row.append(len(value))
+        _append(items, value, flat)
+
+    return walk
+
+
+def _walk_of_pairs(key_and_item: tuple[_Steps, _Steps]) -> _Walk:
+    def walk(value: Any, flat: _Flattening) -> None:
+        flat.row.append(len(value))
+        if value:
+            _append(cycle(key_and_item), chain.from_iterable(value.items()), flat)
 
     return walk

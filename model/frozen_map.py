@@ -13,8 +13,9 @@ boundaries depend on the update history, so equality, hash and order must not de
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import ItemsView, Iterable, Iterator, KeysView, Mapping, ValuesView
-from itertools import islice
+from itertools import islice, takewhile
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeAlias, TypeVar
 
@@ -85,7 +86,11 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         changed: FrozenMap[K, V] = _new(FrozenMap)
         _fill(changed, self)
         _put(changed, key, value)
-        return _on(self, key, changed)
+        history = self._way  # _on(), inlined: this is the most frequent update in a model
+        if history is None or history[2] == _KNOWN_WAY:
+            history = self._way = (None, key, 0)
+        changed._way = (history, key, history[2] + 1)
+        return changed
 
     def update(self, changes: Mapping[K, V]) -> FrozenMap[K, V]:
         """Return a copy with all entries of ``changes`` set."""
@@ -118,10 +123,9 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
 
         The cost depends on the number of pairs yielded, not on the size of the map.
         """
-        for pair in self.items_from(first):
-            if not pair[0] < last:  # type: ignore[operator]
-                return
-            yield pair
+        keys: list[Any] = list(self)
+        start, end = bisect_left(keys, first), bisect_left(keys, last)  # type: ignore[call-overload]
+        return islice(self.items(), start, end) if start < end else iter(())
 
     def changes_from(self, before: FrozenMap[K, V]) -> tuple[Change[K, V], ...]:
         """Return (key, old value, new value) for each value that is not identical in ``before``.
@@ -242,6 +246,10 @@ class _Large(FrozenMap[K, V]):
     def items_from(self, first: K) -> Iterator[tuple[K, V]]:
         """See :meth:`FrozenMap.items_from`."""
         return self.chunks.items_from(first)
+
+    def items_between(self, first: K, last: K) -> Iterator[tuple[K, V]]:
+        """See :meth:`FrozenMap.items_between`."""
+        return takewhile(lambda pair: pair[0] < last, self.items_from(first))  # type: ignore[operator]
 
     def _hashed(self) -> int:
         return hash((len(self.chunks), self.chunks.total()))

@@ -66,3 +66,28 @@ def once(function: Callable[P, T]) -> Callable[P, T]:
     remembering: Any = wraps(function)(of_one if takes_one else of_several)
     remembering.cache_clear = forget
     return remembering  # type: ignore[no-any-return]
+
+
+def recent(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
+    """Memoize up to ``size`` calls of a pure function, comparing the arguments by identity.
+
+    Arguments must be positional. The cache keeps them alive, and is emptied when it is full.
+    """
+
+    def decorate(function: Callable[P, T]) -> Callable[P, T]:
+        known: dict[tuple[int, ...], tuple[T, Any]] = {}
+
+        @wraps(function)
+        def remembering(*args: Any) -> T:
+            key = tuple(map(id, args))
+            found = known.get(key)
+            if found is None:
+                if len(known) >= size:
+                    known.clear()
+                found = known[key] = function(*args), args  # type: ignore[call-arg]
+            return found[0]
+
+        remembering.cache_clear = known.clear  # type: ignore[attr-defined]
+        return remembering  # type: ignore[return-value]
+
+    return decorate

@@ -109,8 +109,8 @@ class Cache(Mapping[str, Cached]):
         new: Cached | None,
     ) -> Cache:
         owners, nodes, others = self.owners, self.nodes, self.others
-        old_values, new_values = _places(old), _places(new)
-        if old_values != new_values:
+        if not _has_same_places(old, new):
+            old_values, new_values = _places(old), _places(new)
             owners = _moved(owners, key, old_values[0], new_values[0])
             nodes = _moved(nodes, key, old_values[1], new_values[1])
             if old_values[2] != new_values[2]:
@@ -158,6 +158,10 @@ class Cache(Mapping[str, Cached]):
         """Return the cached objects, in key order."""
         return self.objects.values()
 
+    def get(self, key: str, default: Any = None) -> Any:
+        """Return the cached object with this key, or ``default``."""
+        return self.objects.get(key, default)
+
     def __contains__(self, key: object) -> bool:
         return key in self.objects
 
@@ -194,6 +198,16 @@ def _places(cached: Cached | None) -> tuple[str | None, str | None, tuple[str, .
     if len(named) > 1 or (named and owner is None):
         others = tuple(dict.fromkeys(each.uid for each in named if each.uid != manager))
     return manager, getattr(spec, "node_name", None), others
+
+
+def _has_same_places(old: Cached | None, new: Cached | None) -> bool:
+    """Return whether an update certainly leaves the object's index values unchanged."""
+    if old is None or new is None:
+        return False
+    one, other = old.obj, new.obj
+    return one.metadata.owner_references is other.metadata.owner_references and (
+        getattr(one, "spec", None) is getattr(other, "spec", None)
+    )
 
 
 def _labels(namespace: str, labels: Mapping[str, str]) -> list[str]:

@@ -11,6 +11,10 @@ the window holds would be behind at the end of every round.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any
+
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
@@ -25,33 +29,45 @@ from wavetank.model.cluster.failures import HealNode
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
 from wavetank.model.cluster.work import CatchUp, ReceiveAnswer, Relist, Restart
+from wavetank.model.sorts import ObjectKey
 from wavetank.model.world import Action
 
 
 def happenings(plane: ControlPlane) -> tuple[Action, ...]:
     """Return the containers' spontaneous actions: stopping, completing and becoming ready."""
     here = {box.key for machine in plane.machines.values() for box in machine.pods.values()}
-    pods = tuple(dict.fromkeys((*sorted(here), *(key_of(pod) for pod in plane.objects("Pod")))))
+    pods = tuple(dict.fromkeys((*sorted(here), *map(key_of, plane.objects("Pod")))))
+    return _container_actions(pods, containers_may_end(plane))
+
+
+@lru_cache(64)
+def _container_actions(pods: tuple[ObjectKey, ...], may_end: bool) -> tuple[Action, ...]:
     happens: tuple[type[OfPod], ...] = (StopContainer, BecomeReady)
-    if containers_may_end(plane):
+    if may_end:
         happens = (StopContainer, FinishContainer, BecomeReady)
     return tuple(action(key) for key in pods for action in happens)
 
 
+@lru_cache(64)
+def _for_each(action: Callable[[Any], Action], names: tuple[str, ...]) -> tuple[Action, ...]:
+    """Return the action for each name. Successive rounds share these objects."""
+    return tuple(map(action, names))
+
+
 def calm_round(plane: ControlPlane) -> tuple[Action, ...]:
     """Return one fair round, as a sequence of actions to try in order."""
-    everyone, containers = tuple(CatchUp(name) for name in plane.names), happenings(plane)
+    everyone, containers = _for_each(CatchUp, plane.names), happenings(plane)
     answers = [
         ReceiveAnswer(name, program.name)
         for name in plane.names
         for program in plane.processes[name].running.values()
     ]
-    listing = tuple(Relist(informer) for informer in plane.streams)
+    listing = _for_each(Relist, plane.streams)
     return (
-        *(HealNode(node) for node in plane.cut),
-        *(ResumeServer(name) for name in plane.stalled),
-        *(RestartServer(name) for name in plane.servers),
-        *(Restart(name) for name in plane.names),
+        *map(HealNode, plane.cut),
+        *map(ResumeServer, plane.stalled),
+        *map(RestartServer, plane.servers),
+        *_for_each(Restart, plane.names),
         *answers,
         *listing,
         PassTime(10),

@@ -8,6 +8,8 @@ state: :class:`wavetank.model.cluster.cast.Cast` looks them up by process name.
 
 from __future__ import annotations
 
+from functools import lru_cache
+from sys import intern
 from typing import TYPE_CHECKING, Any
 
 from wavetank.model.api.coordination import Lease
@@ -36,10 +38,12 @@ from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.requests import KeyValue, prefixed
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.machine import Machine
+from wavetank.model.same import once
 from wavetank.model.sorts import Count, Moment, NodeName, ObjectKey, ProcessName, Revision
 from wavetank.model.values import frozen
 
@@ -80,10 +84,28 @@ class Informer:
     connected: bool = True
 
 
+@lru_cache(4096)
 def process_and_stream(informer: str) -> tuple[ProcessName, str]:
     """Split an informer name such as ``scheduler/Pod`` into its process and its stream."""
     process, _, stream = informer.rpartition("/")
-    return ProcessName(process), stream
+    return ProcessName(intern(process)), intern(stream)
+
+
+def _objects_under(keys: FrozenMap[str, KeyValue], prefix: str) -> tuple[Any, ...]:
+    """Return the stored objects under a prefix. Many invariants list one state in succession."""
+    listed = _listed(keys)
+    found = listed.get(prefix)
+    if found is None:
+        found = listed[prefix] = tuple(
+            [kv.value for _, kv in keys.items_between(*prefixed(prefix))]
+        )
+    return found
+
+
+@once
+def _listed(keys: FrozenMap[str, KeyValue]) -> dict[str, tuple[Any, ...]]:
+    """Return the cache of :func:`_objects_under` for these keys."""
+    return {}
 
 
 def _controller_of(process: Process) -> str:
@@ -160,7 +182,7 @@ class ControlPlane(Queries):
 
     def stored_objects(self, kind: str) -> tuple[Any, ...]:
         """Like :meth:`objects`, for a kind name that comes from data and may be undefined."""
-        return tuple([kv.value for kv in self.store.range(store_prefix(kind))])
+        return _objects_under(self.store.keys, store_prefix(kind))
 
     def stored_object(self, kind: str, key: str) -> Any:
         """Like :meth:`object`, for a kind name that comes from data and may be undefined."""
@@ -170,8 +192,7 @@ class ControlPlane(Queries):
     _lookup = object
 
     def _list(self, kind: AnyKind) -> tuple[Any, ...]:
-        prefix = _PREFIXES.get(kind) or self._custom_prefix(kind)
-        return tuple([kv.value for kv in self.store.range(prefix)])
+        return _objects_under(self.store.keys, _PREFIXES.get(kind) or self._custom_prefix(kind))
 
     def _configured(self) -> tuple[KubeObject, ...]:
         config = self.config
@@ -252,7 +273,7 @@ class ControlPlane(Queries):
     def is_watching(self, process: ProcessName, stream: str) -> bool:
         """Return whether the informer's watch is open and its resourceVersion is not too old."""
         informer = self.informers[stream][process]
-        cache = self.cache_for(process)
+        cache = self.servers[self.connections[process]].cache
         return (
             informer.connected
             and cache is not None
@@ -264,23 +285,26 @@ class ControlPlane(Queries):
         if not controller.may_watch:
             return controller.watches
         informers, name = self.informers, controller.name
-        more = [e for e in controller.may_watch if e in informers and name in informers[e]]
-        return (*controller.watches, *more)
+        streams = controller.watches
+        for stream in controller.may_watch:
+            if stream in informers and name in informers[stream]:
+                streams += (stream,)
+        return streams
 
     def next_change(self, process: ProcessName, stream: str) -> Change | None:
         """Return the informer's next event, or None if there is none or its watch is closed."""
         informer = self.informers[stream][process]
-        cache = self.cache_for(process) if informer.connected else None
+        cache = self.servers[self.connections[process]].cache if informer.connected else None
         return None if cache is None else cache.next_change(stream, informer.position)
 
     def has_news(self, controller: Controller) -> bool:
         """Return whether any of the controller's informers has an event to receive."""
         name = controller.name
-        cache = self.cache_for(name)
+        cache = self.servers[self.connections[name]].cache
         if cache is None:
             return False
         informers = self.informers
-        for stream in self.watched_by(controller):
+        for stream in self.watched_by(controller) if controller.may_watch else controller.watches:
             informer = informers[stream][name]
             if informer.connected and cache.next_change(stream, informer.position) is not None:
                 return True
@@ -307,7 +331,11 @@ class ControlPlane(Queries):
     def view(self, controller: Controller) -> View:
         """Return the controller's view of the cluster: the contents of its informer caches."""
         informers, name, kinds = self.informers, controller.name, controller.kinds
-        streams = self.watched_by(controller)
-        caches = tuple([informers[stream][name].objects for stream in streams])
-        now = self.clock + self.processes[name].skew
-        return View(kinds + streams[len(kinds) :], caches, now, self.config.flags)
+        streams = controller.watches
+        if controller.may_watch:
+            streams = self.watched_by(controller)
+            kinds += streams[len(kinds) :]
+        caches = []
+        for stream in streams:
+            caches.append(informers[stream][name].objects)
+        return View(kinds, tuple(caches), self.clock + self.processes[name].skew, self.config.flags)

@@ -134,10 +134,10 @@ def _servers(plane: ControlPlane) -> Any:
         server = evolve(server, handling=FrozenMap(handling), listing="l" if server.listing else "")
         if cache is not None:
             pending: dict[str, tuple[Change, ...]] = {}
-            for process in (each for each in plane.names if plane.connections[each] == name):
-                for stream, watching in plane.informers.items():
-                    informer = watching.get(process)
-                    if informer is None or plane.next_change(process, stream) is None:
+            for stream, watching in plane.informers.items():
+                for process, informer in watching.items():
+                    is_served = plane.connections[process] == name
+                    if not is_served or plane.next_change(process, stream) is None:
                         continue
                     changes = cache.pending(stream, informer.position)
                     pending[stream] = max(pending.get(stream, ()), changes, key=len)
@@ -193,13 +193,17 @@ def without_serials(mint: Mint) -> Treatment:
     serial = re.compile(rf"(?<![^/ ])({prefixes})(\d+)(?![^/ ])")
 
     def treat(texts: Sequence[Any]) -> Mapping[Any, Hashable]:
-        given = {found.group(): found[1] for text in texts for found in serial.finditer(text)}
+        serials = {text: serial.findall(text) for text in texts}
+        given = {prefix + number: prefix for found in serials.values() for prefix, number in found}
         rank: dict[str, str] = {}
         used: dict[str, int] = {}
         for name in sorted(given):
             prefix = given[name]
             used[prefix] = used.get(prefix, 0) + 1
             rank[name] = f"{prefix}#{used[prefix]}"
-        return {text: serial.sub(lambda found: rank[found[0]], text) for text in texts}
+        return {
+            text: serial.sub(lambda found: rank[found[0]], text) if found else text
+            for text, found in serials.items()
+        }
 
     return treat

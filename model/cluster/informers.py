@@ -14,8 +14,16 @@ from wavetank.model.client.life import notice
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import ProcessName
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import recent
+from wavetank.model.sorts import ObjectKey, ProcessName
 from wavetank.model.world import Transition
+
+SHARED_CACHES = 256
+"""Number of recent cache updates that are remembered.
+
+Informers with the same cache that receive the same change then share the resulting cache.
+"""
 
 
 def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
@@ -30,6 +38,7 @@ def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transit
     return _notice(plane, controller, stream, () if event is None else (event,))
 
 
+@recent(SHARED_CACHES)
 def _apply(objects: Cache, stream: str, change: Change) -> tuple[Cache, WatchEvent | None]:
     """Return the cache after the change, and the event for the handlers (None for a no-op)."""
     version = change.resource_version
@@ -58,6 +67,12 @@ def _notice(
     return Transition(evolve(plane, processes=plane.processes.set(process.name, noticed)), seen)
 
 
+@recent(16)
+def _indexed(objects: FrozenMap[ObjectKey, Cached]) -> Cache:
+    """Return the cache for a list. Informers that list the same objects share it."""
+    return Cache.of(objects)
+
+
 def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
     """List the stream, resume watching from there, and pass the differences to the handlers.
 
@@ -70,7 +85,7 @@ def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transiti
         return Transition(plane)
     watching = plane.informers[stream]
     before = watching[controller.name].objects
-    current = Cache.of(cache.list(stream))
+    current = _indexed(cache.list(stream))
     events = [
         WatchEvent(
             "DELETED", *kind_and_key(stream, key), cached.obj, cached.obj, cached.resource_version

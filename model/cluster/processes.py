@@ -32,7 +32,7 @@ def around(plane: ControlPlane, controller: Controller) -> Around:
     synced = None
     tracks, reads = controller.tracks_its_writes, controller.reads_its_writes
     if tracks or (reads and plane.config.stale_controller_consistency):
-        synced = tuple(plane.synced(controller.name, each) for each in plane.watched_by(controller))
+        synced = tuple([plane.synced(controller.name, s) for s in plane.watched_by(controller)])
     return Around(plane.view(controller), machine, synced, tracks)
 
 
@@ -135,7 +135,7 @@ def with_process(plane: ControlPlane, process: Process) -> ControlPlane:
 def _moved(plane: ControlPlane, controller: Controller, stepped: Stepped, seen: Seen = ()) -> Moved:
     process, machine = stepped.process, stepped.machine
     processes = plane.processes.set(process.name, process)
-    seen = (*seen, *stepped.observed)
+    seen += stepped.observed
     if machine is None or machine is plane.machines[controller.node]:
         return Transition(evolve(plane, processes=processes), seen)
     machines = plane.machines.set(controller.node, machine)

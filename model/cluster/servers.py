@@ -128,7 +128,7 @@ def _receives(plane: ControlPlane, action: ServerReceives) -> Moved:
 def follow_etcd(plane: ControlPlane, server: str) -> Generator[Action, ControlPlane, ControlPlane]:
     """Yield the actions with which an API server receives all pending events from etcd."""
     while True:
-        filling = _filling(plane, server)
+        filling = None if plane.etcd is None else _filling(plane, server)
         if filling is not None:
             plane = yield filling
         elif can_receive(plane, server):
@@ -139,18 +139,17 @@ def follow_etcd(plane: ControlPlane, server: str) -> Generator[Action, ControlPl
 
 def _filling(plane: ControlPlane, server: str) -> Action | None:
     """Return the action that fills the API server's etcd watch stream, or None if none applies."""
-    if plane.etcd is None:
-        return None
     from wavetank.model.cluster.over_etcd import WATCH
     from wavetank.model.etcd.watch_actions import FillStream, cannot_fill
 
+    assert plane.etcd is not None
     action = FillStream(server, WATCH)
     return action if cannot_fill(plane.etcd, action) is None else None
 
 
 def may_follow(plane: ControlPlane, server: str) -> bool:
     """Return whether :func:`follow_etcd` has any action to yield."""
-    if _filling(plane, server) is not None:
+    if plane.etcd is not None and _filling(plane, server) is not None:
         return plane.servers[server].cache is not None
     return can_receive(plane, server)
 

@@ -8,7 +8,8 @@ keeps working from its cache, but neither sends nor receives.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Sequence
-from functools import cache, partial
+from functools import lru_cache, partial
+from itertools import filterfalse
 
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import free_keys, why_not_reconcile
@@ -271,9 +272,14 @@ def _has_work(controller: Controller, plane: ControlPlane) -> bool:
     return may_follow(plane, plane.connections[name])
 
 
-@cache
+@lru_cache(4096)
 def _first_program(name: ProcessName) -> tuple[ReceiveAnswer, Send]:
     return ReceiveAnswer(name), Send(name)
+
+
+@lru_cache(4096)
+def _receiving(name: ProcessName, stream: str) -> Receive:
+    return Receive(f"{name}/{stream}")
 
 
 def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[ControlPlane]:
@@ -283,7 +289,7 @@ def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[Control
     plane = yield from follow_etcd(plane, server)
     for stream in plane.watched_by(controller):
         while plane.next_change(name, stream) is not None:
-            plane = yield Receive(f"{name}/{stream}")
+            plane = yield _receiving(name, stream)
     if plane.processes[name].candidacy is not None:
         campaign = Campaign(name)
         if why_not_campaign(plane, campaign) is None:
@@ -299,10 +305,9 @@ def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[Control
             else:
                 break
         process = plane.processes[name]
-        if _why_not_work(controller, plane) is not None:
+        if not process.queue or _why_not_work(controller, plane) is not None:
             break
-        untried = (key for key in free_keys(process) if key not in tried)
-        key = next(untried, None)
+        key = next(filterfalse(tried.__contains__, free_keys(process)), None)
         if key is not None and controller.pop is not None and len(process.queue) > 1:
             keys = tuple(sorted(free_keys(process), key=tried.__contains__))
             key = controller.pop(process.memory, plane.view(controller), keys)
