@@ -13,10 +13,12 @@ from wavetank.extensions import Extension, loaded_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.report.configuration import format_configuration
 from wavetank.runs.calm import CalmResult
+from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.traces.replay import ReplayStep, defect_of, replay_steps
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import needed_extensions
 from wavetank.views import scene_of
+from wavetank.views.scene import Scene
 
 VERDICT_TEXT = {
     "violated": "is violated",
@@ -38,6 +40,7 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
     lines = format_configuration(trace)
     width = len(str(len(trace.actions)))
     scene = scene_of(trace.layer)
+    is_own_check = trace.machine is not None and trace.machine.is_own_check
     with put_back(defect_of(trace)):
         for moment in replay_steps(trace):
             if isinstance(moment, ReplayStep):
@@ -49,6 +52,8 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
                     truncate_line(f"  {'':>{width}}  > {each}")
                     for each in collapse_repeats(observations)
                 )
+                if not is_own_check and (violating := describe_violating_step(moment, scene)):
+                    lines.append(truncate_line(f"  {'':>{width}}  {violating}"))
             else:
                 lines.append(f"  then recovery without faults: {describe_calm_phase(moment)}")
                 lines.extend(format_loop(moment) if with_loop or trace.loop else ())
@@ -56,6 +61,16 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
     lines.append(f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:")
     lines.extend(f"    {sentence}" for sentence in trace.evidence)
     return lines
+
+
+def describe_violating_step(step: ReplayStep, scene: Scene) -> str:
+    """Name the small step at which a compound action violates an invariant; otherwise ""."""
+    if not step.findings or not step.small or step.small[-1][0] == step.action:
+        return ""
+    if step.findings[0].invariant in IMPLICIT_INVARIANTS:  # the failing small step is not recorded
+        return ""
+    before = step.small[-2][1].world if len(step.small) > 1 else step.before
+    return f"violated at its small step {len(step.small)}: {scene.told(before, step.small[-1][0])}"
 
 
 def format_rule_calls(trace: Trace, position: int) -> list[str]:
