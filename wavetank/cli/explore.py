@@ -14,6 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.cli.counterexamples import print_counterexample
+from wavetank.cli.explore_delays import delay_bound, run_delays
 from wavetank.cli.options import (
     MAX_JOBS,
     add_alias,
@@ -67,6 +68,8 @@ examples:
   wavetank explore --model etcd requests=2 raft.members=2 --depth 12
   wavetank explore --model kube nodes=2 replicas=2 seconds=30 --timeout 60s
   wavetank explore terms=2 crash=1 --symmetry --confluence --jobs 2 --checkpoint run/
+  wavetank explore --model kube replicas=2 crash_process=1 --delays 1 \\
+      --start-converged --user-operations rollout
 
 NAME=VALUE sets a field of the configuration or the limit of a fault (`wavetank models MODEL` lists
 them). In a cluster, objects=N and seconds=N also limit how far the object count and the clock may
@@ -100,7 +103,8 @@ def add_to(commands: Any) -> None:
     parser = commands.add_parser(
         "explore",
         description="Model-check a small configuration: visit every reachable state, breadth "
-        "first, so that the first counterexample is also the shortest.",
+        "first, so that the first counterexample is also the shortest. With --delays, run every "
+        "schedule of a cluster that deviates at most N times from a fair one.",
         epilog=EPILOG,
     )
     add = parser.add_argument
@@ -114,7 +118,7 @@ def add_to(commands: Any) -> None:
     add_model_option(
         parser,
         "Explore this model (default: the model of the defect or trace, "
-        f"otherwise {DEFAULT_WORLD})",
+        f"otherwise {DEFAULT_WORLD}, or kube with --delays)",
         old=["--world"],
     )
     add("--defect", metavar="DEFECT", help="Inject this bug (`wavetank defects` lists them)")
@@ -136,6 +140,19 @@ def add_to(commands: Any) -> None:
         type=positive_int,
         metavar="N",
         help="Stop N steps from the start (default: no limit)",
+    )
+    add(
+        "--delays",
+        type=delay_bound,
+        metavar="N",
+        help="Instead of visiting every state, run each schedule with at most N delays or faults "
+        "to convergence, and check liveness too (kube and network)",
+    )
+    add(
+        "--delay-seconds",
+        type=positive_int,
+        metavar="N",
+        help="With --delays, also try each delay with a duration of N simulated seconds",
     )
     add(
         "--after",
@@ -162,6 +179,10 @@ def run(options: argparse.Namespace) -> int:
     load_extensions(options.extensions)
     defect = None if options.defect is None else defect_named(options.defect)
     question = _build_query(options, defect)
+    if options.delays is not None:
+        return run_delays(options, question, defect)
+    if options.delay_seconds:
+        raise BadInput("--delay-seconds needs --delays")
     if any(map(is_refinement, question.invariants)):
         # Each step must be checked, and counted in this process.
         reject_options(options, "--refine", ["symmetry", "confluence", "checkpoint"])
@@ -209,7 +230,9 @@ def _build_query(options: argparse.Namespace, defect: Defect | None) -> SearchPr
     world = world or options.model
     prefix = None if options.after is None else _read_trace_prefix(options.after)
     origin = prefix or defect
-    layer = layer_named(world or (origin.layer if origin else DEFAULT_WORLD))
+    has_delays = options.delays is not None
+    default = "kube" if has_delays else DEFAULT_WORLD
+    layer = layer_named(world or (origin.layer if origin else default))
     if prefix is not None and prefix.layer != layer.name:
         raise BadInput(
             f"--after {options.after}: the trace is of the {prefix.layer} model, not {layer.name}"
@@ -217,7 +240,7 @@ def _build_query(options: argparse.Namespace, defect: Defect | None) -> SearchPr
     if defect is not None and not is_applicable_to(defect, layer):
         raise BadInput(f"defect {defect.id} needs the {defect.layer} model, not {layer.name}")
     if options.invariant is None:
-        kinds = (*SAFETY_KINDS, Kind.EVENTUALLY) if options.liveness else SAFETY_KINDS
+        kinds = (*SAFETY_KINDS, Kind.EVENTUALLY) if options.liveness or has_delays else SAFETY_KINDS
         invariants = [
             i for i in invariants_for(layer, defect.id if defect else "") if i.kind in kinds
         ]

@@ -35,6 +35,9 @@ UNBOUNDED_ACTIONS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.p
 """Actions that no bound limits. A search excludes them unless the user requests them."""
 
 
+DELAY_MODELS = ("kube", "network")
+"""The built-in models that the delay-bounded search supports."""
+
 CLUSTER_MODELS = ("kube", "network", "full")
 CLUSTER_SIZE_BOUNDS = ("nodes", "replicas", "pods")
 """Cluster size bounds: identical nodes, Deployment replicas, bare pods on the first node."""

@@ -8,13 +8,14 @@ from typing import Any
 
 from attrs import asdict
 
-from wavetank.explore.bounds import SETTING_LABELS, action_labels
+from wavetank.explore.bounds import DELAY_MODELS, SETTING_LABELS, action_labels
 from wavetank.explore.explore import ExplorationResult
 from wavetank.explore.search import SearchOptions, SearchResult
 from wavetank.explore.space import SearchProblem
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.traces.codec import to_json_data
+from wavetank.traces.trace import Trace
 from wavetank.variants.restrictions import fault_label
 
 STOP_REASONS = {
@@ -54,6 +55,11 @@ def format_search_result(
         yield f"resumed from {means.checkpoint} with {format_count(searched.resumed, 'state')}"
     if searched.stopped and means.checkpoint is not None:
         yield f"Run the same command again to resume from {means.checkpoint}."
+    if searched.stopped and explored.trace is None and question.layer.name in DELAY_MODELS:
+        yield (
+            "A cluster has too many interleavings to finish. For a search that runs to "
+            "convergence and is complete for its bound, use --delays 1."
+        )
     yield f"{question.layer.name}: {format_search_stats(searched, len(question.rules))}"
     yield _format_conclusion(explored, means)
 
@@ -81,11 +87,16 @@ def _format_method(explored: ExplorationResult) -> Iterator[str]:
         yield f"64-bit fingerprints: the chance of a collision is below {explored.collision:.1e}"
 
 
-def _format_bounds(question: SearchProblem) -> Iterator[str]:
+def format_configuration_bounds(question: SearchProblem) -> str:
+    """Format the configuration of a search as its ``NAME=VALUE`` settings."""
     settings = " ".join(
         _format_settings(to_json_data(question.config), to_json_data(question.config, terse=True))
     )
-    yield f"bounds: {settings or 'the default configuration'}"
+    return f"bounds: {settings or 'the default configuration'}"
+
+
+def _format_bounds(question: SearchProblem) -> Iterator[str]:
+    yield format_configuration_bounds(question)
     if question.at_most:
         yield "growth limits: " + " ".join(f"{b.name}={b.most}" for b in question.at_most)
     if question.after:
@@ -189,12 +200,16 @@ def search_result_to_json(explored: ExplorationResult) -> dict[str, Any]:
         "collision": explored.collision,
         "never_taken": _unused_actions(explored),
         "invariants": [inv.name for inv in question.invariants],
-        "counterexample": trace
-        and {
-            "invariant": trace.invariant,
-            "verdict": trace.verdict,
-            "evidence": list(trace.evidence),
-            "story": [action.sentence() for action in trace.actions],
-            "loop": [action.sentence() for action in trace.loop],
-        },
+        "counterexample": trace and counterexample_to_json(trace),
+    }
+
+
+def counterexample_to_json(trace: Trace) -> dict[str, Any]:
+    """Return a search's counterexample as JSON data."""
+    return {
+        "invariant": trace.invariant,
+        "verdict": trace.verdict,
+        "evidence": list(trace.evidence),
+        "story": [action.sentence() for action in trace.actions],
+        "loop": [action.sentence() for action in trace.loop],
     }

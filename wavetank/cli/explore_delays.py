@@ -1,0 +1,104 @@
+"""``wavetank explore --delays N``: runs every schedule with at most N deviations."""
+
+from __future__ import annotations
+
+import argparse
+import json
+
+from wavetank.cli.counterexamples import print_counterexample
+from wavetank.cli.options import budget_of, reject_options, trace_folder_of, warn_if_unsaved
+from wavetank.cli.terminal import is_verbose, logged_status, print_line, print_result
+from wavetank.defects.defect import Defect
+from wavetank.explore.bounds import UNBOUNDED_ACTIONS, action_labels
+from wavetank.explore.delays.search import explore_delays, is_user_operation
+from wavetank.explore.space import SearchProblem
+from wavetank.report.delay_summary import (
+    delay_result_to_json,
+    format_delay_progress,
+    format_delay_result,
+)
+from wavetank.support.errors import BadInput, truncate_name
+from wavetank.traces.saving import save_traces
+
+MAX_DELAYS = 20
+"""Largest bound. Each deviation multiplies the number of schedules by the length of the run."""
+
+STATE_SEARCH_OPTIONS = (
+    "depth",
+    "depth_first",
+    "symmetry",
+    "spot_checks",
+    "confluence",
+    "exact",
+    "plain",
+    "also",
+    "spill",
+    "checkpoint",
+    "refine",
+)
+"""Options that apply only to the search of all states."""
+
+
+def delay_bound(text: str) -> int:
+    """Parse the value of ``--delays``."""
+    if not (text.isascii() and text.isdigit() and len(text) < 10 and int(text) <= MAX_DELAYS):
+        raise argparse.ArgumentTypeError(
+            f"expected a number from 0 to {MAX_DELAYS}; found {truncate_name(text)!r}"
+        )
+    return int(text)
+
+
+def run_delays(options: argparse.Namespace, question: SearchProblem, defect: Defect | None) -> int:
+    """Run the search, print the result and save any counterexample. Return the exit code."""
+    _check_options(options, question)
+    folder, name = trace_folder_of(options), question.layer.name
+    with logged_status(f"{name}: running the fault-free schedule") as show:
+        result = explore_delays(
+            question,
+            options.delays,
+            delay_seconds=options.delay_seconds or 0,
+            defect=defect,
+            seconds=budget_of(options, None).seconds,
+            on_progress=lambda now: show(f"{name}: {format_delay_progress(now)}"),
+        )
+    trace = result.trace
+    kept = save_traces([trace] if trace else [], folder)
+    if options.format == "json":
+        saved = list(map(str, kept.saved))
+        print(json.dumps({**delay_result_to_json(result), "saved": saved}, indent=2))
+    else:
+        if trace is not None:
+            notes = [f"Deviation: {each.sentence()}" for each in result.deviations]
+            print_counterexample(trace, kept.paths[0], notes, with_loop=True)
+        elif defect is not None:
+            print_line(
+                f"Injected bug {defect.id} was not found within these bounds. "
+                f"It needs: {defect.faults}"
+            )
+        *lines, conclusion = format_delay_result(result, verbose=is_verbose())
+        for line in lines:
+            print_line(line)
+        print_result(conclusion)
+    warn_if_unsaved(kept)
+    if result.stopped == "interrupted":
+        return 130
+    return {"held": 0, "violated": 1, "undecided": 3}[result.verdict]
+
+
+def _check_options(options: argparse.Namespace, question: SearchProblem) -> None:
+    reject_options(options, "--delays", STATE_SEARCH_OPTIONS)
+    others = {"--states": budget_of(options, None).steps, "--jobs": options.jobs > 1}
+    others |= {f"{bound.name}={bound.most}": True for bound in question.at_most}
+    if given := [name for name, is_given in others.items() if is_given]:
+        raise BadInput(
+            f"--delays cannot be combined with {', '.join(given)}; leave out one of them"
+        )
+    labels = action_labels(question.layer)
+    filtered = {*question.without} - ({*UNBOUNDED_ACTIONS} - {*options.without})
+    filtered |= {some.name for some in question.some}
+    for row in question.layer.rules:
+        if row.name in filtered and not (row.fault or is_user_operation(row)):
+            raise BadInput(
+                "with --delays, --only and --without apply to faults and user operations; "
+                f"{labels[row.name]} is neither"
+            )
