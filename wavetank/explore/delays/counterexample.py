@@ -8,7 +8,8 @@ from time import monotonic
 from wavetank.explore.delays.scheduler import process_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.work import CatchUp
-from wavetank.model.world import Action
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action, Layer
 from wavetank.runs.run import Run, state_after
 from wavetank.runs.shrink import shrink
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
@@ -47,16 +48,22 @@ def _bundle_turns(run: Run[ControlPlane]) -> list[Action]:
     bundled: list[Action] = []
     at = 0
     while at < len(actions):
-        action, length = actions[at], 1
         process = next(filter(None, map(process_of, actions[at:])), None)
-        if process in states[at].processes and not layer.why_not(states[at], CatchUp(process)):
-            steps = layer.transitions(states[at], CatchUp(process))
-            for count, (_, moved) in enumerate(steps, 1):
-                if at + count >= len(actions) or moved.world != states[at + count]:
-                    break
-                length = count
-            else:
-                action = CatchUp(process) if length > 1 else action
-        bundled.append(action)
-        at += 1 if action is actions[at] else length
+        # The last action stays as it is: it may be a small step that violates the invariant.
+        length = _turn_length(layer, process, states[at:-1]) if process else 0
+        bundled.append(CatchUp(process) if process and length > 1 else actions[at])
+        at += max(length, 1)
     return bundled
+
+
+def _turn_length(
+    layer: Layer[ControlPlane], process: ProcessName, states: list[ControlPlane]
+) -> int:
+    """Return the number of steps of a ``CatchUp`` that passes through ``states``, or else 0."""
+    if process not in states[0].processes or layer.why_not(states[0], CatchUp(process)):
+        return 0
+    length = 0
+    for length, (_, moved) in enumerate(layer.transitions(states[0], CatchUp(process)), 1):
+        if length == len(states) or moved.world != states[length]:
+            return 0
+    return length
