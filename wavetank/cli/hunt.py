@@ -5,10 +5,11 @@ from __future__ import annotations
 import argparse
 import json
 from collections import Counter
+from math import inf
 from pathlib import Path
 from typing import Any
 
-from attrs import evolve
+from attrs import asdict, evolve
 
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
@@ -44,10 +45,12 @@ from wavetank.cli.terminal import (
     progress,
 )
 from wavetank.cli.tour import TOUR_TRACES, run_tour
+from wavetank.conditions.report import ConditionReport, format_components, format_gaps
 from wavetank.drivers.corpus import read_corpus, write_corpus
 from wavetank.explore.bounds import action_labels
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
+from wavetank.hunts.coverage import ReachedConditions, report_coverage
 from wavetank.hunts.hunt import HuntProgress, HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.invariant import Kind
@@ -64,6 +67,7 @@ from wavetank.report.hunt_summary import (
 from wavetank.support.bundled_files import is_existing_path
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.traces.saving import ProvisionalTraces, SaveResult, save_traces, why_not_writable
+from wavetank.variants.restrictions import parse_names
 from wavetank.worlds import DEFAULT_WORLD, layer_named, world_named, world_names
 
 EPILOG = """\
@@ -85,11 +89,18 @@ interrupted before any violation. With --tour: 0 if every bug was found and noth
 for a violation without an injected bug, 3 if a bug was missed.
 """
 
+SHORT_HUNT_SECONDS = 5
+SHORT_HUNT_STEPS = 20_000
+"""Limits up to which a hunt stays in one process by default."""
+
+MAX_LISTED_COMPONENTS = 5
+"""With more components than this, ``--coverage`` lists unreached conditions only with ``-v``."""
+
 MODEL_HUNT_OPTIONS = (
     *("model", "defect", "invariant", "variant", "plain", "findings", "samples", "driver"),
     *("corpus", "jobs", "dask", "start_converged", "user_operations", "max_user_operations"),
     "html",
-    "refine",
+    *("refine", "no_hints", "coverage"),
 )
 """Options that are supported neither with ``--tour`` nor with ``--operator``."""
 
@@ -143,7 +154,11 @@ def add_to(commands: Any) -> None:
 
 def _add_search_options(group: Any) -> None:
     add = group.add_argument
-    add_jobs_option(group, "Use N worker processes; results do not depend on N (default: none)")
+    add_jobs_option(
+        group,
+        "Use N worker processes; results do not depend on N (default: all cores, once a hunt "
+        "has run for a few seconds)",
+    )
     add("--dask", metavar="ADDRESS", help="Use the workers of this Dask scheduler")
     add(
         "--findings",
@@ -156,6 +171,19 @@ def _add_search_options(group: Any) -> None:
         type=positive_int,
         metavar="N",
         help="Collect N violations of each invariant and group them by cause (default: 1)",
+    )
+    add(
+        "--no-hints",
+        action="store_true",
+        help="Hunt the injected bug as an unknown one, without its prepared configuration",
+    )
+    add(
+        "--coverage",
+        nargs="?",
+        const="",
+        metavar="COMPONENT,...",
+        help="Report the conditions of the model that were reached, by component, and list those "
+        "that were not for these components or paths (with -v, for all)",
     )
     add("--plain", action="store_true", help="Use only the default configuration, and no variants")
     add("--variant", metavar="VARIANT", help="Use only this variant of the configuration")
@@ -205,6 +233,9 @@ def run(options: argparse.Namespace) -> int:
         if why is not None:
             raise BadInput(f"--corpus {why}")
         order = evolve(order, corpus=read_corpus(options.corpus, order.layer.name))
+    components = parse_names(options.coverage or "")
+    if order.coverage:  # rejects unknown components before the hunt
+        report_coverage(order.layer, ReachedConditions(), components)
     early_saves = ProvisionalTraces(folder)
     with progress(order.name) as show:
 
@@ -215,22 +246,33 @@ def run(options: argparse.Namespace) -> int:
             if now.learned and options.corpus is not None:
                 write_corpus(options.corpus, now.learned)
 
-        if options.jobs is None and not options.dask:
+        is_default = options.jobs is None and not options.dask
+        if is_default and not _is_worth_workers(order):
             result = order.carry_out(findings, on_progress)
         else:
             from wavetank.hunts.dask_pool import DaskPool
             from wavetank.hunts.parallel import ParallelHunt, run_parallel_hunt
-            from wavetank.hunts.process_pool import ProcessPool
+            from wavetank.hunts.process_pool import ProcessPool, usable_cores
 
             job = ParallelHunt(order, arguments, tuple(options.extensions), findings)
-            workers = DaskPool(options.dask) if options.dask else ProcessPool(options.jobs)
-            result = run_parallel_hunt(workers, job, on_progress)
+            jobs = options.jobs or usable_cores()
+            workers = DaskPool(options.dask) if options.dask else ProcessPool(jobs)
+            result = run_parallel_hunt(workers, job, on_progress, starts_here=is_default)
     early_saves.give_way_to(result.traces)
-    code = report_hunt(result, folder, as_json=options.format == "json")
+    coverage = result.conditions and report_coverage(order.layer, result.conditions, components)
+    code = report_hunt(result, folder, as_json=options.format == "json", coverage=coverage)
     if html is not None:
         summary = (*_format_no_findings(result), format_hunt_summary(result, ()))
         write_html_report(html, "hunt", summary, result.traces)
     return code
+
+
+def _is_worth_workers(order: HuntRequest) -> bool:
+    """Return whether a hunt is long enough for all cores, and can be divided among them."""
+    seconds, steps = order.budget.seconds, order.budget.steps
+    is_short = (seconds or inf) <= SHORT_HUNT_SECONDS or (steps or inf) <= SHORT_HUNT_STEPS
+    is_divisible = order.driver == WALK and not order.own and "-" not in order.manifests
+    return is_divisible and not is_short
 
 
 def _check_combinations(options: argparse.Namespace) -> None:
@@ -282,14 +324,23 @@ def _request_arguments(options: argparse.Namespace) -> dict[str, Any]:
         "manifests": tuple(paths),
         "variant": options.variant,
         "refine": options.refine,
+        "hints": not options.no_hints,
+        "coverage": options.coverage is not None,
     }
 
 
-def report_hunt(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
+def report_hunt(
+    result: HuntResult,
+    folder: Path | None,
+    *,
+    as_json: bool,
+    coverage: ConditionReport | None = None,
+) -> int:
     """Print a hunt's result, save its traces and return the exit code."""
     kept = save_traces(result.traces, folder)
     if as_json:
-        print(json.dumps(_to_json(result, kept), indent=2))
+        more = {} if coverage is None else {"coverage": asdict(coverage)}
+        print(json.dumps(_to_json(result, kept) | more, indent=2))
     else:
         for cause, path in zip(result.causes, kept.paths, strict=True):
             notes = [f"variant: {cause.variant}"] if cause.variant else []
@@ -299,6 +350,8 @@ def report_hunt(result: HuntResult, folder: Path | None, *, as_json: bool) -> in
             print_counterexample(cause.trace, path, notes)
         for line in (*_format_no_findings(result), *format_incomplete_shrinks(result)):
             print_line(line)
+        if coverage is not None:
+            _print_coverage(coverage)
         if result.kinds and is_verbose():
             labels = action_labels(layer_named(result.layer))
             counts = (f"{labels.get(n, n)} {c:,}" for n, c in Counter(result.kinds).most_common())
@@ -307,6 +360,15 @@ def report_hunt(result: HuntResult, folder: Path | None, *, as_json: bool) -> in
         print_result(format_hunt_summary(result, kept.saved))
     warn_if_unsaved(kept)
     return hunt_exit_code(result)
+
+
+def _print_coverage(coverage: ConditionReport) -> None:
+    """Print the table, and the unreached conditions if they were asked for or are few."""
+    lists_gaps = is_verbose() or len(coverage.components) <= MAX_LISTED_COMPONENTS
+    hint = "`--coverage COMPONENT` lists the conditions that were not reached."
+    text = f"{format_components(coverage)}\n{format_gaps(coverage) if lists_gaps else hint}"
+    for line in text.splitlines():
+        print_line(line)
 
 
 def _format_no_findings(result: HuntResult) -> list[str]:
@@ -350,6 +412,7 @@ def _to_json(result: HuntResult, kept: SaveResult) -> dict[str, Any]:
         "seed": result.seed,
         "runs": result.episodes,
         "steps": result.steps,
+        "small_steps": result.small_steps,
         "seconds": round(result.seconds, 3),
         "actions": result.kinds,
         "never_reached": list(result.unreached),

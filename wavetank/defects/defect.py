@@ -42,6 +42,7 @@ class Defect:
     - ``faults``: a description of the faults that trigger it.
     - ``config``: the configuration to hunt in, or None for the model's default.
     - ``variant_of_full``: the variant in which it is hunted in ``full``.
+    - ``is_benchmark``: it has no prepared configuration, and is hunted like an unknown bug.
     """
 
     id: str
@@ -56,6 +57,7 @@ class Defect:
     faults: str = "none"
     config: Any = None
     variant_of_full: str = ""
+    is_benchmark: bool = False
 
 
 @frozen(kw_only=True)

@@ -10,10 +10,11 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack
 from itertools import chain
 from math import inf
 from random import Random
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from attrs import field, frozen
 
@@ -25,6 +26,7 @@ from wavetank.drivers.walks import MultiConfigWalk, strategy_mix_of
 from wavetank.hunts import WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, group_by_cause
+from wavetank.hunts.coverage import ReachedConditions, record_coverage
 from wavetank.hunts.other_drivers import DRIVERS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
@@ -38,9 +40,17 @@ from wavetank.runs.step_failures import (
     KNOWN_HANG_TIMEOUT,
     NO_STEP_HANGS,
     hang_watchdog,
+    small_steps_checked,
 )
 from wavetank.traces.record import build_trace
 from wavetank.traces.trace import Trace
+
+if TYPE_CHECKING:
+    from wavetank.conditions.recording import Probes
+    from wavetank.hunts.scenario_runs import ScenarioPlan, ScenarioRuns
+
+OPENING_WALK_STEPS = 250
+"""Steps of random walks in the main configuration before a hunt turns to scenarios."""
 
 EARLY_STEPS = 4000
 """Number of initial steps during which a hunt runs twice the usual share of calm phases."""
@@ -121,6 +131,8 @@ class HuntResult:
     counts: tuple[tuple[str, int], ...] = ()
     unchanged: tuple[str, ...] = ()
     refinement: Tally = field(factory=Counter)
+    small_steps: int = 0
+    conditions: ReachedConditions | None = None
 
     @property
     def causes(self) -> tuple[Cause, ...]:
@@ -152,6 +164,8 @@ class HuntOptions:
     - ``shrinks``: if False, counterexamples are left as found.
     - ``on_run``: called with each run.
     - ``keeps_config``: shrinking does not change the configuration, because the user chose it.
+    - ``scenarios``: search scenarios on generated clusters, in addition to the walks.
+    - ``coverage``: record the conditions of the model that the hunt reaches.
     """
 
     variants: Sequence[Any] = ()
@@ -164,6 +178,8 @@ class HuntOptions:
     shrinks: bool = True
     on_run: Callable[[Run[Any]], None] = lambda run: None
     keeps_config: bool = False
+    scenarios: ScenarioPlan | None = None
+    coverage: bool = False
 
 
 def hunt(
@@ -185,10 +201,16 @@ def hunt(
     be found; its findings are grouped by cause. A hanging step ends the hunt, because it would hang
     again for seconds each time.
     """
-    with put_back(defect), hang_watchdog():
-        return _Hunt(layer, ground or HuntOptions(), budget, seed, defect, on_progress).go(
-            config, Checker.of(layer, invariants), findings_max, samples
-        )
+    options = ground or HuntOptions()
+    with put_back(defect), hang_watchdog(), ExitStack() as stack:
+        search = _Hunt(layer, options, budget, seed, defect, on_progress)
+        if options.coverage:
+            search.probes = stack.enter_context(record_coverage(layer))
+        if options.scenarios is not None:
+            from wavetank.hunts.scenario_runs import ScenarioRuns
+
+            search.scenarios = ScenarioRuns(options.scenarios, stack, search.probes)
+        return search.go(config, Checker.of(layer, invariants), findings_max, samples)
 
 
 class _Hunt:
@@ -217,6 +239,8 @@ class _Hunt:
         self.found_after: tuple[int, float] | None = None
         self.interrupted = False
         self.long: list[str] = []
+        self.probes: Probes | None = None
+        self.scenarios: ScenarioRuns | None = None
 
     @property
     def seconds(self) -> float:
@@ -236,6 +260,7 @@ class _Hunt:
         """Run episodes and return the result, even after an interrupt."""
         invariants, ground, random = checker.invariants, self.ground, Random(self.seed)
         configs = (config, *ground.variants)
+        small_steps = small_steps_checked()
         take_tally()  # discard the counts of earlier work in this process
         try:
             for _ in range(findings_max):
@@ -273,6 +298,8 @@ class _Hunt:
             long=tuple(self.long),
             learned=self.learned,
             refinement=take_tally(),
+            small_steps=small_steps_checked() - small_steps,
+            conditions=self.probes and ReachedConditions.of(self.probes),
         )
 
     def _runs(
@@ -282,10 +309,37 @@ class _Hunt:
             drive = DRIVERS[self.ground.driver]
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
-        calm_steps, share = 0, strategy_mix_of(self.layer).calm
-        for run in chain(self.ground.first(checker), walks):
+        plan = self.ground.scenarios
+        if plan is None or self.scenarios is None:
+            yield from self._walks(chain(self.ground.first(checker), walks), self.steps)
+            return
+        if not plan.part:
+            opening = MultiConfigWalk(checker, (config,), random)
+            until = self.steps + OPENING_WALK_STEPS
+            for run in self._walks(iter(opening), 0):
+                yield run
+                if self.steps >= until:
+                    break
+        walk_runs, owed = self._walks(iter(walks), 0), 0.0
+        for run in self.scenarios.runs(checker, random):
+            before = self.steps
             self.count(run)
-            is_due = calm_steps <= share * (self.steps + min(self.steps, EARLY_STEPS))
+            self._tick_off(run)
+            yield run
+            owed += (self.steps - before) * plan.walk_share / (1 - plan.walk_share)
+            while owed > 0:
+                before = self.steps
+                yield next(walk_runs)
+                owed -= max(self.steps - before, 1)
+        yield from walk_runs
+
+    def _walks(self, runs: Iterator[Run[Any]], steps: int) -> Iterator[Run[Any]]:
+        """Count the runs of walks that have taken ``steps`` so far, and give some a calm phase."""
+        calm_steps, share = 0, strategy_mix_of(self.layer).calm
+        for run in runs:
+            self.count(run)
+            steps += len(run.actions) - run.inherited
+            is_due = calm_steps <= share * (steps + min(steps, EARLY_STEPS))
             if is_due and not run.findings and run.calm is None:
                 run.settle()
                 calm_steps += len(run.calm.actions) if run.calm else 0
@@ -372,8 +426,15 @@ class _Hunt:
             self._tell(doing=f"shrinking to {format_count(length, 'step')}")
 
         with hang_watchdog(KNOWN_HANG_TIMEOUT if hangs else HANG_TIMEOUT):
-            shrunk = shrink(run, on_progress=shrinking, enough=enough)
-            best, self.interrupted = shrunk.run, shrunk.interrupted
+            simple = run
+            if self.scenarios is not None and not hangs:
+                try:
+                    simple = self.scenarios.simplified(run, enough)
+                except KeyboardInterrupt:
+                    self.interrupted, until = True, 0
+            polished = polished and simple is run
+            shrunk = shrink(simple, on_progress=shrinking, enough=enough)
+            best, self.interrupted = shrunk.run, self.interrupted or shrunk.interrupted
             if self.interrupted or (shrunk.out_of_time and len(best.actions) > 1):
                 self.long.append(best.findings[0].invariant.name)
             elif not hangs:  # these passes would hang for seconds again

@@ -20,8 +20,10 @@ from attrs import evolve, field, frozen
 from wavetank.drivers import corpus
 from wavetank.drivers.corpus import Corpus
 from wavetank.extensions import load_extensions
+from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, group_by_cause
-from wavetank.hunts.hunt import HuntProgress, HuntResult
+from wavetank.hunts.coverage import ReachedConditions
+from wavetank.hunts.hunt import OPENING_WALK_STEPS, HuntProgress, HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.traces.trace_file import dump_trace, load_trace
 
@@ -113,7 +115,16 @@ def run_task(
 ) -> TaskResult:
     """Run one task in the current process."""
     _load_extensions_once(task.extensions)
-    order: HuntRequest = evolve(HuntRequest.of(**task.words), but=task.but, corpus=task.ways)
+    return _run_request(HuntRequest.of(**task.words), task, on_progress)
+
+
+def _run_request(
+    order: HuntRequest, task: HuntTask, on_progress: Callable[[HuntProgress], None]
+) -> TaskResult:
+    budget, seed = Budget.parse(task.words["budget"]), task.words["seed"]
+    order = evolve(order, budget=budget, seed=seed, but=task.but, corpus=task.ways)
+    if order.scenarios is not None:
+        order = evolve(order, scenarios=evolve(order.scenarios, part=task.number))
     if task.until is not None:
         order = evolve(
             order, budget=evolve(order.budget, seconds=max(task.until - time.time(), 0.001))
@@ -126,13 +137,27 @@ def run_task(
 def plan_round(whole: ParallelHunt, first: int, but: tuple[str, ...]) -> Iterator[HuntTask]:
     """Yield the tasks of the round that starts at task ``first``; fewer if the budget ends."""
     steps = whole.order.budget.steps
+    planned = sum(_task_steps(whole.order, number) for number in range(first))
     for number in range(first, first + min(first + FIRST_ROUND_TASKS, MAX_ROUND_TASKS)):
-        left = MAX_TASK_STEPS if steps is None else steps - number * MAX_TASK_STEPS
-        if left <= 0:
+        size = _task_steps(whole.order, number)
+        size = size if steps is None else min(size, steps - planned)
+        if size <= 0:
             return
-        seed = Random(f"{whole.order.seed}/{number}").getrandbits(32)
-        words = {**whole.words, "seed": seed, "budget": str(min(left, MAX_TASK_STEPS))}
+        planned += size
+        seed = whole.order.seed
+        seed = Random(f"{seed}/{number}").getrandbits(32) if number else seed
+        words = {**whole.words, "seed": seed, "budget": str(size)}
         yield HuntTask(number, words, whole.extensions, whole.findings_max, but)
+
+
+def _task_steps(order: HuntRequest, number: int) -> int:
+    """Return the steps of a task. Those that play the shipped seeds are short."""
+    if order.scenarios is None:
+        return MAX_TASK_STEPS
+    from wavetank.hunts.scenario_runs import slice_budget
+
+    opening = 0 if number else 2 * OPENING_WALK_STEPS
+    return opening + (slice_budget(order.scenarios, number) or MAX_TASK_STEPS)
 
 
 @frozen
@@ -151,8 +176,14 @@ def run_parallel_hunt(
     crew: TaskPool,
     whole: ParallelHunt,
     on_progress: Callable[[HuntProgress], None] = lambda progress: None,
+    *,
+    starts_here: bool = False,
 ) -> HuntResult:
-    """Run a hunt on a task pool, until the finding limit is reached or the budget is spent."""
+    """Run a hunt on a task pool, until the finding limit is reached or the budget is spent.
+
+    With ``starts_here``, this process runs the first task before the pool gets any. The result is
+    the same, and a hunt that ends within that task does not wait for workers to start.
+    """
     merged = _ResultMerger(whole, on_progress)
     seconds = whole.order.budget.seconds
     until = None if seconds is None else time.time() + seconds
@@ -163,13 +194,20 @@ def run_parallel_hunt(
                 tasks = list(plan_round(whole, first, merged.done))
                 if not tasks:
                     break
+                first += len(tasks)
+                tasks = [evolve(task, ways=merged.ways, until=until) for task in tasks]
+                if starts_here and not merged.parts:
+                    part = _run_request(whole.order, tasks.pop(0), on_progress)
+                    merged.take(part)
+                    merged.merge(part.number)
+                    if part.result.interrupted:
+                        raise KeyboardInterrupt
                 for task in tasks:
-                    crew.give(evolve(task, ways=merged.ways, until=until))
+                    crew.give(task)
                 for task in tasks:
                     while task.number not in merged.waiting and not merged.is_over:
                         merged.take(crew.wait(POLL_SECONDS))
                     merged.merge(task.number)
-                first += len(tasks)
         except KeyboardInterrupt:
             merged.interrupted = True
         if merged.interrupted or merged.is_late:
@@ -286,4 +324,6 @@ class _ResultMerger:
             manifests=order.manifests,
             left_out=order.left_out,
             refinement=sum((part.refinement for part in parts), Counter()),
+            small_steps=sum(part.small_steps for part in parts),
+            conditions=ReachedConditions.union(part.conditions for part in parts),
         )

@@ -7,6 +7,7 @@ process starts and reruns that task.
 from __future__ import annotations
 
 import multiprocessing
+import os
 import signal
 import sys
 import time
@@ -31,6 +32,13 @@ from wavetank.traces.trace_file import dump_trace
 
 MAX_TASK_ATTEMPTS = 3
 """Number of processes that may die on one task before it is no longer retried."""
+
+
+def usable_cores() -> int:
+    """Return the number of cores that this process may run on."""
+    if hasattr(os, "sched_getaffinity"):
+        return len(os.sched_getaffinity(0))
+    return os.cpu_count() or 1
 
 
 def _report_progress(pipe: Any, task: HuntTask, now: HuntProgress) -> None:

@@ -6,7 +6,7 @@ All options are validated before the hunt starts; any problem is reported as one
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
 
@@ -39,6 +39,13 @@ from wavetank.worlds import (
     world_names,
 )
 
+if TYPE_CHECKING:
+    from wavetank.hunts.scenario_runs import ScenarioPlan
+
+WALK_SHARE = 0.1
+WALK_SHARE_WITH_OWN_RULES = 0.5
+"""The share of random walks in a hunt that searches scenarios. Scripts rarely use users' rules."""
+
 
 @frozen
 class HuntRequest:
@@ -55,7 +62,8 @@ class HuntRequest:
     - ``samples``: the number of findings to collect per invariant and group by cause.
     - ``corpus``: action sequences from earlier hunts, or None to keep no corpus.
     - ``refine``: also check that every step refines the proofs.
-    - ``driver``, ``polishes``, ``shrinks``, ``keeps_config``: as in :class:`HuntOptions`.
+    - ``driver``, ``polishes``, ``shrinks``, ``keeps_config``, ``scenarios``, ``coverage``: as in
+      :class:`HuntOptions`.
     """
 
     layer: Layer[Any]
@@ -79,6 +87,8 @@ class HuntRequest:
     corpus: Corpus | None = None
     keeps_config: bool = False
     refine: bool = False
+    scenarios: ScenarioPlan | None = None
+    coverage: bool = False
 
     @classmethod
     def of(
@@ -98,6 +108,8 @@ class HuntRequest:
         manifests: Sequence[str] = (),
         variant: str | None = None,
         refine: bool = False,
+        hints: bool = True,
+        coverage: bool = False,
     ) -> HuntRequest:
         """Build a request from the user's options. Raises ``BadInput``.
 
@@ -108,6 +120,7 @@ class HuntRequest:
         - ``restrictions``: limits on faults and user operations.
         - ``manifests``: paths of manifests that describe the cluster.
         - ``variant``: the name of the only variant to use.
+        - ``hints``: if False, a defect is hunted as an unknown bug, without its configuration.
 
         Settings and restrictions apply to every variant. One that cannot obey them is left out.
         """
@@ -127,10 +140,11 @@ class HuntRequest:
                 f"defect {bug.id} needs the {bug.layer} model, not {layer.name}; "
                 f"leave the model out, or choose {bug.layer}"
             )
-        if bug is not None and bug.config is not None and layer.name == bug.layer and not manifests:
-            config = bug.config
-        if bug is not None and bug.variant_of_full and layer.name == "full" and not manifests:
-            config = variants_of(layer.name)[bug.variant_of_full]
+        hint = bug if hints and bug is not None and not bug.is_benchmark else None
+        if hint and hint.config is not None and layer.name == hint.layer and not manifests:
+            config = hint.config
+        if hint and hint.variant_of_full and layer.name == "full" and not manifests:
+            config = variants_of(layer.name)[hint.variant_of_full]
         if refine:
             refinement_invariants(layer)  # raises if no proof is tied to the model
         if variant is not None:
@@ -145,7 +159,9 @@ class HuntRequest:
                 f"--driver explore cannot check the liveness invariant {invariant}; "
                 f"use `wavetank explore --invariant {invariant}`"
             )
-        has_fixed_config = bug is not None and (bug.config is not None or not is_user_defect(bug))
+        has_fixed_config = hint is not None and (
+            hint.config is not None or not is_user_defect(hint)
+        )
         skip_variants = plain or has_fixed_config or bool(manifests) or constraints.resizes
         small = _user_controller_configs(layer, config)
         own = () if plain else tuple(filter(None, map(constraints.try_apply, small)))
@@ -172,6 +188,8 @@ class HuntRequest:
             driver=driver,
             keeps_config=constraints.is_explicit,
             refine=refine,
+            scenarios=_plan_scenarios(layer, constraints) if swarm and not small else None,
+            coverage=coverage,
         )
 
     @property
@@ -234,6 +252,8 @@ class HuntRequest:
                 self.shrinks,
                 on_run,
                 self.keeps_config,
+                self.scenarios if self.swarm else None,
+                self.coverage,
             ),
             samples=self.samples,
         )
@@ -271,6 +291,19 @@ class HuntRequest:
                 generate_single_fault_runs(self.layer, each, checker, strike=each is self.own[0])
                 for each in self.own
             )
+
+
+def _plan_scenarios(layer: Layer[Any], constraints: ConfigConstraints) -> ScenarioPlan | None:
+    """Return how to search scenarios, or None if the model has none."""
+    if layer.name != MANIFESTS_WORLD:
+        return None
+    from wavetank.hunts.scenario_runs import ScenarioPlan
+    from wavetank.model.worlds.kube import KUBE
+
+    has_own_rules = len(layer.rules) > len(KUBE.rules)
+    return ScenarioPlan(
+        constraints.try_apply, WALK_SHARE_WITH_OWN_RULES if has_own_rules else WALK_SHARE
+    )
 
 
 def _user_controller_configs(layer: Layer[Any], config: Any) -> tuple[Any, ...]:

@@ -30,7 +30,7 @@ from wavetank.runs.step_failures import InvariantRaised
 COUNT_FIELDS = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers": 1}
 """Configuration fields that count participants, each with its minimum."""
 
-LIST_FIELDS = ("edits", "static_pods", "objects", "spare_nodes", "nodes")
+LIST_FIELDS = ("patches", "deletions", "edits", "static_pods", "objects", "spare_nodes", "nodes")
 """Configuration fields that list participants."""
 
 INTERCHANGEABLE_FIELDS = ("client", "key")

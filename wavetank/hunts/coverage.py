@@ -1,0 +1,65 @@
+"""Condition coverage of a hunt: what is recorded for each model, and the report on it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from contextlib import AbstractContextManager
+from typing import TYPE_CHECKING, Any
+
+from attrs import frozen
+
+from wavetank.model.world import Layer
+from wavetank.runs.run import forget_initial_states
+from wavetank.support.errors import BadInput
+
+if TYPE_CHECKING:
+    from wavetank.conditions.recording import Probes
+    from wavetank.conditions.report import ConditionReport
+
+
+@frozen
+class ReachedConditions:
+    """The numbers of the goals that were ``reached``, and of those that are ``inapplicable``."""
+
+    reached: frozenset[int] = frozenset()
+    inapplicable: frozenset[int] = frozenset()
+
+    @classmethod
+    def of(cls, probes: Probes) -> ReachedConditions:
+        """Return what a recording has seen so far."""
+        return cls(probes.reached(), probes.inapplicable())
+
+    @classmethod
+    def union(cls, parts: Iterable[ReachedConditions | None]) -> ReachedConditions | None:
+        """Return what several recordings have seen together, or None if there are none."""
+        known = [part for part in parts if part is not None]
+        reached = frozenset[int]().union(*(part.reached for part in known))
+        inapplicable = frozenset[int]().union(*(part.inapplicable for part in known))
+        return cls(reached, inapplicable) if known else None
+
+
+def record_coverage(layer: Layer[Any]) -> AbstractContextManager[Probes]:
+    """Record the conditions of a model's components. Raises ``BadInput`` for a user's model."""
+    from wavetank.conditions.recording import KUBERNETES_PACKAGES, record_conditions
+
+    by_component = {
+        "kube": KUBERNETES_PACKAGES,
+        "network": ("wavetank.model.services",),
+        "etcd": ("wavetank.model.etcd",),
+        "raft": ("wavetank.model.raft",),
+    }
+    packages = [name for each in layer.components for name in by_component.get(each.name, ())]
+    if not packages:
+        raise BadInput(f"--coverage measures the built-in models, and {layer.name} contains none")
+    forget_initial_states()
+    return record_conditions(thorough=True, packages=packages)
+
+
+def report_coverage(
+    layer: Layer[Any], conditions: ReachedConditions, only: Collection[str] = ()
+) -> ConditionReport:
+    """Return the report, for ``only`` these components or paths if given. Raises ``BadInput``."""
+    from wavetank.conditions.report import condition_report
+
+    with record_coverage(layer) as probes:
+        return condition_report(probes.goals, conditions.reached, conditions.inapplicable, only)

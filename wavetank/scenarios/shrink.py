@@ -1,0 +1,63 @@
+"""Scenario shrinker: simplifies a failing scenario's cluster and script.
+
+It runs before the shrinker of actions. That one cannot simplify a cluster much, because actions
+name pods and nodes that a simpler cluster does not have; a script adapts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from random import Random
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.runs.run import Run
+from wavetank.scenarios.search import Outcome, ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario
+
+_REQUIRED = ("subject", "variant", "template", "seed")
+"""The entries of a recipe that say which family of clusters it belongs to."""
+
+
+def shrink_scenario(
+    failed: Outcome,
+    adapt: Callable[[Any], Any] = lambda config: config,
+    enough: Callable[[], bool] = lambda: False,
+) -> Run[ControlPlane]:
+    """Return the run of a scenario from which no command or choice can be removed.
+
+    The same invariant is violated with the same verdict. ``enough`` ends the attempts early.
+    """
+    best, invariant = failed, failed.run.findings[0].invariant
+    search = ScenarioSearch(Checker.of(failed.run.layer, (invariant,)), Random(0), adapt=adapt)
+    tried: set[str] = set()
+    while True:
+        for candidate, change in _simpler(best.scenario):
+            if enough():
+                return best.run
+            if change not in tried:
+                tried.add(change)
+                outcome = search.play(candidate)
+                if outcome is not None and _failure(outcome.run) == _failure(failed.run):
+                    best = outcome
+                    break
+        else:
+            return best.run
+
+
+def _failure(run: Run[ControlPlane]) -> tuple[str, str] | None:
+    verdict = "" if run.calm is None else run.calm.verdict
+    return (run.findings[0].invariant.name, verdict) if run.findings else None
+
+
+def _simpler(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
+    """Yield each scenario with one command or choice less, and a name for that change."""
+    script, recipe = scenario.script, scenario.recipe
+    for at in reversed(range(len(script))):
+        yield evolve(scenario, script=script[:at] + script[at + 1 :]), "; ".join(script[: at + 1])
+    for name in recipe:
+        if name not in _REQUIRED:
+            yield evolve(scenario, recipe={k: v for k, v in recipe.items() if k != name}), name
