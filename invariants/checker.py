@@ -7,8 +7,7 @@ can store it with the state. An invariant is re-evaluated only when its inputs c
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
-from functools import lru_cache
+from collections.abc import Hashable, Iterable
 from typing import Any, Generic, TypeVar
 
 from attrs import field
@@ -32,6 +31,7 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import StepDiff
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import once
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Layer, Observation, Transition
 
@@ -71,9 +71,10 @@ _NO_SUBSCRIBERS = Subscribers()
 _ALL_CHANGED = -1
 """Change mask with all bits set, used for the initial state."""
 
-_cached_frozenset: Callable[[tuple[Invariant, ...]], frozenset[Invariant]] = lru_cache(256)(
-    frozenset
-)
+
+@once
+def _as_set(targets: tuple[Invariant, ...]) -> frozenset[Invariant]:
+    return frozenset(targets)
 
 
 @frozen
@@ -98,7 +99,7 @@ class Checker(Generic[W]):
         return cls(layer, tuple(inv for inv in invariants if inv.component in names))
 
     def _of_kind(self, kind: Kind) -> tuple[Invariant, ...]:
-        return tuple(inv for inv in self.invariants if inv.kind is kind)
+        return self._turns.of_kind[kind]
 
     def start(self, world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
         """Return the initial checker state and the violations in the initial state."""
@@ -177,11 +178,7 @@ class Checker(Generic[W]):
         sides = turns.sides(before, world)
         changed = sides.changed if ghosts is had else sides.changed | turns.moved(had, ghosts)
         sought = turns.sought(changed)
-        reached = (
-            find_reached_targets(sought, _cached_frozenset(unreached), sides, ghosts)
-            if sought
-            else ()
-        )
+        reached = find_reached_targets(sought, _as_set(unreached), sides, ghosts) if sought else ()
         if not reached:
             return readings
         return evolve(readings, unreached=tuple(inv for inv in unreached if inv not in reached))
@@ -218,9 +215,9 @@ def _fold_ghosts(
 ) -> NamedValues:
     """Return the values of the ghost variables after one observation, or after a step."""
     was, now = sides.was, sides.now
-    for ghost, place in ghosts:
-        previous = values[ghost.name]
-        value = ghost.fold(previous, was[place], seen, now[place])
+    for name, fold, place in ghosts:
+        previous = values[name]
+        value = fold(previous, was[place], seen, now[place])
         if value is not previous:
-            values = values.set(ghost.name, value)
+            values = values.set(name, value)
     return values

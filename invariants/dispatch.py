@@ -11,19 +11,18 @@ from functools import lru_cache
 from operator import itemgetter
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.evaluation import InvariantGroup, NamedValues
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import ComponentViews, Projection, StepDiff
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 _CACHE_SIZE = 4096
 """Maximum number of step patterns for which the selection is cached."""
 
-IndexedGhosts = tuple[tuple[Ghost[Any], int], ...]
-"""Ghost variables, each with the view index of its component."""
+IndexedGhosts = tuple[tuple[str, Callable[..., Any], int], ...]
+"""Ghost variables, each as its name, its fold function and the view index of its component."""
 
 
 @frozen
@@ -76,6 +75,7 @@ class Dispatcher:
     def __init__(self, parts: Mapping[str, Projection], invariants: tuple[Invariant, ...]) -> None:
         self.parts = parts
         self.ghosts = _collect_ghosts(invariants)
+        self.of_kind = {k: tuple([i for i in invariants if i.kind is k]) for k in Kind}
         self._invariants = invariants
         self._places: dict[Any, int] = {}
         self._needs: dict[Any, int] = {}
@@ -112,6 +112,7 @@ class Dispatcher:
         )
         self.sought = self._by_change(inv for inv in invariants if inv.kind is Kind.SOMETIMES)
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
+        self._of_type = lru_cache(_CACHE_SIZE)(self._receivers)
 
     def sides(self, before: Any, after: Any) -> StepDiff:
         """Return the views before and after a step, reusing those of the previous call."""
@@ -156,7 +157,10 @@ class Dispatcher:
 
     def _folded(self, changed: int) -> IndexedGhosts:
         due = (g for g in self.ghosts if not g.sees and not self._needs[g] & ~changed)
-        return tuple((g, self._places[g]) for g in due)
+        return self._indexed(due)
+
+    def _indexed(self, ghosts: Iterable[Ghost[Any]]) -> IndexedGhosts:
+        return tuple([(g.name, g.fold, self._places[g]) for g in ghosts])
 
     def concerned_by(self, observed: tuple[Observation, ...]) -> Subscribers:
         """Return the subscribers to these observations, cached by type, process and kind."""
@@ -184,10 +188,7 @@ class Dispatcher:
             if inv.kind is Kind.TRANSITION
         ]
         return Subscribers(
-            tuple(
-                tuple([(g, self._places[g]) for g in self.ghosts if isinstance(seen, g.sees)])
-                for seen in observed
-            ),
+            tuple([self._of_type(type(seen))[0] for seen in observed]),
             tuple(map(_tuple_getter, rows)),
             tuple(seeing),
             tuple(each for each in watchers if each[0].kind is Kind.HISTORY),
@@ -198,9 +199,14 @@ class Dispatcher:
         found = self._watchers.get(sort)
         if found is None:
             found = self._watchers[sort] = [
-                number
-                for number, inv in enumerate(self._invariants)
-                if (inv.kind is Kind.HISTORY if inv.sees is None else isinstance(seen, inv.sees))
-                and inv.is_told(seen)
+                number for number, inv in self._of_type(type(seen))[1] if inv.is_told(seen)
             ]
         return found
+
+    def _receivers(self, seen: type) -> tuple[IndexedGhosts, list[tuple[int, Invariant]]]:
+        """Return the ghost variables and the numbered invariants for a type of observation."""
+        return self._indexed(g for g in self.ghosts if issubclass(seen, g.sees)), [
+            (number, inv)
+            for number, inv in enumerate(self._invariants)
+            if (inv.kind is Kind.HISTORY if inv.sees is None else issubclass(seen, inv.sees))
+        ]

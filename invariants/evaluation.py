@@ -12,12 +12,11 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any, TypeAlias
 
-from attrs import frozen
-
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import StepDiff
 from wavetank.invariants.triggers import is_excused
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation
 
 

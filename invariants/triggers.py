@@ -87,7 +87,10 @@ def trigger(
             return _accumulate(False, initially(part))
 
         def fold(excused: Excused, before: Any, seen: Any, after: Any) -> Excused:
-            return excused is True or _accumulate(excused, fires(before, seen, after))
+            if excused is True:
+                return True
+            fired = fires(before, seen, after)
+            return excused if fired is False else _accumulate(excused, fired)
 
         fold.__module__ = fires.__module__
         return Ghost(fires.__name__, component, describe_function(fires), start, fold, sees, when)

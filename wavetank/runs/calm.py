@@ -119,7 +119,7 @@ def run_calm_phase(
             begin_step(action)
             findings: tuple[Finding, ...] = ()
             try:
-                for small, transition in layer.transitions(world, action):
+                for small, transition in layer.transitions(world, action, is_enabled=True):
                     record_progress()
                     try:
                         readings, findings = checker.read(readings, world, small, transition)

@@ -223,7 +223,9 @@ class Run(Generic[W]):
         """Take the step if it is enabled, and return whether it was."""
         if why_not_enabled(self.layer, self.world, action) is not None:
             return False
-        self.step(action)
+        row = self.layer.rule_of(action)
+        assert row is not None
+        self.take(row, action)
         return True
 
     def follow(self, actions: Iterable[Action]) -> tuple[Finding, ...]:
