@@ -8,7 +8,7 @@ from typing import Any
 from attrs import field
 
 from wavetank.model.apiserver.requests import Request, Response, describe
-from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
@@ -22,11 +22,13 @@ class Notified(Observation):
     - ``process``, ``stream``: the informer's process and the stream that it watches.
     - ``events``: the events in order; empty if the change concerned an object that the informer
       never had.
+    - ``controller``: the controller whose handlers receive them.
     """
 
     process: ProcessName
     stream: str
     events: tuple[WatchEvent, ...]
+    controller: Controller | None = field(default=None, eq=False, repr=False)
 
     def sentence(self) -> str:
         events = ", ".join(f"{each.type} {each.key}" for each in self.events) or "none"

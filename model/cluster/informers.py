@@ -60,7 +60,7 @@ def _notice(
 ) -> Transition[ControlPlane]:
     """Run the event handlers: update the controller's memory and enqueue the affected keys."""
     process = plane.processes[controller.name]
-    seen = (Notified(controller.name, stream, events),)
+    seen = (Notified(controller.name, stream, events, controller),)
     noticed = notice(controller, process, plane.view(controller), events) if events else process
     if noticed is process:
         return Transition(plane, seen)

@@ -190,8 +190,8 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Service.kind:
         return (event.key,)
     if event.kind == EndpointSlice.kind:
-        key = key_of_service(event.obj)
-        return (key,) if key else ()
+        keys = (key_of_service(each) for each in (event.obj, event.old) if each is not None)
+        return tuple(dict.fromkeys(filter(None, keys)))  # a user may have changed its labels
     if event.kind == Node.kind:  # upstream retries a sync until its pods' nodes are cached
         return tuple(map(key_of, view.list(Service))) if event.type == "ADDED" else ()
     pod, old = event.obj, event.old or event.obj

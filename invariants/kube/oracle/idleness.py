@@ -8,6 +8,7 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.scheduler.scheduler import SCHEDULER
+from wavetank.model.sorts import ProcessName
 
 
 def _has_pending_requeue(plane: ControlPlane, process: Process) -> bool:
@@ -25,6 +26,17 @@ def _has_pending_requeue(plane: ControlPlane, process: Process) -> bool:
     waits = waits or any(key in process.written for _, key in process.later)
     owners = (*plane.objects("ReplicaSet"), *plane.objects("DaemonSet"))
     return bool(process.later) and (waits or any(each.spec.min_ready_seconds for each in owners))
+
+
+def has_current_caches(plane: ControlPlane, name: ProcessName) -> bool:
+    """Return whether every informer of the process is watching and has seen every write."""
+    if name not in plane.connections or plane.is_behind(plane.connections[name]):
+        return False
+    return all(
+        plane.next_change(name, stream) is None and plane.is_watching(name, stream)
+        for stream, informers in plane.informers.items()
+        if name in informers
+    )
 
 
 def is_idle(plane: ControlPlane, controller: Controller) -> bool:

@@ -1,0 +1,72 @@
+"""Trial sync: runs one reconcile of a built-in controller on a copy of the state.
+
+Unlike a trial restart, the process keeps its caches and its memory.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable
+
+from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.view import View
+from wavetank.model.cluster import handling, processes
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.evolve import evolve
+from wavetank.model.program import ProgramError
+from wavetank.model.sorts import ProcessName
+from wavetank.model.worlds.kube import STOCK, cast_of
+
+MAX_REQUESTS = 50
+"""Maximum number of requests that a trial sends in search of a write."""
+
+_BUILT_IN = cast_of(STOCK, ())
+
+
+def built_in_controller(name: ProcessName) -> Controller:
+    """Return the default controller for a process name. Raises ``KeyError`` if there is none."""
+    return _BUILT_IN[name]
+
+
+def is_built_in(controller: Controller) -> bool:
+    """Return whether this is a default controller, and not a replacement of the same name."""
+    try:
+        default = built_in_controller(controller.name)
+    except KeyError:
+        return False
+    return (
+        controller.reconcile is default.reconcile
+        and controller.watches == default.watches
+        and getattr(controller.keys, "__code__", None) is default.keys.__code__
+    )
+
+
+def keys_on_add(
+    controller: Controller, view: View, kind: str, keys: Iterable[str]
+) -> list[Hashable]:
+    """Return the work queue keys that the controller enqueues when it first sees these objects."""
+    cached = view.cache(kind).objects
+    events = (WatchEvent("ADDED", kind, key, cached[key].obj) for key in keys if key in cached)
+    return [key for event in events for key in controller.keys(view, event)]
+
+
+def first_write(controller: Controller, plane: ControlPlane, key: Hashable) -> ApiEvent | None:
+    """Return the first change to the store that a sync of this key would make now, or None.
+
+    The process must have no running program, and its API server must be up to date.
+    """
+    name = controller.name
+    plane = processes.with_process(plane, evolve(plane.processes[name], queue=(key,)))
+    try:
+        step = processes.reconcile(plane, controller, "")
+        for _ in range(MAX_REQUESTS):
+            unsent = step.world.processes[name].unsent()
+            if not unsent:
+                break
+            step = handling.send(evolve(step.world, etcd=None), controller, unsent[0])
+            for seen in step.observed:
+                if isinstance(seen, ApiEvent):
+                    return seen
+    except ProgramError:
+        pass  # reported with its source line when it occurs in a real run
+    return None

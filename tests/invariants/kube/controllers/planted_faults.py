@@ -1,0 +1,57 @@
+"""Small clusters, and a way to run them with a fault planted in the model's source."""
+
+from attrs import evolve
+
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+
+WEB = web_deployment(1)
+SERVICE = KubeConfig().objects[1]
+_PODS = {"selector": WEB.spec.selector, "template": WEB.spec.template}
+STATEFUL_SET = StatefulSet(ObjectMeta("db"), StatefulSetSpec(replicas=1, **_PODS))
+DAEMON_SET = DaemonSet(ObjectMeta("agent"), DaemonSetSpec(**_PODS))
+
+ROUND = "one fair round"
+
+
+def with_spec(obj, **changes):
+    return evolve(obj, spec=evolve(obj.spec, **changes))
+
+
+def cluster(*objects, **settings):
+    return KubeConfig(nodes=(example_node("n1", "zone-a"),), objects=objects, **settings)
+
+
+def edit(module, function, old, new):
+    package = (
+        "wavetank.model"
+        if "kubelet" in module or "client" in module
+        else "wavetank.model.controllers"
+    )
+    return SourceEdit(f"{package}.{module}", function, old, new)
+
+
+def play(name, config, script, layer=KUBE):
+    """Return the first evidence against the invariant, or "". Only a round may be disabled."""
+    run = Run(layer, config, Checker.of(layer, [invariant_named(KUBE, name)]))
+    for step in script:
+        if run.findings:
+            break
+        if step == ROUND:
+            run.follow(layer.calm(run.world))
+        else:
+            run.step(step)
+    return run.findings[0].evidence[0] if run.findings else ""
+
+
+def assert_detected(name, config, script, edits, expected):
+    assert play(name, config, script) == ""
+    with apply_edits(edits):
+        assert expected in play(name, config, script)

@@ -1,0 +1,108 @@
+"""Dropped events, swallowed errors and missing timers are reported as missed wake-ups."""
+
+import pytest
+
+from tests.invariants.kube.controllers.planted_faults import (
+    DAEMON_SET,
+    ROUND,
+    SERVICE,
+    STATEFUL_SET,
+    WEB,
+    assert_detected,
+    cluster,
+    edit,
+    play,
+    with_spec,
+)
+from wavetank.model.api.batch import JobSpec
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.quota import ResourceQuota
+from wavetank.model.client.controller import controller
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.config import batch_job
+from wavetank.model.cluster.containers import LoseReadiness
+from wavetank.model.cluster.failures import RefuseWrite
+from wavetank.model.cluster.users import DeletePod
+from wavetank.model.cluster.work import Reconcile
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.worlds.kube import STOCK, kube_layer
+
+ON_EVENT = "an_event_that_creates_work_is_enqueued"
+IN_TIME = "pending_work_is_queued_in_time"
+
+_QUOTA = ResourceQuota(ObjectMeta("limit"))
+QUOTA = with_spec(_QUOTA, rest=FrozenMap({"hard": FrozenMap({"pods": "5"})}))
+
+
+def dropping(module, first_line, condition):
+    return edit(
+        module, "_keys", first_line, f"if {condition}:\n        return ()\n    {first_line}"
+    )
+
+
+POD_UPDATE = 'event.kind == "Pod" and event.type == "MODIFIED"'
+
+
+@pytest.mark.parametrize(
+    ("objects", "module", "first_line", "condition"),
+    [
+        ([WEB], "replica_set", "if event.kind == cls.kind:", POD_UPDATE),
+        ([WEB], "deployment", 'if event.kind == "Deployment":', 'event.kind == "ReplicaSet"'),
+        ([WEB, SERVICE], "endpoints", "if event.kind == Service.kind:", POD_UPDATE),
+        ([STATEFUL_SET], "stateful_set.controller", "if event.kind != Pod.kind:", POD_UPDATE),
+        ([DAEMON_SET], "daemon_set.controller", "match event.kind:", POD_UPDATE),
+        ([batch_job(JobSpec())], "job.controller", "if event.kind == Job.kind:", POD_UPDATE),
+        ([WEB], "kubelet.kubelet", "return (event.key,) if", 'event.type == "ADDED"'),
+    ],
+)
+def test_a_dropped_event(objects, module, first_line, condition):
+    edits = [dropping(module, first_line, condition)]
+    assert_detected(ON_EVENT, cluster(*objects), [ROUND] * 3, edits, "would make this write now")
+
+
+def test_a_quota_that_waits_for_its_resync():
+    edits = [dropping("resource_quota", "if event.kind == ResourceQuota.kind:", "event.old")]
+    script = [ROUND, ROUND, DeletePod("default/db-0"), ROUND, ROUND]
+    assert_detected(ON_EVENT, cluster(QUOTA, STATEFUL_SET), script, edits, "is not due for another")
+
+
+@pytest.mark.parametrize(
+    ("workload", "module", "function"),
+    [
+        (WEB, "replica_set", "_sync"),
+        (STATEFUL_SET, "stateful_set.controller", "_sync"),
+        (DAEMON_SET, "daemon_set.controller", "reconcile"),
+    ],
+)
+@pytest.mark.parametrize("delay", ["None", "200"])
+def test_a_missing_or_late_timer(workload, module, function, delay):
+    edits = [edit(module, function, "= available_in(", f"= {delay} if True else available_in(")]
+    config = cluster(with_spec(workload, min_ready_seconds=25))
+    assert_detected(IN_TIME, config, [ROUND] * 6, edits, "would make this write now")
+
+
+def test_a_swallowed_error():
+    name = "kubelet-n1"
+    edits = [
+        edit("kubelet.kubelet", "keep_running", "if due else None", "if due else Reconciled()")
+    ]
+    script = [
+        ROUND,
+        ROUND,
+        LoseReadiness("default/db-0"),
+        Reconcile(name),
+        RefuseWrite(name),
+        PassTime(10),
+    ]
+    assert_detected(IN_TIME, cluster(STATEFUL_SET), script, edits, "default/db-0 is not queued")
+
+
+def do_nothing(view, key):
+    yield from ()
+
+
+def test_a_replacement_of_the_same_name_is_not_compared_with_the_default():
+    idle = controller("replicaset-controller", "ReplicaSet", do_nothing, watches=("Pod",))
+    layer = kube_layer(stock=[idle if each.name == idle.name else each for each in STOCK])
+    for name in (ON_EVENT, IN_TIME):
+        assert play(name, cluster(WEB), [ROUND] * 4, layer) == ""

@@ -1,0 +1,98 @@
+"""Duplicates, futile retries and hot loops are reported; their legitimate likenesses are not."""
+
+import pytest
+
+from tests.invariants.kube.controllers.planted_faults import (
+    DAEMON_SET,
+    ROUND,
+    SERVICE,
+    STATEFUL_SET,
+    WEB,
+    assert_detected,
+    cluster,
+    edit,
+    play,
+)
+from wavetank.defects.source_edit import apply_edits
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.users import DeletePod, Scale
+from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
+
+TWICE = "no_object_is_created_twice"
+FUTILE = "a_futile_request_is_not_repeated"
+LOOP = "controllers_do_not_hot_loop"
+
+
+def test_a_controller_that_overlooks_its_own_dependent():
+    edits = [edit("endpoints", "reconcile", "sliced(owned,", "sliced((),")]
+    assert_detected(TWICE, cluster(SERVICE), [ROUND], edits, "already has EndpointSlice")
+
+
+def test_a_controller_that_does_not_wait_for_its_cache():
+    name = "daemonset-controller"
+    edits = [edit("expectations", "may_sync_pods", "return expected is None", "return True")]
+    config = cluster(DAEMON_SET, stale_controller_consistency=False)
+    script = [
+        CatchUp(name),
+        CatchUp("scheduler"),
+        Receive(f"{name}/ControllerRevision"),
+        Reconcile(name),
+    ]
+    assert_detected(TWICE, config, script, edits, "already has Pod")
+
+
+def test_a_create_for_a_name_that_its_own_pod_holds():
+    name = "statefulset-controller"
+    edits = [
+        edit(
+            "stateful_set.controller",
+            "_tend",
+            "if pod is None:",
+            "if pod is None or is_deleting(pod):",
+        )
+    ]
+    script = [ROUND, ROUND, DeletePod("default/db-0")]
+    assert play(FUTILE, cluster(STATEFUL_SET), [*script, ROUND]) == ""
+    with apply_edits(edits):
+        assert "409 AlreadyExists" in play(
+            FUTILE, cluster(STATEFUL_SET), [*script, *[CatchUp(name)] * 4]
+        )
+
+
+def test_an_update_with_an_old_resource_version():
+    edits = [edit("client.view", "View.update_status", "self.resource_version(obj)", "1")]
+    assert_detected(FUTILE, cluster(WEB), [ROUND] * 3, edits, "409 Conflict")
+
+
+def test_a_name_that_a_foreign_pod_holds_may_be_retried():
+    foreign = Pod(ObjectMeta("db-0"), WEB.spec.template.spec)
+    assert play(FUTILE, cluster(foreign, STATEFUL_SET), [ROUND] * 3) == ""
+
+
+@pytest.mark.parametrize(
+    ("function", "old", "new", "expected"),
+    [
+        (
+            "status_of",
+            "available_replicas=sum(",
+            "available_replicas=0 if rs.status.available_replicas else sum(",
+            "changing back",
+        ),
+        (
+            "_sync",
+            "rs.spec.replicas - len(active)",
+            "rs.spec.replicas - len(active) or -1",
+            "deleted and replaced",
+        ),
+    ],
+)
+def test_a_hot_loop(function, old, new, expected):
+    assert_detected(
+        LOOP, cluster(WEB), [ROUND] * 5, [edit("replica_set", function, old, new)], expected
+    )
+
+
+def test_a_user_may_scale_back_and_forth():
+    script = [step for count in (2, 1) * 5 for step in (Scale("default/web", count), ROUND)]
+    assert play(LOOP, cluster(WEB, wishes=10), script) == ""
