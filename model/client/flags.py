@@ -10,8 +10,14 @@ from typing import Any
 
 from wavetank.model.frozen_map import FrozenMap
 
+FULL_STATUS = "full-workload-status"
+"""A flag of the model only. With 1, Deployments and ReplicaSets also get the conditions and
+annotations that only clients read, as they always do in the ``served`` model.
+"""
+
 FLAGS: FrozenMap[str, int] = FrozenMap(
     {
+        FULL_STATUS: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,
         "node-monitor-grace-period": 50,

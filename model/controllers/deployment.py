@@ -27,6 +27,7 @@ from wavetank.model.client.asks import (
     has_failed,
 )
 from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
+from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
 from wavetank.model.controllers.new_replica_set import (
@@ -67,7 +68,7 @@ from wavetank.model.sorts import ProcessName
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Take one rollout step (create the new ReplicaSet, or scale), then update the status."""
-    return (yield from _step(view, key, in_full=False))
+    return (yield from _step(view, key, in_full=bool(view.flag(FULL_STATUS))))
 
 
 @program

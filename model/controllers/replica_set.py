@@ -21,6 +21,7 @@ from wavetank.model.client.asks import (
     again_after,
 )
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
 from wavetank.model.controllers.deletion_ranking import (
@@ -51,7 +52,8 @@ REPLICA_FAILURE = "ReplicaFailure"
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Create missing pods, delete surplus pods, and update the status."""
-    return (yield from _sync(view, view.get(ReplicaSet, key), compared_at=view.now))
+    in_full = bool(view.flag(FULL_STATUS))
+    return (yield from _sync(view, view.get(ReplicaSet, key), view.now, in_full=in_full))
 
 
 @program

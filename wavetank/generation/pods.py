@@ -30,4 +30,7 @@ def pod_template(
         add_container_features(choices.within("containers"), draft, spec)
     if choices.flag("placement", 5):
         add_placement_features(choices.within("placement"), draft, spec, labels)
-    return {"metadata": {"labels": dict(labels)}, "spec": spec}
+    metadata: Manifest = {"labels": dict(labels)}
+    if choices.flag("annotated", 6):
+        metadata["annotations"] = {"example.com/team": "web"}
+    return {"metadata": metadata, "spec": spec}
