@@ -109,7 +109,8 @@ def _replica_set_key(pod: Pod | None) -> str | None:
     owner = None if pod is None else controller_of(pod)
     if pod is None or owner is None:
         return None
-    return f"{pod.metadata.namespace}/{owner.name}" if owner.kind == ReplicaSet.kind else ""
+    is_replica_set = owner.kind == ReplicaSet.kind and "." not in owner.api_version
+    return f"{pod.metadata.namespace}/{owner.name}" if is_replica_set else ""
 
 
 def _is_new_orphan(event: WatchEvent) -> bool:

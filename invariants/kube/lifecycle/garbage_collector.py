@@ -147,9 +147,10 @@ def _can_be_looked_up(
     kinds.
     """
     group = owner.api_version.rpartition("/")[0]
+    is_custom = "." in group and not group.endswith(".k8s.io")
     if EVERYTHING not in watched:
-        return not watched.isdisjoint((owner.kind, f"{owner.kind}.{group}"))
-    if "." in group and not group.endswith(".k8s.io"):
+        return f"{owner.kind}.{group}" in watched or (owner.kind in watched and not is_custom)
+    if is_custom:
         defined = (each.spec for each in plane.objects("CustomResourceDefinition"))
         served = any((each.group, each.names.kind) == (group, owner.kind) for each in defined)
         return served and bool(obj.metadata.namespace)
