@@ -12,10 +12,11 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.triggers import Excused, Fired, trigger
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create
-from wavetank.model.client.observed import Answered
+from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
@@ -54,14 +55,18 @@ def who_makes_a_pod_waits_for_its_version(
                 )
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
-def may_miss_a_pod(
-    owners: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> frozenset[str]:
-    """The UIDs of owners that may never observe one of their pods.
+MissedPods = frozenset[tuple[str, bool]]
+"""Pairs of an owner's UID, and whether only a relist can make it miss its pod."""
 
-    Either the pod was deleted before the controller saw it as theirs, or its controller reference
-    changed. A relist after a broken watch reports nothing about such a pod.
+
+@ghost("kube", start=lambda plane: MissedPods(), sees=(ApiEvent,))
+def may_miss_a_pod(
+    owners: MissedPods, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> MissedPods:
+    """The owners that may never observe one of their pods.
+
+    Either its controller reference changed, or it was deleted before the controller saw it as
+    theirs. A watch still reports the latter, but a relist does not.
     """
     owner = controller_of(seen.before) if seen.kind == Pod.kind and seen.before else None
     if owner is None or (seen.verb != "deleted" and controller_of(seen.obj) == owner):
@@ -71,23 +76,33 @@ def may_miss_a_pod(
     )
     shown = None if informer is None else informer.objects.get(seen.key)
     is_known = seen.verb == "deleted" and shown is not None and controller_of(shown.obj) == owner
-    return owners if is_known else owners | {owner.uid}
+    return owners if is_known else owners | {(owner.uid, seen.verb == "deleted")}
+
+
+@trigger("kube", sees=(Notified,))
+def relisted_pods(before: ControlPlane, seen: Notified, after: ControlPlane) -> Fired:
+    """A controller with expectations has relisted its pods."""
+    if seen.stream != Pod.kind or seen.process not in CONTROLLERS_WITH_EXPECTATIONS:
+        return False
+    return not before.is_watching(seen.process, Pod.kind) and (seen.process,)
 
 
 @eventually(
     "kube",
     source="controller_utils.go: ControllerExpectations",
     within=CATCH_UP_ROUNDS,
-    ghosts=(may_miss_a_pod,),
+    ghosts=(may_miss_a_pod, relisted_pods),
 )
 def nobody_waits_for_what_has_happened(
-    plane: ControlPlane, excused: frozenset[str]
+    plane: ControlPlane, missed: MissedPods, relisted: Excused = False
 ) -> Iterator[str]:
     """Once its cache is current, a controller expects no creation or deletion that has happened."""
     uids = {pod.metadata.uid for pod in plane.objects(Pod.kind)}
     for name in CONTROLLERS_WITH_EXPECTATIONS:
         process = plane.processes.get(ProcessName(name))
         memory: Any = None if process is None else process.memory
+        has_relisted = isinstance(relisted, frozenset) and name in relisted
+        excused = {uid for uid, by_relist in missed if not by_relist or has_relisted}
         for uid, expected in (memory or {}).items():
             gone = [pod for pod in getattr(expected, "deletions", ()) if pod not in uids]
             if uid not in excused and (getattr(expected, "creations", 0) > 0 or gone):

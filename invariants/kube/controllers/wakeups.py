@@ -12,6 +12,7 @@ copy of the state. Only the default built-in controllers are checked.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator
+from functools import lru_cache
 from operator import attrgetter
 from typing import Any
 
@@ -82,6 +83,7 @@ POLLING = (KUBELET_PREFIX, "namespace-controller", *GARBAGE_COLLECTORS)
 """The controllers that poll for what they do not watch, so that any pending timer is in time."""
 
 
+@lru_cache(maxsize=1024)
 def _role(process: str) -> str:
     """Return the name under which a process appears in the tables of this module."""
     if process.startswith(KUBELET_PREFIX):
@@ -185,7 +187,8 @@ def _is_waiting(role: str, process: Process, view: View, key: Any) -> bool:
     match role:
         case "scheduler":  # no_pod_has_to_wait_for_the_flush checks unschedulable pods
             is_placed = obj.spec.node_name or key in memory.assumed
-            return bool(is_placed or key in memory.failed or memory.plugins)
+            is_unschedulable = key in memory.failed and not memory.failed[key].is_error
+            return bool(is_placed or is_unschedulable or memory.plugins)
         case "disruption-controller":  # it reads the scale of workloads but does not watch it
             return not isinstance(obj.spec.min_available, int)
         case "replicaset-controller" | "daemonset-controller" | "job-controller":

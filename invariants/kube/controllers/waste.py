@@ -73,6 +73,10 @@ REPEATS = 3
 """The number of repetitions that counts as a loop."""
 
 
+MAX_UPDATES = 8
+"""The number of successive updates of one object, besides two for each pod and node."""
+
+
 def _purpose(obj: Any) -> Hashable:
     """Return what a dependent exists for, or None if its owner may need several alike."""
     metadata, owner = obj.metadata, controller_of(obj)
@@ -90,7 +94,8 @@ def _purpose(obj: Any) -> Hashable:
         case "DaemonSet", "Pod" if not is_terminal(obj):
             return target_node(obj), metadata.labels.get(REVISION_HASH_LABEL)
         case "Job", "Pod" if not is_terminal(obj):
-            return metadata.annotations.get(COMPLETION_INDEX_ANNOTATION)
+            index: str | None = metadata.annotations.get(COMPLETION_INDEX_ANNOTATION)
+            return index
     return None
 
 
@@ -236,7 +241,7 @@ class UnpromptedWrites:
     """The writes of the reactive controllers since the last external cause.
 
     - ``faults``: the remaining fault budget, to notice a fault.
-    - ``values``: the latest values of each object's status, or of the rest of it.
+    - ``values``: the successive values of each object's status, or of the rest of it.
     - ``deletions``: by kind and owner, the number of replacements that were deleted again, and the
       revision of the last such deletion.
     - ``loop``: a description of the loop that the last write completed, or "".
@@ -313,12 +318,17 @@ def _with_update(
     subject = f"{'the status of ' if is_status else ''}{seen.kind} {seen.key}"
     earlier = writes.values.get(subject) or (_value(seen.before, is_status),)
     value, loop = _value(seen.obj, is_status), ""
-    if value in earlier[:-1] and value != earlier[-1]:
+    is_endless = len(earlier) > MAX_UPDATES and len(earlier) > MAX_UPDATES + 2 * (
+        len(before.objects("Pod")) + len(before.nodes)
+    )
+    if is_endless or (value in earlier[:-1] and value != earlier[-1]):
         if not has_current_caches(before, ProcessName(seen.by)):
             earlier = ()
+        elif is_endless:
+            loop = f"{seen.sentence()}: {subject} has been updated {len(earlier)} times in a row"
         elif earlier.count(value) + 1 >= REPEATS:
             loop = f"{seen.sentence()}: {subject} keeps changing back to an earlier value"
-    values = writes.values.set(subject, (*earlier[-2 * REPEATS :], value))
+    values = writes.values.set(subject, (*earlier, value))
     return UnpromptedWrites(writes.faults, values, writes.deletions, loop)
 
 
@@ -351,7 +361,7 @@ def _with_deletion(
     ghosts=(unprompted_writes,),
 )
 def controllers_do_not_hot_loop(nothing: None, writes: UnpromptedWrites) -> Iterator[str]:
-    """Controllers do not keep changing an object back and forth, or recreating and deleting one.
+    """Controllers do not keep updating an object, changing it back, or recreating and deleting it.
 
     A fault, or a write by a user, a kubelet or a timer-driven controller, is a reason to do so once
     more. So is a stale cache.

@@ -20,6 +20,7 @@ from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Observation
 
@@ -32,6 +33,8 @@ from wavetank.model.world import Observation
 )
 def a_write_tells_something_new(nothing: None, seen: Asked) -> Iterator[str]:
     """A controller sends no update that changes nothing, and timestamps each condition transition.
+
+    Nor does it send a status update that changes only the transition times of conditions.
 
     There are two exceptions. A PodDisruptionBudget that cannot be computed reports that in every
     sync, and one empty EndpointSlice may overwrite another.
@@ -50,6 +53,10 @@ def a_write_tells_something_new(nothing: None, seen: Asked) -> Iterator[str]:
     ):
         yield f"{seen.sentence()}, but the update changes nothing"
     if isinstance(request, UpdateStatus):
+        if obj.status != cached.status and _without_times(obj.status) == _without_times(
+            cached.status
+        ):
+            yield f"{seen.sentence()}, but the update changes only a lastTransitionTime"
         before = {each.type: each for each in getattr(cached.status, "conditions", ())}
         for each in getattr(obj.status, "conditions", ()):
             if (obj.kind, each.type) == ("Deployment", "ReplicaFailure"):
@@ -60,6 +67,14 @@ def a_write_tells_something_new(nothing: None, seen: Asked) -> Iterator[str]:
                     f"{seen.sentence()}: condition {each.type} changes at t={view.now} s, but its "
                     f"lastTransitionTime is {since}"
                 )
+
+
+def _without_times(status: Any) -> Any:
+    """Return the status without the transition times of its conditions."""
+    conditions = getattr(status, "conditions", ())
+    if not conditions:
+        return status
+    return evolve(status, conditions=tuple(evolve(c, last_transition_time=0) for c in conditions))
 
 
 BaseObjects = FrozenMap[str, Any]

@@ -14,6 +14,9 @@ from tests.invariants.kube.controllers.planted_faults import (
     play,
     with_spec,
 )
+from wavetank.defects.source_edit import apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.quota import ResourceQuota
@@ -21,11 +24,12 @@ from wavetank.model.client.controller import controller
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import batch_job
 from wavetank.model.cluster.containers import LoseReadiness
-from wavetank.model.cluster.failures import RefuseWrite
+from wavetank.model.cluster.failures import BreakWatch, RefuseWrite
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import Reconcile
+from wavetank.model.cluster.work import CatchUp, Reconcile
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.kube import STOCK, kube_layer
+from wavetank.model.worlds.kube import KUBE, STOCK, kube_layer
+from wavetank.runs.run import Run
 
 ON_EVENT = "an_event_that_creates_work_is_enqueued"
 IN_TIME = "pending_work_is_queued_in_time"
@@ -95,6 +99,25 @@ def test_a_swallowed_error():
         PassTime(10),
     ]
     assert_detected(IN_TIME, cluster(STATEFUL_SET), script, edits, "default/db-0 is not queued")
+
+
+def test_an_unseen_pod_excuses_expectations_only_after_a_relist():
+    name = "replicaset-controller"
+    edits = [edit("expectations", "observe", 'event.type == "ADDED"', "False")]
+
+    def settle(*fault):
+        invariant = invariant_named(KUBE, "nobody_waits_for_what_has_happened")
+        run = Run(KUBE, cluster(WEB), Checker.of(KUBE, [invariant]))
+        run.follow([CatchUp("deployment-controller"), CatchUp(name), *fault])
+        (pod,) = run.world.pods
+        run.follow([DeletePod(pod), CatchUp("kubectl")])
+        assert not run.world.objects("Pod")
+        return run.settle()
+
+    assert not settle()
+    assert not settle(BreakWatch(f"{name}/Pod"))
+    with apply_edits(edits):
+        assert "still expects 1 pod creation" in settle()[0].evidence[0]
 
 
 def do_nothing(view, key):

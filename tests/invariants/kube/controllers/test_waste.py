@@ -16,6 +16,7 @@ from tests.invariants.kube.controllers.planted_faults import (
 from wavetank.defects.source_edit import apply_edits
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.users import DeletePod, Scale
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 
@@ -90,6 +91,34 @@ def test_a_name_that_a_foreign_pod_holds_may_be_retried():
 def test_a_hot_loop(function, old, new, expected):
     assert_detected(
         LOOP, cluster(WEB), [ROUND] * 5, [edit("replica_set", function, old, new)], expected
+    )
+
+
+def test_a_counter_that_grows_with_every_sync():
+    old = "observed_generation=rs.metadata.generation,"
+    edits = [
+        edit(
+            "replica_set",
+            "status_of",
+            old,
+            f"{old} rest=rs.status.rest.set('n', rs.status.rest.get('n', 0) + 1),",
+        )
+    ]
+    assert_detected(LOOP, cluster(WEB), [ROUND] * 7, edits, "times in a row")
+
+
+def test_a_status_update_for_a_timestamp_only():
+    edits = [
+        edit(
+            "deployment",
+            "_told",
+            "found.status == status",
+            "found.last_transition_time == now and found.status == status",
+        )
+    ]
+    script = [ROUND] * 3 + [Crash("deployment-controller"), ROUND]
+    assert_detected(
+        "a_write_tells_something_new", cluster(WEB), script, edits, "only a lastTransitionTime"
     )
 
 
