@@ -127,7 +127,7 @@ def _prepared(stored: Any, obj: Any, terms: Terms) -> Any:
     changed = with_servers_part(stored, obj, terms)
     if isinstance(stored, Service):
         return without_needless(stored, changed)
-    if isinstance(stored, CustomResourceDefinition):
+    if isinstance(stored, CustomResourceDefinition) and terms.in_full:
         return served_as_defined(changed)
     return changed
 

@@ -44,11 +44,13 @@ from wavetank.model.apiserver.unpatchable import Unpatchable
 from wavetank.model.apiserver.verbs import as_addressed, said_version, to_store
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 from wavetank.model.sorts import Moment
 
 _MEDIA_TYPES = {"merge": MERGE_PATCH, "strategic": STRATEGIC_MERGE_PATCH, "json": JSON_PATCH}
 _SCALE = "autoscaling/v1/Scale"
+_MISSING = object()
 
 
 def patch(request: Patch, now: Moment, terms: Terms = IN_WORLDS) -> Handler:
@@ -172,8 +174,12 @@ def _rebased(stored: Any, unpatched: Any, new: Any) -> Any:
     """
     if new == unpatched:
         return stored
+    versions = (stored, unpatched, new)
+    if all(isinstance(each, FrozenMap) for each in versions):
+        keys = sorted({*stored, *new})
+        merged = {key: _rebased(*(each.get(key, _MISSING) for each in versions)) for key in keys}
+        return FrozenMap({key: value for key, value in merged.items() if value is not _MISSING})
     if not attrs.has(type(new)) or not type(stored) is type(unpatched) is type(new):
         return new
     names = (each.name for each in attrs.fields(type(new)) if each.init)
-    versions = (stored, unpatched, new)
     return evolve(new, **{n: _rebased(*(getattr(each, n) for each in versions)) for n in names})

@@ -271,6 +271,8 @@ def containers_may_end(plane: ControlPlane) -> bool:
         known = component_of(name) in PODS_THAT_STAY or name == KUBECTL
         if not known and not name.startswith(KUBELET):
             return True
+    if any(each.mentions("initContainers") for each in plane.config.patches):
+        return True
     return any(map(_has_an_end, (*plane.config.objects, *plane.config.edits)))
 
 

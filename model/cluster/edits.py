@@ -6,6 +6,7 @@ it can also address objects that controllers create. ``edit_operations.py`` has 
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Any
 
 from attrs import field
@@ -25,6 +26,11 @@ def _frozen_json(value: Any) -> Json:
     if value is not None and not isinstance(value, str | int):
         raise ValueError(f"body: expected JSON with whole numbers only, found {value!r}")
     return value
+
+
+@lru_cache(maxsize=1024)
+def _text(body: Json) -> str:
+    return str(body)
 
 
 def _is_pattern(edit: Any, attribute: Any, name: str) -> None:
@@ -66,6 +72,10 @@ class ObjectPatch:
         if not isinstance(self.body, tuple if is_list else FrozenMap):
             expected = "a list of operations" if is_list else "an object"
             raise ValueError(f"body: expected {expected} for a patch of type {self.type}")
+
+    def mentions(self, name: str) -> bool:
+        """Return whether a field name occurs anywhere in the patch."""
+        return name in _text(self.body)
 
     def summary(self) -> str:
         """Describe the patch, for example ``Pod: removes metadata.labels.app``."""

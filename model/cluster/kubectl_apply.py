@@ -14,7 +14,7 @@ from typing import Any
 from wavetank.model.api.json_text import json_object, json_text
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.objects import as_stored, encode_object
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.times import format_time
 from wavetank.model.api.wire import freeze
@@ -90,8 +90,9 @@ def apply_request(stored: Any, wanted: Any, how: str) -> Patch:
 
 
 def _manifest(wanted: Any) -> Data:
+    """Return the manifest as JSON, with its defaults so that the next apply can remove them."""
     row = kind_named(wanted.kind)
-    data = encode_object(wanted)
+    data = encode_object(as_stored(wanted))
     data = {"apiVersion": row.api_version, "kind": row.kind} | data
     if row.has_status:
         data.pop("status", None)

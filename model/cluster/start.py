@@ -146,7 +146,7 @@ def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: 
         return bool(config.schedulers)
     if stream == "Namespace" and any(each.kind == stream for each in config.patches):
         return True
-    if stream == Node.kind and any("trafficDistribution" in str(e.body) for e in config.patches):
+    if stream == Node.kind and any(e.mentions("trafficDistribution") for e in config.patches):
         return True
     if stream == "Namespace":
         return cast.brought is None or any(map(_is_labelled, (*config.objects, *config.edits)))

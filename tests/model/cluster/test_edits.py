@@ -11,6 +11,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
@@ -181,6 +182,7 @@ def test_applying_the_first_manifest_undoes_an_edit(how):
         containers=(*template.spec.containers, Container("log", "log:1")),
     )
     second = evolve(first, spec=evolve(first.spec, template=evolve(template, spec=spec)))
+    first = evolve(first, spec=evolve(first.spec, strategy=DeploymentStrategy("Recreate")))
     label = ObjectPatch("Deployment", "*", {"metadata": {"labels": {"team": "a"}}})
     config = KubeConfig((), objects=(first,), edits=(second,), apply_with=how, patches=(label,))
     plane = start = KUBE.start(config)
