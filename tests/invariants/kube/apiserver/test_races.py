@@ -25,7 +25,9 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.full import FULL
 from wavetank.model.worlds.full_world import FullConfig
 from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
+from wavetank.runs.run import Run, state_digests
+from wavetank.traces.record import build_trace
+from wavetank.traces.trace_file import dump_trace, load_trace
 from wavetank.variants.restrictions import Restrictions
 
 WEB = FrozenMap({"app": "web"})
@@ -211,3 +213,12 @@ def test_the_fault_needs_a_budget_and_the_atomic_store():
         assert not rule.allowed(layer.start(config))
         limited = Restrictions(faults={"suspend_handler": 1}).apply(layer, config)
         assert rule.allowed(layer.start(limited)) is is_allowed
+
+
+def test_a_trace_with_patches_and_a_suspension_replays():
+    defect, scenario, invariant = DEFECTS["an update writes unconditionally"]
+    with apply_edits([defect]):
+        saved = dump_trace(build_trace(race(*scenario), None, "walk", 0))
+        trace = load_trace(saved, "trace.json")
+        assert state_digests(KUBE, trace.config, trace.actions) == trace.digests
+    assert (trace.invariant, trace.actions[:2]) == (invariant, (LABEL, SuspendHandler("kubectl")))
