@@ -103,6 +103,10 @@ def nobody_waits_for_what_has_happened(
         memory: Any = None if process is None else process.memory
         has_relisted = isinstance(relisted, frozenset) and name in relisted
         excused = {uid for uid, by_relist in missed if not by_relist or has_relisted}
+        # An unanswered creation has not happened. A full quota keeps one in flight in every round.
+        requests = (each.request for each in process.running.values()) if process else ()
+        owners = (controller_of(each.obj) for each in requests if isinstance(each, Create))
+        excused |= {owner.uid for owner in owners if owner is not None}
         for uid, expected in (memory or {}).items():
             gone = [pod for pod in getattr(expected, "deletions", ()) if pod not in uids]
             if uid not in excused and (getattr(expected, "creations", 0) > 0 or gone):
