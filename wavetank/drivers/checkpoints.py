@@ -69,8 +69,13 @@ class CheckpointStore(Generic[W]):
         self._turns: dict[str, int] = {}
         self._weights: dict[str, float] = {}
 
-    def __bool__(self) -> bool:
-        return bool(self._kept)
+    def __len__(self) -> int:
+        return len(self._kept)
+
+    def halve(self) -> None:
+        """Evict the half of the checkpoints that have the lowest weight."""
+        for each in sorted(self._kept, key=self._weights.__getitem__)[: len(self._kept) // 2]:
+            del self._kept[each], self._weights[each]
 
     def places_for(self, said: Iterable[str], depth: int) -> Iterator[str]:
         """Yield the sites for the labels ``said`` where a checkpoint of this depth should be
@@ -88,8 +93,7 @@ class CheckpointStore(Generic[W]):
     def keep(self, place: str, moment: Checkpoint[W]) -> None:
         """Store ``moment`` as the checkpoint for its site."""
         if len(self._kept) >= MAX_SITES:
-            for each in sorted(self._kept, key=self._weights.__getitem__)[: MAX_SITES // 2]:
-                del self._kept[each], self._weights[each]
+            self.halve()
         self._kept[place] = moment
         self._news.add(place)
         self._weigh(place)

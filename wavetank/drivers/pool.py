@@ -47,6 +47,17 @@ class RunPool(Generic[W]):
         self._drawn: Counter[tuple[Invariant, ...]] = Counter()
         self._askers: dict[Invariant, Checker[W]] = {}
 
+    def size(self) -> int:
+        """Return the number of stored states, including the checkpoints."""
+        return len(self.moments) + sum(map(len, self.runs.values()))
+
+    def halve(self) -> None:
+        """Evict about half of the stored states. Every coverage target keeps at least one."""
+        self.moments.halve()
+        for kept in self.runs.values():
+            del kept[1::2]
+        self._drawn.clear()
+
     def follow(self, run: Run[W], actions: Iterable[Action]) -> Run[W]:
         """Apply the enabled ``actions`` to the run and return it, recording the targets reached.
 

@@ -46,6 +46,7 @@ class StrategyMix:
     - ``rounds``: fair rounds until the system is operational, for example has a leader.
     - ``failures``: the faults injected into each kind of request in turn, when a hunt draws random
       configurations.
+    - ``kept_states``: the limit on the states stored for all configurations together, or None.
     """
 
     paced: float = 0.0
@@ -53,10 +54,11 @@ class StrategyMix:
     calm: float = 0.5
     rounds: int = 0
     failures: tuple[str, ...] = ()
+    kept_states: int | None = None
 
 
 STRATEGY_MIXES = {
-    "kube": StrategyMix(2, 100, 0.04, failures=("refuse write", "lose answer")),
+    "kube": StrategyMix(2, 100, 0.04, failures=("refuse write", "lose answer"), kept_states=5000),
     "raft": StrategyMix(0.25, 1500, 0.25, rounds=6),
 }
 """Work division by component; the first one that a model has applies.
@@ -123,6 +125,15 @@ class MultiConfigWalk(Generic[W]):
             for each in self._walks:
                 yield next(each)
                 yield from self._failures.due()
+            self._limit_memory()
+
+    def _limit_memory(self) -> None:
+        """Halve the largest pools while all together hold too many states."""
+        limit, pools = strategy_mix_of(self._layer).kept_states, [p for _, p in self._pools]
+        for pool in sorted(pools, key=RunPool.size, reverse=True):
+            if limit is None or sum(map(RunPool.size, pools)) <= limit:
+                return
+            pool.halve()
 
     def learned(self) -> Corpus:
         """Return a corpus of paths to the coverage targets that were reached."""
