@@ -32,6 +32,7 @@ from wavetank.invariants.kube.oracle.pod_health import can_be_ready
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
+    has_progressed,
     is_fully_rolled_out,
     is_scaling,
     owned_replica_sets,
@@ -407,18 +408,6 @@ def _progressing_condition(status: DeploymentStatus) -> Condition | None:
     return next((each for each in status.conditions if each.type == "Progressing"), None)
 
 
-def _has_progressed(was: DeploymentStatus, now: DeploymentStatus) -> bool:
-    """Return whether there are more updated, ready or available pods, or fewer old ones."""
-    old_before = was.replicas - was.updated_replicas
-    old_now = now.replicas - now.updated_replicas
-    return (
-        now.updated_replicas > was.updated_replicas
-        or old_now < old_before
-        or now.ready_replicas > was.ready_replicas
-        or now.available_replicas > was.available_replicas
-    )
-
-
 @history(
     "kube",
     source="Deployment documentation: progressing, complete and failed Deployment",
@@ -470,7 +459,7 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
             yield f"{prefix}, but the rollout has only just started or resumed"
         return
     since = parse_time(str(before.rest.get("lastUpdateTime", ""))) or 0
-    waited, progressed = seen.view.now - since, _has_progressed(cached.status, updated.status)
+    waited, progressed = seen.view.now - since, has_progressed(cached.status, updated.status)
     is_late = waited > updated.spec.progress_deadline_seconds and not progressed
     if (condition.reason == DEADLINE_EXCEEDED) is not (
         is_late or (before.reason == DEADLINE_EXCEEDED and not progressed)

@@ -30,6 +30,9 @@ from wavetank.model.world import Action, Observation
 EXPECTATIONS_TIMEOUT = 300
 """Seconds after which the controller stops waiting for unobserved creations and deletions."""
 
+BURST_REPLICAS = 500
+"""The most pods that one sync creates or deletes."""
+
 CREATION_OBSERVATIONS = (ReconcileBegan, Asked, Answered, ApiEvent)
 
 
@@ -376,3 +379,28 @@ def a_replica_set_is_looked_at_for_a_reason(
                     f"{ran.sentence()}, but does not requeue the ReplicaSet; if the watch misses "
                     "the expected pod events, it is never reconciled again"
                 )
+
+
+@history(
+    "kube",
+    source="controller_utils.go: SetExpectations",
+    sees=(Asked,),
+    by=(REPLICA_SET_CONTROLLER,),
+)
+def expectations_date_from_their_sync(nothing: None, seen: Asked) -> Iterator[str]:
+    """A sync that creates or deletes pods first sets new expectations, so that their timeout
+    restarts.
+    """
+    if not seen.first or not isinstance(seen.request, Create | Delete):
+        return
+    rs = seen.view.get(ReplicaSet, str(seen.key))
+    if rs is None:
+        return
+    expected = seen.memory.get(rs.metadata.uid)
+    gap = rs.spec.replicas - sum(
+        is_active_for(rs, pod) for pod in seen.view.managed_by(Pod, rs.metadata.uid)
+    )
+    found = expected and (expected.creations, len(expected.deletions), expected.since)
+    due = min(max(0, gap), BURST_REPLICAS), min(max(0, -gap), BURST_REPLICAS), seen.view.now
+    if found != due:
+        yield f"{seen.sentence()}; its expected (creations, deletions, time) are {found}, not {due}"

@@ -26,6 +26,7 @@ from wavetank.invariants.kube.autoscaling.scaling_rules import (
 )
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
+from wavetank.invariants.kube.oracle.workload_syncs import Sync, Syncs, final_status, workload_syncs
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting
@@ -33,6 +34,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.apiserver.requests import Get, Update
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
+from wavetank.model.client.view import View
 from wavetank.model.frozen_map import FrozenMap
 
 CPU_INITIALIZATION_PERIOD, CPU_SAMPLE_WINDOW = 300, 30
@@ -74,6 +76,9 @@ class ScalingHistory:
     - ``had``: the replica count that the sync has read.
     - ``may``: the range of replica counts that it may set.
     - ``entry``: its recommendation.
+    - ``conditions``: the (type, status, reason) of conditions that it must report; a reason of ""
+      stands for any.
+    - ``is_shared``: whether another autoscaler has the same target.
     """
 
     entries: FrozenMap[str, tuple[Recommendation, ...] | None] = FrozenMap()
@@ -83,6 +88,8 @@ class ScalingHistory:
     had: int = 0
     may: tuple[int, int] = (0, 0)
     entry: Recommendation | None = None
+    conditions: tuple[tuple[str, str, str], ...] = ()
+    is_shared: bool = False
 
 
 def _parse_milli(quantity: Any) -> int | None:
@@ -216,8 +223,10 @@ def _scaling_rules(scaler: Any, direction: str) -> tuple[int, Any, str | None]:
     )
 
 
-def _apply_behavior(state: ScalingHistory, entries: tuple[Recommendation, ...], side: int) -> int:
-    """Return the lowest (``side`` 0) or highest (1) replica count after windows and policies."""
+def _apply_behavior(
+    state: ScalingHistory, entries: tuple[Recommendation, ...], side: int
+) -> tuple[int, int]:
+    """Return the lowest (``side`` 0) or highest (1) stabilized count, and the limited one."""
     current, spec = state.had, state.scaler.spec
 
     def within(seconds: int) -> list[int]:
@@ -226,9 +235,10 @@ def _apply_behavior(state: ScalingHistory, entries: tuple[Recommendation, ...], 
 
     up, down = _scaling_rules(state.scaler, "scaleUp"), _scaling_rules(state.scaler, "scaleDown")
     if spec.behavior is None:
-        wanted = min(max(within(DOWNSCALE_STABILIZATION + side)), max(2 * current, 4))
+        stable = max(within(DOWNSCALE_STABILIZATION + side))
+        wanted = min(stable, max(2 * current, 4))
     else:
-        wanted = min(max(current, min(within(up[0]))), max(within(down[0])))
+        stable = wanted = min(max(current, min(within(up[0]))), max(within(down[0])))
         sign, (_, policies, select) = (1, up) if wanted > current else (-1, down)
         steps = []
         for type, value, period in policies:
@@ -243,7 +253,22 @@ def _apply_behavior(state: ScalingHistory, entries: tuple[Recommendation, ...], 
         wanted = current + sign * min(
             abs(wanted - current), (min if select == "Min" else max)(steps)
         )
-    return int(max(spec.min_replicas, min(spec.max_replicas, wanted)))
+    return stable, int(max(spec.min_replicas, min(spec.max_replicas, wanted)))
+
+
+def _limit_reason(spec: Any, stable: int, wanted: int) -> str:
+    """Return the ScalingLimited reason for a limit from ``stable`` to ``wanted``."""
+    if wanted < stable:
+        return "TooManyReplicas" if wanted == spec.max_replicas else "ScaleUpLimit"
+    if wanted > stable:
+        return "TooFewReplicas" if wanted == spec.min_replicas else "ScaleDownLimit"
+    return "DesiredWithinRange"
+
+
+def _shares_target(view: View, scaler: Any) -> bool:
+    scalers = view.list(HorizontalPodAutoscaler, scaler.metadata.namespace)
+    first, *others = (each.spec.scale_target_ref for each in (scaler, *scalers))
+    return sum((each.kind, each.name) == (first.kind, first.name) for each in others) > 1
 
 
 def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
@@ -256,17 +281,26 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     bounded = current and max(spec.min_replicas, min(spec.max_replicas, current))
     candidates = (
         [_recommend_replicas(state, target, each) for each in ROUNDING_FACTORS]
-        if current == bounded > 0
+        if current == bounded > 0 and not (state.is_shared and pods)
         else [None]
     )
     counts = [each for each in candidates if each is not None]
     if not counts:
+        inactive = ("ScalingActive", "False", "" if current else "ScalingDisabled")
+        state = evolve(state, conditions=(inactive,) if current == bounded else ())
         return evolve(state, may=(bounded, bounded), entry=Recommendation(state.now, None, None))
     if len(counts) < len(candidates):
         return ScalingHistory(state.entries.set(uid, None))
     entry = Recommendation(state.now, min(counts), max(counts))
-    least, most = (_apply_behavior(state, (*earlier, entry), side) for side in (0, 1))
-    return evolve(state, may=(least, most), entry=entry)
+    low, high = (_apply_behavior(state, (*earlier, entry), side) for side in (0, 1))
+    conditions = [("ScalingActive", "True", "ValidMetricFound")]
+    if low == high:
+        conditions.append(("ScalingLimited", str(low[0] != low[1]), _limit_reason(spec, *low)))
+    if low == high and entry.least == entry.most and low[1] == current:
+        direction = "Up" if spec.behavior is not None and counts[0] > current else "Down"
+        reason = "ReadyForNewScale" if low[0] == counts[0] else f"Scale{direction}Stabilized"
+        conditions.append(("AbleToScale", "True", reason))
+    return evolve(state, may=(low[1], high[1]), entry=entry, conditions=tuple(conditions))
 
 
 @history(
@@ -275,17 +309,24 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     start=ScalingHistory(),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=(HPA_CONTROLLER,),
+    ghosts=(workload_syncs,),
 )
 def an_autoscaler_follows_its_metrics(
-    book: ScalingHistory, seen: ReconcileBegan | Answered | ReconcileRan
+    book: ScalingHistory, seen: ReconcileBegan | Answered | ReconcileRan, syncs: Syncs
 ) -> Generator[str, None, ScalingHistory]:
-    """An autoscaler scales to exactly what its metrics require, within its windows and policies."""
+    """An autoscaler scales to exactly what its metrics require, within its windows and policies.
+
+    Its conditions say whether a metric was available, and what limited the result. Autoscalers that
+    share a target ignore their metrics.
+    """
     if seen.process != HPA_CONTROLLER:
         return book
     if isinstance(seen, ReconcileBegan):
         return _start_sync(book, seen)
+    if isinstance(seen, ReconcileRan) and book.conditions and seen.process in syncs:
+        yield from _check_conditions(book, seen, syncs[seen.process])
     if book.scaler is None:
-        return book
+        return book if isinstance(seen, Answered) else ScalingHistory(book.entries)
     wanted, uid = book.had, book.scaler.metadata.uid
     if isinstance(seen, Answered) and isinstance(seen.request, Get):
         found = seen.response.obj if seen.response.ok else None
@@ -308,14 +349,24 @@ def an_autoscaler_follows_its_metrics(
     longest = max(max(window, *(each[2] for each in policies)) for window, policies, _ in rules)
     kept = (each for each in book.entries[uid] or () if book.now - each.at <= longest)
     entry = evolve(book.entry, changed=wanted - book.had, behavior=book.scaler.spec.behavior)
-    return ScalingHistory(book.entries.set(uid, (*kept, entry)))
+    conditions = book.conditions if isinstance(seen, Answered) else ()
+    return ScalingHistory(book.entries.set(uid, (*kept, entry)), conditions=conditions)
+
+
+def _check_conditions(book: ScalingHistory, seen: ReconcileRan, sync: Sync) -> Iterator[str]:
+    status = final_status(sync.view.get(HorizontalPodAutoscaler, sync.key), sync.answers)
+    reported = {each.type: (each.status, each.reason) for each in status.conditions}
+    for type, value, reason in book.conditions:
+        found = reported.get(type, ("unset", ""))
+        if found != (value, reason or found[1]):
+            yield f"{seen.sentence()}, with {type}={' '.join(found)}; expected {value} {reason}"
 
 
 def _start_sync(state: ScalingHistory, seen: ReconcileBegan) -> ScalingHistory:
     """Return the history at the start of a sync. A restarted controller has none.
 
-    Two kinds of autoscaler are not checked: one that shares its target, and one whose behavior was
-    edited, because its window may now exceed the recorded history.
+    An autoscaler whose behavior was edited is not checked, because its window may now exceed the
+    recorded history.
     """
     scaler = seen.view.get(HorizontalPodAutoscaler, str(seen.key))
     if scaler is None or not scaler.spec.min_replicas:
@@ -323,11 +374,11 @@ def _start_sync(state: ScalingHistory, seen: ReconcileBegan) -> ScalingHistory:
     uid = scaler.metadata.uid
     entries = state.entries if uid in seen.memory else state.entries.discard(uid)
     past = entries.get(uid)
-    others = seen.view.list(HorizontalPodAutoscaler, scaler.metadata.namespace)
-    targets = [each.spec.scale_target_ref.name for each in others]
     is_edited = uid in seen.memory and (not past or past[-1].behavior != scaler.spec.behavior)
-    if is_edited or targets.count(scaler.spec.scale_target_ref.name) > 1:
+    if is_edited:
         return ScalingHistory(entries.set(uid, None))
-    return ScalingHistory(
-        entries, scaler, seen.view.list(Pod, scaler.metadata.namespace), seen.view.now
+    pods, is_shared = (
+        seen.view.list(Pod, scaler.metadata.namespace),
+        _shares_target(seen.view, scaler),
     )
+    return ScalingHistory(entries, scaler, pods, seen.view.now, is_shared=is_shared)

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from attrs import frozen
 
 from wavetank.model.api.meta import controller_of
-from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.evolve import evolve
 
 TEMPLATE_HASH_LABEL = "pod-template-hash"
@@ -90,3 +90,15 @@ def is_fully_rolled_out(deployment: Deployment) -> bool:
     """Return whether the status shows exactly the desired replicas, all updated and available."""
     status, wanted = deployment.status, deployment.spec.replicas
     return status.updated_replicas == status.replicas == status.available_replicas == wanted
+
+
+def has_progressed(was: DeploymentStatus, now: DeploymentStatus) -> bool:
+    """Return whether there are more updated, ready or available pods, or fewer old ones."""
+    old_before = was.replicas - was.updated_replicas
+    old_now = now.replicas - now.updated_replicas
+    return (
+        now.updated_replicas > was.updated_replicas
+        or old_now < old_before
+        or now.ready_replicas > was.ready_replicas
+        or now.available_replicas > was.available_replicas
+    )

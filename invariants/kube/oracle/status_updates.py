@@ -35,3 +35,10 @@ def find_status_mismatches(
                 f"status.{json_field_name(field)}={getattr(status, field)}; expected {count} "
                 "according to its cache"
             )
+
+
+def find_stale_fields(prefix: str, status: Any, expected: Mapping[str, object]) -> Iterable[str]:
+    """Yield evidence, starting with ``prefix``, for each field that differs from ``expected``."""
+    for field, value in expected.items():
+        if (found := getattr(status, field)) != value:
+            yield f"{prefix}, with status.{json_field_name(field)}={found}; expected {value}"
