@@ -85,6 +85,7 @@ class Draft:
     - ``nodes``, ``spare_nodes``, ``objects``, ``static_pods``: manifests of what exists at first.
     - ``later``: manifests that users may apply during a run.
     - ``controllers``: components to run in addition to those that the kinds need.
+    - ``omitted``: components that do not run even so.
     - ``behaviours``: scripted container behaviour, by image.
     - ``faults``: the fault limits.
     - ``settings``: other fields of ``KubeConfig``.
@@ -98,6 +99,7 @@ class Draft:
     static_pods: list[Manifest] = field(factory=list)
     later: list[Manifest] = field(factory=list)
     controllers: set[str] = field(factory=set)
+    omitted: set[str] = field(factory=set)
     behaviours: dict[str, Behaviour] = field(factory=dict)
     faults: dict[str, int] = field(factory=lambda: dict(FAULTS))
     settings: dict[str, Any] = field(factory=dict)
@@ -120,7 +122,7 @@ class Draft:
         """Return the configuration."""
         kinds = (each["kind"] for each in (*self.objects, *self.later))
         needed = {name for kind in kinds for name in CONTROLLERS_BY_KIND.get(kind, ())}
-        running = (needed | self.controllers) or {"scheduler"}
+        running = (needed | self.controllers) - self.omitted or {"scheduler"}
         fields: dict[str, Any] = {
             "nodes": _objects(self.nodes),
             "spare_nodes": _objects(self.spare_nodes),

@@ -10,9 +10,9 @@ from collections.abc import Iterable
 
 from wavetank.generation.choices import Choices
 from wavetank.generation.draft import Draft, Manifest
-from wavetank.generation.nodes import node
+from wavetank.generation.nodes import add_nodes
 from wavetank.generation.pods import pod_template
-from wavetank.generation.subjects.replica_sets import BEGINS, LABELS
+from wavetank.generation.subjects.replica_sets import BEGINS, LABELS, add_controller_settings
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
 
@@ -105,7 +105,7 @@ def _add_loads(
 
 def _add_autoscaled(choices: Choices, draft: Draft, *types: str | None) -> Manifest:
     """Add a workload and its autoscaler with these types of metric. Return the autoscaler."""
-    draft.nodes.append(node("n1", pods=choices.pick("nodes.pods", 10, 10, 10, 2)))
+    add_nodes(choices, draft, ("a",))
     kind = choices.pick("plane.kind", "ReplicaSet", "ReplicaSet", "Deployment")
     target = _add_target(choices.within("web"), draft, kind)
     goal, least = choices.pick("hpa.goal", 50, 50, 50, 150), choices.pick("hpa.min", 1, 1, 1, 2)
@@ -119,6 +119,7 @@ def _add_autoscaled(choices: Choices, draft: Draft, *types: str | None) -> Manif
     _add_loads(choices, draft, target, scaler, dict.fromkeys(_METRIC_NAMES[t] for t in types if t))
     scales = ({"spec": {"replicas": count}} for count in (0, 1, 4))
     draft.extend("patches", *(ObjectPatch(kind, "default/web", each) for each in scales))
+    add_controller_settings(choices, draft)
     draft.settings["begins"] = BEGINS
     draft.emphasis |= {"time": 4, "patch_object": 2, "lose_readiness": 2}
     return scaler

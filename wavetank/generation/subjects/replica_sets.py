@@ -13,6 +13,7 @@ from wavetank.model.controllers.deletion_ranking import DELETION_COST
 from wavetank.model.frozen_map import FrozenMap
 
 LABELS = {"app": "web"}
+COLLECTOR = "garbage-collector"
 FINALIZER = "example.com/hold"
 
 BEGINS = "2026-01-01T00:00:00Z"
@@ -20,7 +21,17 @@ BEGINS = "2026-01-01T00:00:00Z"
 
 
 def add_controller_settings(choices: Choices, draft: Draft) -> None:
-    """Usually let the controllers maintain the conditions that only clients read."""
+    """Usually maintain the conditions that only clients read, and sometimes omit components.
+
+    Without a scheduler the pods stay Pending, which makes a run much shorter.
+    """
+    omitted: dict[str, tuple[str, ...]] = {
+        "none": (),
+        "collector": (COLLECTOR,),
+        "scheduler": ("scheduler",),
+    }
+    omitted |= {"both": (COLLECTOR, "scheduler")}
+    draft.omitted.update(choices.choose("plane.omitted", omitted, first=6))
     if choices.pick("plane.fullStatus", False, True, True, True):
         flags = draft.settings.get("flags", FrozenMap())
         draft.settings |= {"flags": flags.set(FULL_STATUS, 1), "begins": BEGINS}
@@ -155,6 +166,7 @@ def scale_down(choices: Choices, draft: Draft) -> None:
         draft.add("Pod", "neighbour", spec=other)
     costs = ({"annotations": {DELETION_COST: cost}} for cost in ("-5", "5", "10"))
     draft.extend("patches", *(ObjectPatch("Pod", "default/web-*", {"metadata": c}) for c in costs))
+    add_controller_settings(choices, draft)
     draft.settings |= {"begins": BEGINS, "scales": (1, 2, 3)}
     draft.emphasis |= {"scale": 4, "lose_readiness": 3, "container_crashes": 3, "time": 2}
 
