@@ -3,8 +3,8 @@
 The result is an ordinary frozen attrs class, and assigning to a field raises. Only the generated
 methods differ:
 
-- ``__init__`` stores the fields directly, where attrs calls ``object.__setattr__`` for each. The
-  instance belongs to a writable subclass until it is filled, and no other code runs meanwhile.
+- ``__init__`` stores the fields directly, where attrs calls ``object.__setattr__`` for each. A
+  large instance belongs to a writable subclass until it is filled, and no other code sees it.
 - ``__eq__`` does not descend into identical fields. Successive states share most of their parts.
 - Methods are compiled once for each number of fields, not for each class, which halves the time
   that it takes to import the model.
@@ -26,6 +26,9 @@ WRITABLE_COPIERS: dict[type, Callable[[Any], Any]] = {}
 
 _CACHED_HASH = "_attrs_cached_hash"
 """The slot in which attrs keeps the hash of a class with ``cache_hash``."""
+
+_FEW_SLOTS = 2
+"""Up to this many slots are set faster through their descriptors than by changing the class."""
 
 _GENERATED = frozenset({"__eq__", "__ne__", "__hash__", "__repr__", "__init__"})
 
@@ -104,11 +107,14 @@ def _add_construction(cls: Any) -> None:
         "_type": type,
     }
     WRITABLE_COPIERS[cls] = _method(cls, _copy_source, names, scope, caches_hash)
-    if len(names) > 1:  # changing the class twice costs more than one guarded assignment
-        cls.__init__ = update_wrapper(
-            _method(cls, _init_source, names, scope, caches_hash), general
-        )
-        cls.__init__.__defaults__ = general.__defaults__
+    if len(names) + caches_hash > _FEW_SLOTS:
+        init = _method(cls, _init_source, names, scope, caches_hash)
+    else:
+        for number, name in enumerate([*names, _CACHED_HASH] if caches_hash else names):
+            scope[f"_store_{number}"] = getattr(cls, name).__set__
+        init = _method(cls, _short_init_source, names, scope, caches_hash)
+    init.__defaults__ = general.__defaults__
+    cls.__init__ = update_wrapper(init, general)
 
 
 # -- templates: method sources in which _0, _1, ... stand for the names of the fields --------------
@@ -134,6 +140,12 @@ def _init_source(fields: Sequence[str], caches_hash: bool) -> str:
         {"; ".join(f"self.{f} = {f}" for f in fields)}
         {f"self.{_CACHED_HASH} = None" if caches_hash else ""}
         self.__class__ = _frozen"""
+
+
+def _short_init_source(fields: Sequence[str], caches_hash: bool) -> str:
+    values = [*fields, "None"] if caches_hash else fields
+    stores = "; ".join(f"_store_{number}(self, {value})" for number, value in enumerate(values))
+    return f"def __init__(self, {', '.join(fields)}): {stores or 'pass'}"
 
 
 def _copy_source(fields: Sequence[str], caches_hash: bool) -> str:

@@ -49,25 +49,25 @@ def _container_actions(pods: tuple[ObjectKey, ...], may_end: bool) -> tuple[Acti
 
 
 @lru_cache(64)
-def _for_each(action: Callable[[Any], Action], names: tuple[str, ...]) -> tuple[Action, ...]:
+def action_for_each(action: Callable[[Any], Action], names: tuple[str, ...]) -> tuple[Action, ...]:
     """Return the action for each name. Successive rounds share these objects."""
     return tuple(map(action, names))
 
 
 def calm_round(plane: ControlPlane) -> tuple[Action, ...]:
     """Return one fair round, as a sequence of actions to try in order."""
-    everyone, containers = _for_each(CatchUp, plane.names), happenings(plane)
+    everyone, containers = action_for_each(CatchUp, plane.names), happenings(plane)
     answers = [
         ReceiveAnswer(name, program.name)
         for name in plane.names
         for program in plane.processes[name].running.values()
     ]
-    listing = _for_each(Relist, plane.streams)
+    listing = action_for_each(Relist, plane.streams)
     return (
         *map(HealNode, plane.cut),
         *map(ResumeServer, plane.stalled),
         *map(RestartServer, plane.servers),
-        *_for_each(Restart, plane.names),
+        *action_for_each(Restart, plane.names),
         *answers,
         *listing,
         PassTime(10),

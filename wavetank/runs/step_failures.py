@@ -135,14 +135,19 @@ def end_step() -> None:
     _watchdog.action = None
 
 
-@contextmanager
-def running_step(action: Action) -> Iterator[None]:
-    """Mark the block as the step for ``action``."""
-    begin_step(action)
-    try:
-        yield
-    finally:
-        end_step()
+class running_step:  # noqa: N801  (used like a function, and faster than a generator)
+    """A context manager that marks its block as the step for ``action``."""
+
+    __slots__ = ("_action",)
+
+    def __init__(self, action: Action) -> None:
+        self._action = action
+
+    def __enter__(self) -> None:
+        begin_step(self._action)
+
+    def __exit__(self, *error: object) -> None:
+        _watchdog.action = None
 
 
 PROGRAM_RUNNER_FILE = program.__code__.co_filename

@@ -39,7 +39,7 @@ import attrs
 from wavetank.drivers.action_sampler import ActionSampler
 from wavetank.drivers.random_walk import draw_swarm_weights, run_episode
 from wavetank.generation.clusters import Cluster
-from wavetank.model.cluster.calm import happenings
+from wavetank.model.cluster.calm import action_for_each, happenings
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
@@ -85,6 +85,10 @@ def site_of(plane: ControlPlane, send: Send) -> str:
 
 
 @lru_cache(maxsize=4096)
+def _matches_a_hold(action: Action, holds: tuple[str, ...]) -> bool:
+    return any(fnmatchcase(lane, each) for each in holds for lane in _lanes_of(action))
+
+
 def _lanes_of(action: Action) -> tuple[str, ...]:
     """Return the names by which a hold can refer to a step."""
     if isinstance(action, Receive | Relist):
@@ -269,7 +273,7 @@ class Player:
             *map(ResumeServer, plane.stalled),
             *(RestartServer(name) for name, each in plane.servers.items() if each.cache is None),
             *(Restart(name) for name in plane.names if not plane.processes[name].up),
-            *map(Relist, plane.streams),
+            *action_for_each(Relist, plane.streams),
         ]
         for action in repairs:
             self._try(action)
@@ -340,7 +344,7 @@ class Player:
         if self._delayed and isinstance(action, OfProgram):  # noqa: SIM102
             if self._program_of(action) in self._delayed:
                 return True
-        return any(fnmatchcase(lane, each) for each in self.holds for lane in _lanes_of(action))
+        return bool(self.holds) and _matches_a_hold(action, self.holds)
 
     def _program_of(self, action: OfProgram) -> tuple[str, str]:
         """Return the process and the name of the program that an action would affect."""
