@@ -56,7 +56,9 @@ def terminate(view: View, pod: Pod, until: int) -> Program[Ask, Any, Reconciled 
         pod = evolve(pod, status=live.obj.status)
     if needs_status:
         status = last_status(pod, sandbox or taken_on(machine, pod, view.now), view.now)
-        yield UpdateStatus(evolve(pod, status=status))
+        written: Response = yield UpdateStatus(evolve(pod, status=status))
+        if written.code >= 500:  # retry, because the removal may cause no further event
+            return None
     yield removal(pod)
     return None
 
