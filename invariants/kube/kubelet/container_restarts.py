@@ -11,14 +11,22 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import has_started, should_start, started_containers
-from wavetank.invariants.kube.oracle.kubelet_syncs import SyncStart, completed_syncs, last_look
+from wavetank.invariants.kube.oracle.kubelet_syncs import (
+    SyncStart,
+    completed_syncs,
+    last_look,
+    synced_view,
+)
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
+from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.machine import Sandbox
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -46,11 +54,14 @@ def earliest_restart(known: BackOffs, name: str, run: ContainerRun) -> int:
 
 @ghost("kube", start=_initial_back_offs, when=machines)
 def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlPlane) -> BackOffs:
-    """The current backoff of each restarted container."""
-    for _, sandbox, run, _ in started_containers(before, after):
+    """The current backoff of each restarted container. A kubelet that crashes forgets it."""
+    for node, sandbox, run, _ in started_containers(before, after):
         if run.finished_at is None:
             continue
         name, now = f"{sandbox.uid}/{run.name}", run.started_at or 0
+        remembered = before.processes[ProcessName(KUBELET_PREFIX + node)].memory.back_offs
+        if name not in remembered and was_fault_injected(after, "crash process", "crash node"):
+            known = known.discard(name)
         seconds, since, _ = known.get(name, (0, 0, 0))
         again = seconds and run.finished_at - since <= BACKOFF_RESET
         early = max(0, earliest_restart(known, name, run) - now)
@@ -71,9 +82,9 @@ def containers_are_started_in_their_turn(
 ) -> Iterator[str]:
     """Init containers start in order before app containers, and restarts follow the restart policy.
 
-    Restarts back off exponentially, unless a process or node has crashed, and each one is counted.
+    Restarts back off exponentially, and each one is counted. No container starts in a pod that is
+    evicted, finished, past its deadline or being deleted.
     """
-    has_crashed = was_fault_injected(after, "crash process", "crash node")
     for node, sandbox, run, previous in started_containers(before, after):
         cached = after.informers[f"Pod@{node}"][ProcessName(KUBELET_PREFIX + node)].objects.get(
             sandbox.key
@@ -84,6 +95,9 @@ def containers_are_started_in_their_turn(
         name = f"container {run.name} of pod {sandbox.key}"
         if sandbox.state != "running":
             yield f"{name} was started while its pod is {sandbox.state}"
+        view = synced_view(before, node, sandbox.key)
+        if reason := _why_nothing_may_start(view, before.machines[node].pods.get(sandbox.uid)):
+            yield f"{name} was started, although its pod {reason}"
         last = previous or _run_from_status(pod, run.name)
         if not should_start(pod, last):
             yield (
@@ -94,7 +108,7 @@ def containers_are_started_in_their_turn(
             on_disk = after.machines[node].restarts.get(sandbox.uid, FrozenMap[str, int]())
             yield from _check_lost_container(pod, run, name, on_disk.get(run.name, 0))
         early = known.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
-        if early and not has_crashed and previous is not None and previous.finished_at is not None:
+        if early and previous is not None and previous.finished_at is not None:
             yield f"{name} was restarted {early} s before its CrashLoopBackOff delay ended"
         if previous is not None and run.restarts != previous.restarts + (
             previous.state == "running" or previous.exit_code is not None
@@ -113,6 +127,16 @@ def containers_are_started_in_their_turn(
                     f"{name} was started before init container {first.name} had "
                     f"{'started' if is_sidecar else 'completed'}"
                 )
+
+
+def _why_nothing_may_start(view: View, sandbox: Sandbox | None) -> str:
+    """Return why no container may start in this pod, as far as its sync could know, or ""."""
+    pod = None if sandbox is None else view.get(Pod, sandbox.key)
+    if sandbox is None or pod is None or pod.metadata.uid != sandbox.uid:
+        return ""
+    if sandbox.evicted or sandbox.stops_since is not None:
+        return "is being stopped by the kubelet"
+    return "" if is_active(pod) else "is terminal or being deleted"
 
 
 def _check_lost_container(pod: Pod, run: ContainerRun, name: str, on_disk: int) -> Iterator[str]:
@@ -182,12 +206,17 @@ def what_should_run_is_started(
                 due = earliest_restart(known, f"{sync.sandbox.uid}/{run.name}", run)
                 if due <= sync.now:
                     yield f"{name} is due to start, but the pod sync did not start it"
+                elif run.state != "waiting":
+                    yield f"{name} waits for its restart, but is not in CrashLoopBackOff"
                 elif not sync.looks_again_by(due):
                     yield (
                         f"{name} is due to restart at t={due} s, but the kubelet has not "
                         "scheduled a sync by then"
                     )
-            if run.held_up_by and run.exit_code is None and not sync.looks_again_by(sync.now + 10):
+            retry = max(
+                sync.now + 10, earliest_restart(known, f"{sync.sandbox.uid}/{run.name}", run)
+            )
+            if run.held_up_by and should_start(sync.pod, run) and not sync.looks_again_by(retry):
                 yield (
                     f"{name} is waiting ({run.held_up_by}), but the kubelet does not retry within "
                     "10 s"

@@ -13,7 +13,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.kubelet_syncs import SyncStart, is_current_sync, last_look
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests
-from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
+from wavetank.invariants.kube.oracle.state import machines
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.node import Node
@@ -107,6 +107,8 @@ def last_shortages(
         return known
     node = seen.process[8:]
     if isinstance(seen, ReconcileBegan):
+        for name in () if seen.memory.has_begun else PRESSURE_CONDITIONS:
+            known = known.discard(f"{node} {name}")  # a restarted kubelet has forgotten it
         shown = seen.view.cache(Node).objects.get(node)
         begun = {node: seen.view.now, f"{node} version": shown.resource_version if shown else 0}
         return known.update(begun) if seen.key == HEARTBEAT else known
@@ -133,7 +135,7 @@ def a_node_says_what_it_is_short_of(
     """A pressure condition is True while the node is under that pressure and for five minutes
     after.
     """
-    if not after.config.behaviours or was_fault_injected(after, "crash process", "crash node"):
+    if not after.config.behaviours:
         return
     was_refused = any(isinstance(each, Answered) and not each.response.ok for each in observed)
     for seen in observed:

@@ -14,9 +14,15 @@ from wavetank.invariants.kube.oracle.config_references import (
     has_key,
     required_references,
     volume_references,
+    volumes_of,
 )
-from wavetank.invariants.kube.oracle.containers import cached_pod_of, started_containers
+from wavetank.invariants.kube.oracle.containers import (
+    MIRROR_ANNOTATION,
+    cached_pod_of,
+    started_containers,
+)
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.kubelet_syncs import SyncStart, completed_syncs, last_look
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
 from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
 from wavetank.invariants.kube.oracle.state import machines
@@ -24,7 +30,7 @@ from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.apiserver.requests import Delete, Get
-from wavetank.model.client.observed import Answered, Asked
+from wavetank.model.client.observed import Answered, Asked, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.world import Action
@@ -146,9 +152,6 @@ def has_sub_path_only_volume(pod: Pod) -> bool:
     return any(each.get("name") not in whole for each in mounts)
 
 
-MIRROR_ANNOTATION = "kubernetes.io/config.mirror"
-
-
 @transition(
     "kube",
     source="Kubernetes documentation: ConfigMaps, subPath; Static Pods",
@@ -176,6 +179,9 @@ def kubelets_ask_for_a_reason(
             pod = seen.view.get(Pod, str(seen.key))
             if (
                 pod
+                and not any(
+                    env_references(*pod.spec.init_containers, *pod.spec.containers, optional=True)
+                )
                 and len(pod.spec.rest.get("volumes") or ()) == 1
                 and has_sub_path_only_volume(pod)
             ):
@@ -202,22 +208,71 @@ def _pods_with_mounts(plane: ControlPlane) -> Iterator[tuple[str, Sandbox, Pod]]
 def mounted_configuration_is_followed(plane: ControlPlane) -> Iterator[str]:
     """A mounted ConfigMap or Secret is eventually updated to its latest version.
 
-    Pods that mount a volume only through ``subPath`` are exempt.
+    That includes an optional one that is created later. ``subPath`` mounts are exempt.
     """
-    for node, sandbox, pod in _pods_with_mounts(plane):
-        references = volume_references(pod.spec)
-        namespace = pod.metadata.namespace
-        if not all(
-            has_key(plane, kind, namespace, source, key) for kind, source, key in references
+    for node, machine in plane.machines.items():
+        for sandbox in machine.pods.values():
+            pod = plane.object(Pod.kind, sandbox.key)
+            if pod is None or pod.metadata.uid != sandbox.uid or not volumes_of(pod.spec):
+                continue
+            if not _is_running_normally(pod, sandbox):
+                continue
+            namespace = pod.metadata.namespace
+            if not all(
+                f"{kind} {namespace}/{source}" in plane.config.granted
+                or has_key(plane, kind, namespace, source, key)
+                for kind, source, key in volume_references(pod.spec)
+            ):
+                continue  # a volume whose source is missing keeps its contents
+            for kind, source, _ in volume_references(pod.spec, refreshed=True):
+                name = f"{kind} {namespace}/{source}"
+                current = plane.store.get(store_key(kind, f"{namespace}/{source}"))
+                version = sandbox.mounted.get(name)
+                if current and current.mod_revision != version and name not in plane.config.granted:
+                    yield (
+                        f"pod {sandbox.key} on node {node} still mounts {name} at resourceVersion "
+                        f"{version}; the current resourceVersion is {current.mod_revision}"
+                    )
+
+
+def _is_running_normally(pod: Pod, sandbox: Sandbox) -> bool:
+    """Return whether a container of the pod has started, and the pod is not being stopped."""
+    is_stopping = sandbox.state != "running" or sandbox.evicted or sandbox.stops_since is not None
+    has_begun = any(run.started_at is not None for run in sandbox.containers)
+    return has_begun and is_active(pod) and not is_stopping
+
+
+SYNC_FREQUENCY = 60
+"""Maximum seconds between two refreshes of a pod's volumes."""
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: ConfigMaps; kubelet --sync-frequency",
+    sees=(ReconcileRan,),
+    ghosts=(last_look,),
+    by=(KUBELET_PREFIX,),
+)
+def mounted_configuration_is_refreshed_every_minute(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ReconcileRan, ...],
+    look: SyncStart,
+) -> Iterator[str]:
+    """A running pod that mounts a ConfigMap or Secret is synced at least once a minute."""
+    for sync in completed_syncs(after, observed, look):
+        if (
+            any(volume_references(sync.pod.spec, refreshed=True))
+            and sync.sandbox is not None
+            and sync.runs
+            and _is_running_normally(sync.pod, sync.sandbox)
+            and not sync.looks_again_by(sync.now + SYNC_FREQUENCY)
         ):
-            continue  # a volume whose source is missing keeps its contents
-        for name, version in sandbox.mounted.items() if not has_sub_path_only_volume(pod) else ():
-            now = plane.store.get(store_key(*name.split(" ", 1)))
-            if now is not None and now.mod_revision != version:
-                yield (
-                    f"pod {sandbox.key} on node {node} still mounts {name} at resourceVersion "
-                    f"{version}; the current resourceVersion is {now.mod_revision}"
-                )
+            yield (
+                f"pod {sync.sandbox.key} mounts a ConfigMap or Secret, but the kubelet has not "
+                f"scheduled a sync within {SYNC_FREQUENCY} s"
+            )
 
 
 @always(

@@ -10,7 +10,12 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import sometimes, transition
-from wavetank.invariants.kube.oracle.containers import expected_phase, is_static
+from wavetank.invariants.kube.oracle.containers import (
+    container_statuses,
+    expected_phase,
+    is_static,
+    sandbox_of,
+)
 from wavetank.invariants.kube.oracle.missed_events import ends_that_were_forgotten
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pod_health import required_readiness_gates
@@ -19,15 +24,16 @@ from wavetank.invariants.kube.oracle.state import (
     ApiEvents,
     stored_keys,
     updated_objects,
-    written_objects,
+    was_fault_injected,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Answered, Asked
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
@@ -49,7 +55,7 @@ def _as_reported(pod: Pod, sandbox: Sandbox, creating_reason: str) -> Iterator[C
             yield evolve(run, state="waiting") if is_restarted and run.state == "ended" else run
 
 
-def _find_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterator[str]:
+def find_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterator[str]:
     """Yield each difference between the pod's status and its containers."""
     creating_reason = "PodInitializing" if pod.spec.init_containers else "ContainerCreating"
     any_running = any(run.state == "running" for run in sandbox.containers)
@@ -68,8 +74,12 @@ def _find_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) ->
     )
     if is_ready(pod) != ready:
         yield f"the status reports Ready={is_ready(pod)}; expected Ready={ready}"
+    if pod.status.start_time != sandbox.start_time:
+        yield f"the status reports startTime={pod.status.start_time}; expected {sandbox.start_time}"
+    if any_running and not pod.status.pod_ip and actual == "Running":
+        yield "the status has no podIP, although the pod is running"
     runs = {run.name: run for run in sandbox.containers}
-    statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
+    statuses = container_statuses(pod)
     if len(statuses) != len(runs):
         yield (
             f"the status lists {format_count(len(statuses), 'container')}, but the pod has "
@@ -84,6 +94,11 @@ def _find_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) ->
                 f"container {each.name} reports (restartCount, ready, (state, exitCode)) = "
                 f"{(each.restart_count, each.ready, _state_and_exit_code(each.state))}; expected "
                 f"{_actual_status(run)}"
+            )
+        elif (each.rest.get("started") is False) != bool(run.starting):
+            yield (
+                f"container {each.name} reports started={each.rest.get('started', True)}, which "
+                "contradicts its startup probe or postStart hook"
             )
         elif _reported_details(each) != _actual_details(run, creating_reason):
             yield (
@@ -134,12 +149,9 @@ def a_pods_status_is_what_there_is(
         if seen.process[:8] != KUBELET_PREFIX or not isinstance(seen.request, UpdateStatus):
             continue
         pod = seen.request.obj
-        if not isinstance(pod, Pod) or is_deleting(pod):
+        if not isinstance(pod, Pod):
             continue
-        machine = after.machines[seen.process[8:]]
-        sandbox = machine.pods.get(pod.metadata.uid)
-        if is_static(machine, key_of(pod)):
-            continue
+        sandbox = sandbox_of(after.machines[seen.process[8:]], pod)
         if sandbox is None or sandbox.state == "stopped":
             if not is_terminal(pod):
                 yield (
@@ -149,7 +161,7 @@ def a_pods_status_is_what_there_is(
             continue
         if sandbox.evicted:
             continue
-        for difference in _find_status_errors(pod, sandbox, after.config.granted):
+        for difference in find_status_errors(pod, sandbox, after.config.granted):
             yield f"{seen.sentence()}: {difference}"
 
 
@@ -195,10 +207,21 @@ def kubelets_write_what_has_changed(
             yield f"{seen.sentence()}, but the status has not changed"
 
 
+@trigger("kube", sees=(ApiEvent,))
+def failed_without_its_kubelet(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A user or the pod garbage collector made a pod terminal, which its kubelet may not know."""
+    if seen.kind != Pod.kind or seen.verb != "updated" or seen.by.startswith(KUBELET_PREFIX):
+        return False
+    return (
+        is_terminal(seen.obj) and seen.before.status.phase != seen.obj.status.phase and (seen.uid,)
+    )
+
+
 @transition(
     "kube",
     source="Pod lifecycle: Succeeded and Failed are final",
     ghosts=(ends_that_were_forgotten,),
+    unless=failed_without_its_kubelet,
     sees=(ApiEvent,),
     of=("Pod",),
 )
@@ -209,22 +232,30 @@ def a_pod_that_has_ended_stays_so(
     observed: tuple[ApiEvent, ...],
     forgotten: frozenset[str],
 ) -> Iterator[str]:
-    """A pod's phase never leaves Succeeded or Failed.
+    """No component changes a pod's phase once it is Succeeded or Failed.
 
-    There are two exceptions. A rebooted node may act on a stale list (kubernetes issue 59848). And
-    a kubelet's status write has only a UID precondition, so it may arrive after the pod garbage
-    collector has failed the pod.
+    There are three exceptions. A rebooted node may act on a stale list (kubernetes issue 59848).
+    It also runs its static pods again, and reports that in a mirror pod that it fails to replace.
+    And a kubelet's status write has only a UID precondition, so it may arrive after a user or the
+    pod garbage collector has failed the pod (``pkg/util/pod/pod.go``).
     """
-    for was, now in written_objects(observed, "Pod"):
-        same = was is not None and now is not None and was.metadata.uid == now.metadata.uid
-        same = same and was.metadata.uid not in forgotten
-        if same and is_terminal(was) and was.status.phase != now.status.phase:
-            if any(each.reason == "DeletionByPodGC" for each in was.status.conditions):
-                continue
-            yield (
+    for event, was, now in updated_objects(observed):
+        if not is_terminal(was) or was.status.phase == now.status.phase:
+            continue
+        if event.by.startswith(KUBECTL) or event.uid in forgotten:
+            continue
+        if not _mirrors_an_earlier_run(after, was):
+            yield about(
+                event.uid if event.by.startswith(KUBELET_PREFIX) else None,
                 f"pod {key_of(now)} went from the terminal phase {was.status.phase} to "
-                f"{now.status.phase}"
+                f"{now.status.phase}",
             )
+
+
+def _mirrors_an_earlier_run(plane: ControlPlane, pod: Pod) -> bool:
+    machine = plane.machines.get(pod.spec.node_name)
+    is_mirror = machine is not None and is_static(machine, key_of(pod))
+    return is_mirror and was_fault_injected(plane, "crash node")
 
 
 @transition("kube", source="Kubernetes documentation: Pod lifecycle", sees=(ApiEvent,), of=("Pod",))
@@ -239,8 +270,8 @@ def restarts_are_not_forgotten(
     for event, was, now in updated_objects(observed):
         if not isinstance(now, Pod) or event.by == f"kubelet-{now.spec.node_name}{GIVEN_UP}":
             continue
-        counts = {each.name: each.restart_count for each in was.status.container_statuses}
-        for each in now.status.container_statuses:
+        counts = {each.name: each.restart_count for each in container_statuses(was)}
+        for each in container_statuses(now):
             if each.restart_count < counts.get(each.name, 0):
                 yield (
                     f"restartCount of container {each.name} in pod {event.key} decreased from "

@@ -11,9 +11,16 @@ from typing import Any
 
 from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.kube.kubelet.admission import cached_pod
-from wavetank.invariants.kube.oracle.containers import has_started
-from wavetank.invariants.kube.oracle.kubelet_syncs import SyncStart, completed_syncs, last_look
+from wavetank.invariants.kube.oracle.containers import has_started, started_containers
+from wavetank.invariants.kube.oracle.kubelet_syncs import (
+    SyncStart,
+    completed_syncs,
+    last_look,
+    synced_view,
+)
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pods import container_of
+from wavetank.invariants.kube.oracle.probes import hook_duration, simulate_probes
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -105,6 +112,37 @@ def no_turn_of_a_probe_is_slept_through(
 
 @transition(
     "kube",
+    source="Kubernetes documentation: Pod Lifecycle, Termination of Pods; pkg/kubelet/prober",
+    sees=(ReconcileRan,),
+    ghosts=(last_look,),
+    by=(KUBELET_PREFIX,),
+)
+def readiness_probes_continue_during_termination(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ReconcileRan, ...],
+    look: SyncStart,
+) -> Iterator[str]:
+    """The containers of a deleted pod follow their readiness probes until they exit."""
+    for sync in completed_syncs(after, observed, look, deleted=True):
+        for run in sync.sandbox.containers if sync.sandbox else ():
+            container = container_of(sync.pod, run.name)
+            if not (container and container.readiness_probe and run.behaviour):
+                continue
+            timeline = simulate_probes(container, run) if run.state == "running" else None
+            if timeline is None or timeline.is_over(sync.now):
+                continue
+            name = f"container {run.name} of terminating pod {key_of(sync.pod)}"
+            turn = timeline.next_turn(sync.now)
+            if run.ready != timeline.is_ready(sync.now):
+                yield f"{name} has ready={run.ready}, which contradicts its readiness probe"
+            elif turn is not None and not sync.looks_again_by(turn):
+                yield f"a probe result of {name} changes at t={turn} s, but no sync is scheduled"
+
+
+@transition(
+    "kube",
     source="Kubernetes documentation: Pod Lifecycle, probes",
     when=machines,
 )
@@ -131,6 +169,30 @@ def containers_are_ready_once_they_answer(
                         )
 
 
+@transition("kube", source="Kubernetes documentation: Pod Lifecycle, probes", when=machines)
+def new_containers_await_their_probes(
+    before: ControlPlane, action: Action, after: ControlPlane
+) -> Iterator[str]:
+    """A new container counts as started at once unless it has a startup probe or postStart hook.
+
+    It is also ready at once, unless it has a readiness probe, a bad image or is an init container.
+    """
+    for node, sandbox, run, _ in started_containers(before, after):
+        pod = synced_view(before, node, sandbox.key).get(Pod, sandbox.key)
+        container = container_of(pod, run.name) if pod and pod.metadata.uid == sandbox.uid else None
+        if container is None:
+            continue
+        in_hook = run.behaviour is not None and hook_duration(container, "postStart", run) > 0
+        started = not in_hook and "startupProbe" not in container.rest
+        ready = started and container.readiness_probe is None and run.stage != "init"
+        ready = ready and container.image not in after.config.bad_images
+        if (has_started(run), run.ready) != (started, ready):
+            yield (
+                f"container {run.name} of pod {sandbox.key} begins with (started, ready) = "
+                f"{has_started(run), run.ready}; expected {started, ready}"
+            )
+
+
 def _inherits_readiness(plane: ControlPlane, node: str, pod: Pod, run: ContainerRun) -> bool:
     """Return whether a starting kubelet takes this container's readiness from the pod's status."""
     memory: Any = plane.processes[ProcessName(f"kubelet-{node}")].memory
@@ -150,9 +212,11 @@ def _newly_ready(now: Sandbox, before: Sandbox | None) -> Iterator[ContainerRun]
             yield run
 
 
-def _has_readiness_probe(pod: Pod, container: str) -> bool:
-    return any(
-        each.name == container and each.readiness_probe is not None for each in pod.spec.containers
+def _has_readiness_probe(pod: Pod, name: str) -> bool:
+    """Return whether a readiness or startup probe must succeed before the container is ready."""
+    container = container_of(pod, name)
+    return container is not None and bool(
+        container.readiness_probe or container.rest.get("startupProbe")
     )
 
 

@@ -9,15 +9,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.oracle.containers import MIRROR_ANNOTATION, expected_phase, must_stop
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.kubelet_syncs import synced_view
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
+from wavetank.invariants.selection import tolerates_taint
 from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import Taint
+from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodStarted
-from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 
@@ -25,19 +32,14 @@ from wavetank.model.world import Action
 def only_pods_of_the_node_are_started(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodStarted, ...]
 ) -> Iterator[str]:
-    """A kubelet starts only static pods and cached, non-terminal pods that are bound to its node.
+    """A kubelet starts only static pods and cached, active pods that are bound to its node.
 
     If the sync has waited for a response, the cache at the start of the sync counts.
     """
     for seen in observed:
         if any(key_of(pod) == seen.pod for pod in before.machines[seen.node].static):
             continue
-        kubelet = ProcessName(f"{KUBELET_PREFIX}{seen.node}")
-        cached = before.informers[f"Pod@{seen.node}"][kubelet].objects.get(seen.pod)
-        pod = None if cached is None else cached.obj
-        for running in before.processes[kubelet].running.values():
-            if running.key == seen.pod:
-                pod = running.waiting.arguments[0].get(Pod, seen.pod)
+        pod = synced_view(before, seen.node, seen.pod).get(Pod, seen.pod)
         if pod is None or pod.metadata.uid != seen.uid or pod.spec.node_name != seen.node:
             yield (
                 f"{seen.sentence()}, but the kubelet's cache does not show that pod as bound to "
@@ -45,6 +47,8 @@ def only_pods_of_the_node_are_started(
             )
         elif is_terminal(pod):
             yield f"{seen.sentence()}, although the pod is in the terminal phase {pod.status.phase}"
+        elif is_deleting(pod):
+            yield f"{seen.sentence()}, although the pod is being deleted"
 
 
 @eventually("kube", source="Kubernetes documentation: Nodes", within=rounds_to_converge)
@@ -59,9 +63,11 @@ def machines_run_what_the_api_says(plane: ControlPlane) -> Iterator[str]:
     for name, machine in plane.machines.items():
         runs = {uid: each for uid, each in machine.pods.items() if each.state == "running"}
         static_uids = {key_of(pod): pod.metadata.uid for pod in machine.static}
-        for key, static_uid in static_uids.items():
-            if static_uid not in runs:
-                yield f"node {name} does not run its static pod {key}"
+        for pod in () if machine.gone else machine.static:
+            sandbox = machine.pods.get(pod.metadata.uid)
+            has_ended = sandbox and sandbox.containers and must_stop(pod, sandbox, 0)
+            if pod.metadata.uid not in runs and not has_ended:
+                yield f"node {name} does not run its static pod {key_of(pod)}"
         for uid, each in runs.items():
             if each.key in static_uids:
                 continue
@@ -88,10 +94,69 @@ def a_static_pod_runs_and_is_seen(plane: ControlPlane) -> Iterator[str]:
         ):
             continue
         mirror = plane.object(Pod.kind, key)
-        if not any(each.key == key for each in machine.pods.values()):
+        sandbox = next((each for each in machine.pods.values() if each.key == key), None)
+        if sandbox is None:
             yield f"static pod {key} is not running on node {node}"
-        elif mirror is None or is_deleting(mirror) or mirror.status.phase == "Pending":
+        elif mirror is not None and is_deleting(mirror) and mirror.metadata.finalizers:
+            continue  # its name is taken until a user removes the finalizer
+        elif (
+            mirror is not None and mirror.metadata.annotations.get(MIRROR_ANNOTATION) != sandbox.uid
+        ):
+            yield f"the mirror pod of static pod {key} describes another version of it"
+        elif mirror is None or is_deleting(mirror) or _is_wrongly_pending(mirror, sandbox):
             yield (
                 f"static pod {key} is running, but its mirror pod is missing, terminating or "
                 "Pending"
             )
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Static Pods; pkg/kubelet/pod/mirror_client.go",
+    sees=(ReconcileBegan, Asked),
+    by=(KUBELET_PREFIX,),
+)
+def mirror_pods_are_replaced_when_outdated(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ReconcileBegan | Asked, ...],
+) -> Iterator[str]:
+    """A kubelet deletes a mirror pod exactly if it is terminating or describes an earlier pod.
+
+    A new mirror pod is owned by its Node, if that is registered, and tolerates NoExecute taints.
+    """
+    for seen in observed:
+        machine = before.machines[seen.process.removeprefix(KUBELET_PREFIX)]
+        static = next((each for each in machine.static if key_of(each) == seen.key), None)
+        if static is None:
+            continue
+        if isinstance(seen, Asked):
+            if isinstance(seen.request, Create) and isinstance(seen.request.obj, Pod):
+                node = seen.view.get(Node, machine.name)
+                yield from (
+                    f"{seen.sentence()}, {e}" for e in _mirror_errors(seen.request.obj, node)
+                )
+        elif mirror := seen.view.get(Pod, key_of(static)):
+            is_outdated = (
+                is_deleting(mirror)
+                or mirror.metadata.annotations.get(MIRROR_ANNOTATION) != static.metadata.uid
+                or (is_terminal(mirror) and static.metadata.uid not in machine.pods)
+            )
+            deletes = any(isinstance(getattr(e, "request", None), Delete) for e in observed)
+            if deletes != is_outdated:
+                verdict = "deletes a current" if deletes else "keeps an outdated"
+                yield f"{seen.sentence()}, and {verdict} mirror pod"
+
+
+def _mirror_errors(mirror: Pod, node: Node | None) -> Iterator[str]:
+    if node and [each.uid for each in mirror.metadata.owner_references] != [node.metadata.uid]:
+        yield "but the mirror pod is not owned by its Node"
+    if not any(tolerates_taint(t, Taint("any", "", "NoExecute")) for t in mirror.spec.tolerations):
+        yield "but the mirror pod does not tolerate NoExecute taints"
+
+
+def _is_wrongly_pending(mirror: Pod, sandbox: Sandbox) -> bool:
+    return mirror.status.phase == "Pending" != expected_phase(mirror, sandbox) and not any(
+        run.starting for run in sandbox.containers
+    )

@@ -14,7 +14,12 @@ from attrs import frozen
 
 from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
-from wavetank.invariants.kube.oracle.pods import is_ready
+from wavetank.invariants.kube.oracle.node_taints import (
+    CONDITION_TAINTS,
+    condition_taints,
+    no_schedule_taints_for,
+)
+from wavetank.invariants.kube.oracle.pods import is_disruption_target, is_ready
 from wavetank.invariants.kube.oracle.state import stored_keys
 from wavetank.invariants.selection import tolerates_taint
 from wavetank.model.api.coordination import NODE_LEASES, Lease
@@ -33,12 +38,6 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
 NODE_LIFECYCLE_CONTROLLER = "node-lifecycle-controller"
-
-CONDITION_TAINTS = {
-    "False": "node.kubernetes.io/not-ready",
-    "Unknown": "node.kubernetes.io/unreachable",
-}
-"""The taint of a node that is not ready, by the status of its Ready condition."""
 
 DEFAULT_TOLERATION_SECONDS = 300
 """Seconds for which a pod without a matching toleration tolerates these taints."""
@@ -180,15 +179,12 @@ def _required_writes(
                 f"status update of Node {name}",
                 "the node sent no heartbeat within its grace period",
             )
-        keys = {taint.key for taint in node.spec.taints}
-        if keys & set(CONDITION_TAINTS.values()) != (
-            {CONDITION_TAINTS[ready]} if ready in CONDITION_TAINTS else set()
-        ):
+        if condition_taints(node) != _expected_taints(health, node, _has_eviction_taint(node)):
             yield (
                 f"taint update of Node {name}",
-                f"the node's taints do not match its condition Ready={ready}",
+                f"the node's taints do not match its conditions (Ready={ready})",
             )
-        for pod in view.on_node(Pod, name) if ready == "Unknown" else ():
+        for pod in view.on_node(Pod, name) if ready == "Unknown" or name in health.silent else ():
             if is_ready(pod):
                 yield (
                     f"status update of Pod {key_of(pod)}",
@@ -196,6 +192,8 @@ def _required_writes(
                 )
     for key, each in health.leaving.items():
         if view.now - each.since >= each.seconds:
+            if not is_disruption_target(view.get(Pod.kind, key)):
+                yield f"DisruptionTarget condition of Pod {key}", "the pod is being evicted"
             yield (
                 f"deletion of Pod {key}",
                 f"the pod tolerates its node's taints for only {each.seconds} s",
@@ -217,6 +215,13 @@ def _required_writes(
                 f"NoExecute taint in zone {zone}",
                 "a node in the zone is not ready, and its pods are not being evicted",
             )
+
+
+def _expected_taints(health: NodeHealth, node: Node, is_evicting: bool) -> set[tuple[str, str]]:
+    """Return the keys and effects of the taints that the node's conditions call for."""
+    key = CONDITION_TAINTS.get(_ready_status(node))
+    evicts = key is not None and is_evicting and not health.is_cut_off
+    return no_schedule_taints_for(node) | ({(str(key), "NoExecute")} if evicts else set())
 
 
 def _eviction_interval(view: View, nodes: list[Node], lost: set[str]) -> int | None:
@@ -251,6 +256,14 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
         return _mark_done(health, f"deletion of Pod {request.key}")
     if isinstance(request, UpdateStatus):
         obj = request.obj
+        if isinstance(obj, Pod):
+            return (yield from _check_pod_update(health, seen, obj))
+        if isinstance(obj, Node) and any(
+            each.status != "Unknown"
+            for each in obj.status.conditions
+            if each.type == "Ready" or each.type.endswith("Pressure")
+        ):
+            yield f"{seen.sentence()}, but does not set all of the kubelet's conditions to Unknown"
         if isinstance(obj, Node) and obj.metadata.name not in health.silent:
             yield (
                 f"{seen.sentence()}, although node {obj.metadata.name} sent a heartbeat within "
@@ -261,6 +274,11 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
         return health
     name = request.obj.metadata.name
     health, cached = _mark_done(health, f"taint update of Node {name}"), view.get(Node, name)
+    if cached is not None:
+        is_evicting = _has_eviction_taint(cached) or _has_eviction_taint(request.obj)
+        actual = sorted(condition_taints(request.obj))
+        if actual != (expected := sorted(_expected_taints(health, cached, is_evicting))):
+            yield f"{seen.sentence()} with the taints {actual}; its conditions call for {expected}"
     if cached is None or _has_eviction_taint(cached) or not _has_eviction_taint(request.obj):
         return health
     zone = _zone_of(cached)
@@ -286,6 +304,24 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
     return _mark_done(
         evolve(health, emptied=health.emptied.set(zone, now)), f"NoExecute taint in zone {zone}"
     )
+
+
+def _check_pod_update(
+    health: NodeHealth, seen: Asked, pod: Pod
+) -> Generator[str, None, NodeHealth]:
+    """Check that a pod is marked not ready, or as a disruption target, only for a reason."""
+    key, now = key_of(pod), seen.view.now
+    cached, node = seen.view.get(Pod.kind, key), seen.view.get(Node, pod.spec.node_name)
+    if is_disruption_target(pod) and not is_disruption_target(cached):
+        eviction = health.leaving.get(key)
+        if eviction is None or now - eviction.since < eviction.seconds:
+            yield f"{seen.sentence()} to add DisruptionTarget, although its eviction is not due"
+        health = _mark_done(health, f"DisruptionTarget condition of Pod {key}")
+    if is_ready(pod) or not is_ready(cached):
+        return health
+    if pod.spec.node_name not in health.silent and node and _ready_status(node) == "True":
+        yield f"{seen.sentence()} to mark the pod not ready, although its node is healthy"
+    return _mark_done(health, f"status update of Pod {key}")
 
 
 def _mark_done(health: NodeHealth, write: str) -> NodeHealth:
@@ -323,6 +359,8 @@ def silent_nodes_are_emptied_in_time(
         return books
     if isinstance(seen, Asked):
         return books.set(name, (yield from _check_request(health, seen)))
+    if seen.requeue_after is None:
+        yield f"{seen.sentence()}, but does not schedule the next check of the nodes' heartbeats"
     for what, why in health.due.items():
         yield f"{name} finished its sync without the required {what}: {why}"
     return books.set(name, evolve(health, due=FrozenMap())) if health.due else books

@@ -13,13 +13,14 @@ from attrs import evolve, frozen
 
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.pods import is_disruption_target, is_terminal
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete, Get, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 
@@ -162,3 +163,88 @@ def pods_are_collected_with_care(
                 "succeed"
             )
     return sweep
+
+
+@frozen
+class PodGcWork:
+    """What one pass of the pod garbage collector has to do, and has done.
+
+    - ``view``: its caches when the pass began.
+    - ``gone``: the nodes that a live read did not find.
+    - ``marked``: the keys of the pods that it tried to mark as Failed.
+    - ``handled``: the keys of the pods that it tried to delete, or failed to mark.
+    """
+
+    view: View | None = None
+    gone: frozenset[str] = frozenset()
+    marked: frozenset[str] = frozenset()
+    handled: frozenset[str] = frozenset()
+
+
+@history(
+    "kube",
+    source="Kubernetes documentation: Pod Lifecycle, garbage collection of Pods",
+    start=PodGcWork(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=(POD_GC,),
+)
+def pod_gc_pass_is_complete(
+    work: PodGcWork, seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, PodGcWork]:
+    """One pass force-deletes all orphaned and stuck pods, and exactly the surplus terminated ones.
+
+    Of those, evicted pods go first, and then the oldest. A pod that is not terminal is first marked
+    Failed and, if its node is gone, as a disruption target.
+    """
+    if seen.process != POD_GC:
+        return work
+    if isinstance(seen, ReconcileBegan):
+        return PodGcWork(seen.view)
+    if work.view is None:
+        return work
+    if isinstance(seen, ReconcileRan):
+        yield from (f"{seen.sentence()}, but {each}" for each in _omissions(work, work.view))
+        return PodGcWork()
+    match seen.request:
+        case Get(key=name) if seen.response.code == 404:
+            return evolve(work, gone=work.gone | {name})
+        case UpdateStatus(obj=Pod() as pod):
+            key = key_of(pod)
+            if pod.status.phase != "Failed" or is_terminal(work.view.get(Pod.kind, key)):
+                yield f"{seen.sentence()}; expected only updates that fail a non-terminal pod"
+            if pod.spec.node_name in work.gone and not is_disruption_target(pod):
+                yield f"{seen.sentence()}, but the orphaned pod gets no DisruptionTarget condition"
+            handled = work.handled if seen.response.ok else work.handled | {key}
+            return evolve(work, marked=work.marked | {key}, handled=handled)
+        case Delete(key=key, grace_period_seconds=grace):
+            if grace != 0:
+                yield f"{seen.sentence()} with a grace period, although no kubelet will end it"
+            if key not in work.marked and not is_terminal(work.view.get(Pod.kind, key)):
+                yield f"{seen.sentence()}, although the pod has not been marked Failed"
+            return evolve(work, handled=work.handled | {key})
+    return work
+
+
+def _omissions(work: PodGcWork, view: View) -> Iterator[str]:
+    """Yield what is wrong with the set of pods that a finished pass has handled."""
+    terminated, surplus, kept = 0, [], []
+    for pod in view.list(Pod):
+        node, is_handled = pod.spec.node_name, key_of(pod) in work.handled
+        is_garbage = node in work.gone or _is_stuck(pod, view.get(Node, node))
+        terminated += is_terminal(pod)
+        if is_garbage and not is_handled:
+            yield f"has not deleted pod {key_of(pod)}, which is orphaned or stuck terminating"
+        elif is_terminal(pod) and not is_garbage:
+            (surplus if is_handled else kept).append(pod)
+    threshold = view.flag(THRESHOLD_FLAG)
+    if len(kept) > threshold or len(surplus) > max(0, terminated - threshold):
+        yield (
+            f"keeps {len(kept)} of {format_count(terminated, 'terminated pod')} with "
+            f"--{THRESHOLD_FLAG}={threshold}"
+        )
+    elif surplus and kept and max(map(_gc_order, surplus)) > min(map(_gc_order, kept)):
+        yield "did not delete evicted pods first, and then the oldest terminated pods"
+
+
+def _gc_order(pod: Pod) -> tuple[bool, int]:
+    return pod.status.reason != "Evicted", pod.metadata.creation_timestamp

@@ -1,7 +1,7 @@
 """The ConfigMaps and Secrets that a pod requires in order to start.
 
 A reference is a tuple (kind, name, key). An empty key refers to the whole object. Optional
-references are skipped.
+references are skipped unless they are asked for.
 """
 
 from __future__ import annotations
@@ -27,23 +27,38 @@ def required_references(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
     yield from env_references(*spec.init_containers, *spec.containers)
 
 
-def volume_references(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
-    """Yield the references of the volumes that at least one container mounts."""
+def volume_references(spec: PodSpec, *, refreshed: bool = False) -> Iterator[tuple[str, str, str]]:
+    """Yield the references of the volumes that at least one container mounts.
+
+    With ``refreshed``, yield those whose changes reach the containers: optional references too,
+    but none that is mounted only through ``subPath``.
+    """
+    if not volumes_of(spec):
+        return
     containers = (*spec.init_containers, *spec.containers)
     mounted = {
-        mount.get("name") for each in containers for mount in each.rest.get("volumeMounts") or ()
+        mount.get("name")
+        for each in containers
+        for mount in each.rest.get("volumeMounts") or ()
+        if not (refreshed and mount.get("subPath"))
     }
     for volume in (each for each in volumes_of(spec) if each.get("name") in mounted):
         for source in (volume, *((volume.get("projected") or {}).get("sources") or ())):
             for kind, field in (("ConfigMap", "configMap"), ("Secret", "secret")):
                 reference = source.get(field) or {}
                 name = reference.get("secretName") or reference.get("name")
-                if name and not reference.get("optional") and name != ROOT_CA_CONFIG_MAP:
+                if (
+                    name
+                    and (refreshed or not reference.get("optional"))
+                    and name != ROOT_CA_CONFIG_MAP
+                ):
                     yield kind, name, ""
                     yield from ((kind, name, each["key"]) for each in reference.get("items") or ())
 
 
-def env_references(*containers: Container) -> Iterator[tuple[str, str, str]]:
+def env_references(
+    *containers: Container, optional: bool = False
+) -> Iterator[tuple[str, str, str]]:
     """Yield the references in the ``env`` and ``envFrom`` of these containers."""
     for container in containers:
         if not container.rest:
@@ -51,13 +66,13 @@ def env_references(*containers: Container) -> Iterator[tuple[str, str, str]]:
         for source in container.rest.get("envFrom") or ():
             for kind, field in (("ConfigMap", "configMapRef"), ("Secret", "secretRef")):
                 reference = source.get(field) or {}
-                if reference and not reference.get("optional"):
+                if reference and (optional or not reference.get("optional")):
                     yield kind, reference["name"], ""
         for variable in container.rest.get("env") or ():
             source = variable.get("valueFrom") or {}
             for kind, field in (("ConfigMap", "configMapKeyRef"), ("Secret", "secretKeyRef")):
                 reference = source.get(field) or {}
-                if reference and not reference.get("optional"):
+                if reference and (optional or not reference.get("optional")):
                     yield kind, reference["name"], reference["key"]
 
 

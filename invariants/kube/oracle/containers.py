@@ -11,12 +11,16 @@ from collections.abc import Iterator
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of
 from wavetank.invariants.kube.oracle.probes import hook_duration
+from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.sorts import NodeName, ProcessName
+
+MIRROR_ANNOTATION = "kubernetes.io/config.mirror"
+"""The annotation by which a mirror pod names the UID of its static pod."""
 
 
 def cached_pod_of(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> Pod | None:
@@ -30,6 +34,12 @@ def cached_pod_of(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> Pod 
 def is_static(machine: Machine, key: str) -> bool:
     """Return whether a manifest file on the node defines this pod."""
     return any(key_of(each) == key for each in machine.static)
+
+
+def sandbox_of(machine: Machine, pod: Pod) -> Sandbox | None:
+    """Return the pod's containers on the machine; for a mirror pod, those of its static pod."""
+    static = (each for each in machine.static if key_of(each) == key_of(pod))
+    return machine.pods.get(next(static, pod).metadata.uid)
 
 
 def started_containers(
@@ -53,6 +63,11 @@ def started_containers(
                     or earlier.restarts != run.restarts
                 ):
                     yield node, sandbox, run, earlier
+
+
+def container_statuses(pod: Pod) -> tuple[ContainerStatus, ...]:
+    """Return the statuses of the pod's init containers and app containers."""
+    return (*pod.status.init_container_statuses, *pod.status.container_statuses)
 
 
 def has_started(run: ContainerRun) -> bool:

@@ -16,9 +16,11 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.probes import ProbeTimeline, simulate_probes
 from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import Process
+from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox
@@ -45,6 +47,21 @@ def is_current_sync(look: SyncStart, plane: ControlPlane, process: str, key: obj
     return look[:2] == (process, key) and look[2] == plane.now(
         plane.processes[ProcessName(process)]
     )
+
+
+def synced_view(before: ControlPlane, node: str, key: str) -> View:
+    """Return the caches from which a kubelet syncs a pod in the step that follows ``before``.
+
+    A sync that has waited for a response still works from the caches as they were at its start.
+    """
+    process = before.processes[ProcessName(KUBELET_PREFIX + node)]
+    for running in process.running.values():
+        if running.key == key:
+            view: View = running.waiting.arguments[0]
+            return view
+    kinds = (Pod.kind, Node.kind)
+    caches = tuple(before.informers[f"{kind}@{node}"][process.name].objects for kind in kinds)
+    return View(kinds, caches, before.now(process))
 
 
 @frozen

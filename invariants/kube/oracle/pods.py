@@ -40,6 +40,11 @@ def is_ready(pod: Pod) -> bool:
     return any(each.type == "Ready" and each.status == "True" for each in pod.status.conditions)
 
 
+def is_disruption_target(pod: Pod) -> bool:
+    """Return whether the pod's DisruptionTarget condition is True."""
+    return any(c.type == "DisruptionTarget" and c.status == "True" for c in pod.status.conditions)
+
+
 def has_been_ready_for(pod: Pod, seconds: int, now: int) -> bool:
     """Return whether the pod has been ready for ``seconds``, which makes it available."""
     return not seconds or any(

@@ -383,6 +383,8 @@ def what_is_bound_is_a_placement(
         return  # each scheduler knows only its own bindings
     if _has_indirect_terms(plane):
         return
+    if "scheduler" not in plane.processes:
+        return  # the pods named their nodes themselves
     if any(each.kind == "Node" for each in plane.config.edits):
         return  # pods are not moved when node labels change
     selector_keys = (key for pod in plane.objects("Pod") for key in pod.spec.node_selector)

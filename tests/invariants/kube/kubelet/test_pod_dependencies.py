@@ -7,7 +7,7 @@ from attrs import evolve
 from tests.invariants.kube.storage.test_attachments import PLANE
 from tests.invariants.kube.test_convergence import with_object
 from tests.model.controllers.test_volumes import pod
-from wavetank.defects.kube.h14_mixed_configuration import web_config_map
+from wavetank.defects.kube.h14_mixed_configuration import DEFECT, web_config_map
 from wavetank.invariants.kube.kubelet.pod_dependencies import (
     mounted_configuration_is_followed,
     replicas_have_one_configuration,
@@ -19,13 +19,15 @@ from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.sorts import Uid
 
+MOUNTING_SPEC = DEFECT.config.objects[1].spec.template.spec
+
 
 def mounting(plane: ControlPlane, node: str, name: str, version: int) -> ControlPlane:
     """A pod of the ReplicaSet ``web`` runs there, with the ConfigMap as of this version."""
     owner = OwnerReference("ReplicaSet", "web", Uid("rs"))
     made = pod(name, node)
     metadata = evolve(made.metadata, uid=Uid(name), owner_references=(owner,))
-    plane = with_object(plane, evolve(made, metadata=metadata))
+    plane = with_object(plane, evolve(made, metadata=metadata, spec=MOUNTING_SPEC))
     runs = (ContainerRun("db", state="running", started_at=0),)
     versions = FrozenMap({"ConfigMap default/web": version})
     sandbox = Sandbox(f"default/{name}", Uid(name), containers=runs, mounted=versions)

@@ -1,0 +1,97 @@
+"""Node taints that controllers maintain, and the state in which a healthy node ends up.
+
+Sources: Kubernetes documentation (Nodes; Node Status; Taints and Tolerations).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.lifecycle.nodes import NODE_LIFECYCLE_CONTROLLER
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.node_taints import (
+    CONDITION_TAINT_KEYS,
+    CONDITION_TAINTS,
+    condition_taints,
+)
+from wavetank.invariants.kube.oracle.state import ApiEvents, runs_controllers, updated_objects
+from wavetank.model.api.node import Node
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+CORDON_TAINT_CONTROLLER = "cordon-taint-controller"
+UNSCHEDULABLE_TAINT = "node.kubernetes.io/unschedulable"
+
+OWNED_TAINTS = {
+    NODE_LIFECYCLE_CONTROLLER: CONDITION_TAINT_KEYS,
+    CORDON_TAINT_CONTROLLER: frozenset({UNSCHEDULABLE_TAINT}),
+}
+"""The keys of the taints that each controller adds and removes."""
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Taints and Tolerations",
+    sees=(ApiEvent,),
+    of=("Node",),
+)
+def node_controllers_change_only_their_taints(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """A controller that taints a node keeps the taints of others, its labels and its cordon.
+
+    It adds no taint twice, and does not reset ``timeAdded`` of a taint that stays.
+    """
+    for event, old, new in updated_objects(observed):
+        owned = next((keys for by, keys in OWNED_TAINTS.items() if event.by.startswith(by)), None)
+        if owned is None or not isinstance(new, Node):
+            continue
+        changed = set(old.spec.taints) ^ set(new.spec.taints)
+        for key in sorted({each.key for each in changed} - owned):
+            yield f"{event.sentence()}: this changes the taint {key}, which is not the controller's"
+        taints = [(each.key, each.effect) for each in new.spec.taints]
+        if len(set(taints)) < len(taints) or len({(t.key, t.effect) for t in changed}) < len(
+            changed
+        ):
+            yield f"{event.sentence()}: this adds a taint that the node already has"
+        if (old.spec.unschedulable, old.metadata.labels) != (
+            new.spec.unschedulable,
+            new.metadata.labels,
+        ):
+            yield f"{event.sentence()}: this changes the node's labels or spec.unschedulable"
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Taints and Tolerations, Taint Nodes by Condition",
+    within=rounds_to_converge,
+    needs=runs_controllers(CORDON_TAINT_CONTROLLER),
+)
+def cordon_taint_converges(plane: ControlPlane) -> Iterator[str]:
+    """Eventually a node has the unschedulable NoSchedule taint exactly if it is cordoned."""
+    for node in plane.objects(Node.kind):
+        effects = {each.effect for each in node.spec.taints if each.key == UNSCHEDULABLE_TAINT}
+        if ("NoSchedule" in effects) != node.spec.unschedulable:
+            yield (
+                f"node {node.metadata.name} has unschedulable={node.spec.unschedulable}, but "
+                f"{'has' if effects else 'lacks'} the taint {UNSCHEDULABLE_TAINT}"
+            )
+
+
+@eventually("kube", source="Kubernetes documentation: Nodes", within=rounds_to_converge)
+def healthy_nodes_become_ready(plane: ControlPlane) -> Iterator[str]:
+    """A node whose kubelet runs is eventually registered, Ready, and not tainted as unready."""
+    for name, machine in plane.machines.items():
+        if machine.gone:
+            continue
+        node = plane.object(Node.kind, name)
+        if node is None:
+            yield f"the kubelet of node {name} is running, but has not registered the Node"
+        elif node.status.ready != "True":
+            yield f"the kubelet of node {name} is running, but Ready={node.status.ready}"
+        elif NODE_LIFECYCLE_CONTROLLER in plane.processes:
+            for key, effect in sorted(condition_taints(node)):
+                if key in CONDITION_TAINTS.values():
+                    yield f"node {name} is Ready, but still has the taint {key}:{effect}"

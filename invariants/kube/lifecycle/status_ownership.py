@@ -1,0 +1,63 @@
+"""Statuses with several writers: each writer of a Pod or Node status changes only its own fields.
+
+Sources: Kubernetes documentation (Node Status; Pod Lifecycle) and API conventions (concurrency
+control). Writes are compared with the stored object, so a write from a stale cache is detected.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.lifecycle.nodes import NODE_LIFECYCLE_CONTROLLER
+from wavetank.invariants.kube.lifecycle.pod_gc import POD_GC
+from wavetank.invariants.kube.oracle.containers import container_statuses
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
+from wavetank.model.api.node import Node
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
+
+OWNED_CONDITIONS = {
+    (NODE_LIFECYCLE_CONTROLLER, "Pod"): ("Ready", "DisruptionTarget"),
+    (NODE_LIFECYCLE_CONTROLLER, "Node"): _NODE_CONDITIONS,
+    (POD_GC, "Pod"): ("DisruptionTarget",),
+    (KUBELET_PREFIX, "Node"): _NODE_CONDITIONS,
+}
+"""The conditions that a writer may change, by its name prefix and the kind."""
+
+
+@transition(
+    "kube",
+    source="API conventions: concurrency control; Node Status",
+    sees=(ApiEvent,),
+    of=("Pod", "Node"),
+)
+def status_writers_change_only_their_fields(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """Node controllers keep what a kubelet reported about a pod, and other writers' conditions.
+
+    A kubelet likewise keeps the conditions of its Node that it does not own.
+    """
+    for event, old, new in updated_objects(observed):
+        for (writer, kind), owned in OWNED_CONDITIONS.items():
+            if kind != event.kind or not event.by.startswith(writer):
+                continue
+            if not isinstance(event.request, UpdateStatus):
+                continue
+            changed = {
+                each.type for each in set(old.status.conditions) ^ set(new.status.conditions)
+            }
+            for name in sorted(changed.difference(owned)):
+                yield f"{event.sentence()}: this changes another writer's condition {name}"
+            if isinstance(new, Node):
+                continue
+            if container_statuses(old) != container_statuses(new) or (
+                writer != POD_GC and old.status.phase != new.status.phase
+            ):
+                yield f"{event.sentence()}: this overwrites the status that the kubelet reported"
