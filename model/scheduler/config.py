@@ -73,8 +73,10 @@ class SchedulerConfig:
     - ``pod_initial_backoff_seconds``: a pod's backoff after its first failed attempt. It doubles
       with each further failure.
     - ``pod_max_backoff_seconds``: the maximum backoff.
+    - ``reports_failures``: it writes ``PodScheduled=False`` to pods, as in a served cluster.
     """
 
     profiles: tuple[ProfileConfig, ...] = field(default=(ProfileConfig(),), validator=min_len(1))
     pod_initial_backoff_seconds: int = field(default=1, validator=ge(1))
     pod_max_backoff_seconds: int = field(default=10, validator=ge(1))
+    reports_failures: bool = False

@@ -98,7 +98,8 @@ def scheduler(
             return start
         # fail early on an invalid configuration
         queue.profiles(world.schedulers[number], Same(plugins))
-        return evolve(start, config=world.schedulers[number])
+        config = world.schedulers[number]
+        return evolve(start, config=config, tells=tells or config.reports_failures)
 
     return Controller(
         name=NAMES[number],

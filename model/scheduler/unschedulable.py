@@ -2,7 +2,8 @@
 
 Models ``updatePod`` of ``handleSchedulingFailure`` (pkg/scheduler/schedule_one.go). The update is
 one asynchronous write (``SchedulerAsyncAPICalls``), made only if it changes something. No simulated
-component reads ``PodScheduled=False``, so it is written only in served clusters.
+component reads ``PodScheduled=False``, so it is written only in served clusters, and with
+``reports_failures``.
 """
 
 from __future__ import annotations

@@ -46,6 +46,7 @@ from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
+from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 from wavetank.model.controllers.volumes import VOLUMES
 from wavetank.model.scheduler.memory import Memory
 from wavetank.model.scheduler.scheduler import NAMES, SCHEDULER, scheduler
@@ -84,6 +85,8 @@ ON_REQUEST: tuple[Controller, ...] = (
     SERVICE_ACCOUNTS,
     RESOURCE_QUOTA,
     CORDON_TAINT,
+    CLAIM_PROTECTION,
+    VOLUME_PROTECTION,
 )
 """Optional controllers, which run only if the configuration names them or needs them."""
 

@@ -72,6 +72,13 @@ def without_nulls(data: Any) -> Any:
     return data
 
 
+def merged(base: Any, more: Any) -> Any:
+    """Return JSON data with ``more`` added: objects are merged, and lists are concatenated."""
+    if isinstance(base, dict) and isinstance(more, dict):
+        return base | {key: merged(base.get(key), value) for key, value in more.items()}
+    return base + more if isinstance(base, list) and isinstance(more, list) else more
+
+
 def to_object(data: Manifest) -> Any:
     """Return the model's object for a manifest, with its defaults. None stands for "not set"."""
     fields = {key: value for key, value in without_nulls(data).items() if key != "kind"}
