@@ -16,7 +16,7 @@ from wavetank.model.api.selectors import matches
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.scheduler.filters import node_ports, node_resources_fit
 from wavetank.model.scheduler.snapshot import NodeInfo, host_ports, pod_requests, selects
-from wavetank.model.scheduler.terms import terms_of
+from wavetank.model.scheduler.terms import narrowed, terms_of
 
 OF_STORAGE = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
 
@@ -130,9 +130,12 @@ def spread_changes(pod: Pod, event: WatchEvent) -> bool:
     counts.
     """
     own = pod.spec.topology_spread_constraints
+    labels = pod.metadata.labels
+    selectors = [narrowed(each.label_selector, each.match_label_keys, "In", labels) for each in own]
 
-    def concerns(other: Pod) -> list[bool]:
-        return [matches(each.label_selector, other.metadata.labels) for each in own] or [True]
+    def concerns(other: Pod) -> list[Any]:
+        theirs = other.metadata.labels
+        return [matches(each, theirs) for each in selectors] or [True, theirs]
 
     def domains(node: Node) -> object:
         values = [node.metadata.labels.get(each.topology_key) for each in own]

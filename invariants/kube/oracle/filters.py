@@ -28,6 +28,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, Taint
 from wavetank.model.api.wire import thaw
+from wavetank.model.frozen_map import FrozenMap
 
 UNSCHEDULABLE_TAINT = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
 """The taint that a cordon is equivalent to."""
@@ -35,9 +36,18 @@ UNSCHEDULABLE_TAINT = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule"
 PlacedPods = Sequence[tuple[Pod, str]]
 """Pods, each with the name of its node."""
 
+NamespaceLabels = Mapping[str, Mapping[str, str]]
+"""The labels of each namespace. One that is missing has only its name label."""
+
+NO_NAMESPACES: NamespaceLabels = FrozenMap()
+
 
 def find_unfit_reason(
-    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+    pod: Pod,
+    node: Node,
+    nodes: Mapping[str, Node],
+    placed: PlacedPods,
+    namespaces: NamespaceLabels = NO_NAMESPACES,
 ) -> str | None:
     """Return why the pod does not fit on the node, or None if it fits.
 
@@ -46,7 +56,9 @@ def find_unfit_reason(
     for reason, fails in _FILTERS:
         if fails(pod, node, nodes, placed):
             return reason
-    return None
+    if _violates_anti_affinity(pod, node, nodes, placed, namespaces):
+        return ANTI_AFFINITY_CONFLICT
+    return AFFINITY_NOT_MET if violates_pod_affinity(pod, node, nodes, placed, namespaces) else None
 
 
 def _has_untolerated_taint(
@@ -73,18 +85,15 @@ def _lacks_resources(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: Pl
     )
 
 
-def _term_matches(term: PodAffinityTerm, owner: Pod, other: Pod) -> bool:
-    """Return whether a pod affinity term of ``owner`` selects ``other``.
-
-    A namespaceSelector is matched against the ``kubernetes.io/metadata.name`` label only.
-    """
+def term_selects(term: PodAffinityTerm, owner: Pod, other: Pod, known: NamespaceLabels) -> bool:
+    """Return whether a pod affinity term of ``owner`` selects ``other``."""
     namespace, raw_selector = other.metadata.namespace, term.rest.get("namespaceSelector")
     namespace_selector = None if raw_selector is None else decode(LabelSelector, thaw(raw_selector))
     namespaces = term.namespaces or (
         (owner.metadata.namespace,) if namespace_selector is None else ()
     )
     if namespace not in namespaces and not selector_matches(
-        namespace_selector, {"kubernetes.io/metadata.name": namespace}
+        namespace_selector, {**known.get(namespace, {}), "kubernetes.io/metadata.name": namespace}
     ):
         return False
     owner_labels, labels = owner.metadata.labels, other.metadata.labels
@@ -96,7 +105,7 @@ def _term_matches(term: PodAffinityTerm, owner: Pod, other: Pod) -> bool:
     )
 
 
-def _is_same_domain(term: PodAffinityTerm, node: Node, other: Node | None) -> bool:
+def is_same_domain(term: PodAffinityTerm, node: Node, other: Node | None) -> bool:
     value = node.metadata.labels.get(term.topology_key)
     return (
         value is not None
@@ -106,21 +115,21 @@ def _is_same_domain(term: PodAffinityTerm, node: Node, other: Node | None) -> bo
 
 
 def _violates_anti_affinity(
-    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods, known: NamespaceLabels
 ) -> bool:
     """Return whether required anti-affinity of this pod or of a placed pod rules out the node."""
     own_terms = () if pod.spec.affinity is None else pod.spec.affinity.pod_anti
     for other, name in placed:
         other_terms = () if other.spec.affinity is None else other.spec.affinity.pod_anti
-        terms = [term for term in own_terms if _term_matches(term, pod, other)]
-        terms += [term for term in other_terms if _term_matches(term, other, pod)]
-        if any(_is_same_domain(term, node, nodes.get(name)) for term in terms):
+        terms = [term for term in own_terms if term_selects(term, pod, other, known)]
+        terms += [term for term in other_terms if term_selects(term, other, pod, known)]
+        if any(is_same_domain(term, node, nodes.get(name)) for term in terms):
             return True
     return False
 
 
-def _violates_pod_affinity(
-    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+def violates_pod_affinity(
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods, known: NamespaceLabels
 ) -> bool:
     """Return whether required pod affinity rules out the node.
 
@@ -134,16 +143,16 @@ def _violates_pod_affinity(
     matching_nodes = [
         nodes[on]
         for other, on in placed
-        if on in nodes and all(_term_matches(t, pod, other) for t in terms)
+        if on in nodes and all(term_selects(t, pod, other, known) for t in terms)
     ]
     if all(
-        any(_is_same_domain(term, node, matching) for matching in matching_nodes) for term in terms
+        any(is_same_domain(term, node, matching) for matching in matching_nodes) for term in terms
     ):
         return False
     is_first = not any(
         t.topology_key in matching.metadata.labels for t in terms for matching in matching_nodes
     )
-    return not (is_first and all(_term_matches(term, pod, pod) for term in terms))
+    return not (is_first and all(term_selects(term, pod, pod, known) for term in terms))
 
 
 def _has_host_port_conflict(
@@ -199,15 +208,16 @@ def _violates_topology_spread(
     return False
 
 
+UNTOLERATED_TAINT = "node(s) had untolerated taint(s)"
+NODE_AFFINITY_NOT_MET = "node(s) didn't match Pod's node affinity/selector"
 INSUFFICIENT_RESOURCES = "node(s) had insufficient resources"
 MAX_SKEW_EXCEEDED = "node(s) didn't match pod topology spread constraints"
 ANTI_AFFINITY_CONFLICT = "node(s) didn't match pod anti-affinity rules"
+AFFINITY_NOT_MET = "node(s) didn't match pod affinity rules"
 _FILTERS: tuple[tuple[str, Callable[[Pod, Node, Mapping[str, Node], PlacedPods], bool]], ...] = (
-    ("node(s) had untolerated taint(s)", _has_untolerated_taint),
-    ("node(s) didn't match Pod's node affinity/selector", _violates_node_affinity),
+    (UNTOLERATED_TAINT, _has_untolerated_taint),
+    (NODE_AFFINITY_NOT_MET, _violates_node_affinity),
     (INSUFFICIENT_RESOURCES, _lacks_resources),
     ("node(s) didn't have free ports for the requested pod ports", _has_host_port_conflict),
     (MAX_SKEW_EXCEEDED, _violates_topology_spread),
-    (ANTI_AFFINITY_CONFLICT, _violates_anti_affinity),
-    ("node(s) didn't match pod affinity rules", _violates_pod_affinity),
 )

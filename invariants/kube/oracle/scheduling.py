@@ -8,12 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from wavetank.invariants.kube.oracle.filters import PlacedPods, find_unfit_reason
+from wavetank.invariants.kube.oracle.filters import NamespaceLabels, PlacedPods, find_unfit_reason
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.volumes import filter_nodes_by_volumes
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Asked, Reserves
 from wavetank.model.client.view import View
@@ -41,6 +42,11 @@ def needs_scheduling(pod: Pod) -> bool:
     return not (pod.spec.node_name or is_over or pod.spec.rest.get("schedulingGates"))
 
 
+def has_empty_spread_selector(pod: Pod) -> bool:
+    """Return whether a spread constraint has an empty selector, which matched all pods in 1.20."""
+    return any(e.label_selector == LabelSelector() for e in pod.spec.topology_spread_constraints)
+
+
 def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether a scheduler must bind the pod if it passes the standard filters.
 
@@ -52,7 +58,9 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     if not any(map(is_scheduler, plane.processes)):
         return False
     if any(
-        p.added_affinity.required or p.default_constraints
+        p.added_affinity.required
+        or p.default_constraints
+        or (p.release == "1.20" and has_empty_spread_selector(pod))
         for c in configs
         for p in c.profiles
         if p.scheduler_name == name
@@ -84,11 +92,17 @@ def feasible_nodes(plane: ControlPlane, pod: Pod) -> list[str]:
         if each.spec.node_name and not is_terminal(each)
     ]
     allowed = {each.metadata.name for each in filter_nodes_by_volumes(plane, pod, nodes.values())}
+    namespaces = namespace_labels(plane.objects("Namespace"))
     return [
         name
         for name, node in nodes.items()
-        if name in allowed and find_unfit_reason(pod, node, nodes, placed) is None
+        if name in allowed and find_unfit_reason(pod, node, nodes, placed, namespaces) is None
     ]
+
+
+def namespace_labels(namespaces: Iterable[Any]) -> NamespaceLabels:
+    """Return the labels of these Namespace objects, by name."""
+    return {each.metadata.name: each.metadata.labels for each in namespaces}
 
 
 def scheduling_decision(seen: Asked | Reserves) -> tuple[str, str] | None:
@@ -105,15 +119,15 @@ def scheduling_decision(seen: Asked | Reserves) -> tuple[str, str] | None:
 def placed_in_snapshot(
     view: View, assumed: Mapping[str, Any], but: str
 ) -> Iterator[tuple[Pod, str]]:
-    """Yield (pod, node) for each bound or assumed pod in a scheduler's snapshot.
+    """Yield (pod, node) for each bound and then each assumed pod in a scheduler's snapshot.
 
     Terminal pods and the pod with the key ``but`` are skipped.
     """
     for pod in view.list(Pod):
-        key = key_of(pod)
-        if is_terminal(pod) or key == but:
-            continue
-        if pod.spec.node_name:
+        if pod.spec.node_name and not is_terminal(pod) and key_of(pod) != but:
             yield pod, pod.spec.node_name
-        elif key in assumed and assumed[key].uid == pod.metadata.uid:
-            yield pod, assumed[key].node_name
+    for key, each in assumed.items():
+        waiting = None if key == but else view.get(Pod, key)
+        is_same = waiting is not None and waiting.metadata.uid == each.uid
+        if waiting and is_same and not (waiting.spec.node_name or is_terminal(waiting)):
+            yield waiting, each.node_name

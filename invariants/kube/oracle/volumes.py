@@ -7,10 +7,22 @@ a configuration that has no volume binder.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Sequence
 from math import inf
 from typing import Any
 
+from wavetank.invariants.kube.oracle.claims import CLAIM as CLAIM
+from wavetank.invariants.kube.oracle.claims import CLASS as CLASS
+from wavetank.invariants.kube.oracle.claims import (
+    SELECTED_NODE_ANNOTATION,
+    StorageObjects,
+    access_modes,
+)
+from wavetank.invariants.kube.oracle.claims import VOLUME as VOLUME
+from wavetank.invariants.kube.oracle.claims import (
+    violates_volume_affinity as violates_volume_affinity,
+)
+from wavetank.invariants.kube.oracle.filters import PlacedPods
 from wavetank.invariants.kube.oracle.names import BINDER_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.model.api.meta import is_deleting
@@ -19,7 +31,20 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.same import once
 
-CLAIM, VOLUME, CLASS = "PersistentVolumeClaim", "PersistentVolume", "StorageClass"
+_DISK_ID_FIELDS = {
+    "awsElasticBlockStore": ("volumeID",),
+    "gcePersistentDisk": ("pdName",),
+    "iscsi": ("iqn",),
+    "rbd": ("pool", "image"),
+}
+
+_MIGRATED_DRIVERS = frozenset(
+    {"ebs.csi.aws.com", "pd.csi.storage.gke.io", "disk.csi.azure.com", "cinder.csi.openstack.org"}
+)
+"""The CSI drivers whose attach limits also count in-tree volumes."""
+
+_CURRENT, _DEPRECATED = "topology.kubernetes.io/", "failure-domain.beta.kubernetes.io/"
+_TOPOLOGY_LABELS = [a + b for a in (_CURRENT, _DEPRECATED) for b in ("zone", "region")]
 
 
 def has_volume_binder(plane: ControlPlane) -> bool:
@@ -39,128 +64,169 @@ def claim_keys(pod: Pod) -> list[str]:
     return [f"{pod.metadata.namespace}/{each['claimName']}" for each in sources if each]
 
 
-def violates_volume_affinity(volume: Any, node: Node) -> bool:
-    """Return whether the volume's node affinity excludes the node.
-
-    Only ``In`` expressions on labels are supported. Any other affinity is taken to exclude nothing.
-    """
-    required = (volume.spec.rest.get("nodeAffinity") or {}).get("required") or {}
-    terms = required.get("nodeSelectorTerms") or ()
-    is_supported = all(
-        each["operator"] == "In" and not term.get("matchFields")
-        for term in terms
-        for each in term.get("matchExpressions") or ()
-    )
-    labels = node.metadata.labels
-    return bool(terms) and is_supported and not any(_matches_term(term, labels) for term in terms)
-
-
-def _matches_term(term: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
-    wanted = term.get("matchExpressions") or ()
-    return bool(wanted) and all(labels.get(each["key"]) in each["values"] for each in wanted)
-
-
 def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]) -> list[Node]:
     """Return the nodes on which the pod can use its volumes. An unusable claim excludes all."""
-    disks = _inline_disks(pod)
-    taken = {
-        p.spec.node_name
-        for p in (plane.objects("Pod") if disks else ())
-        if disks & _inline_disks(p)
-    }
-    found = [node for node in nodes if node.metadata.name not in taken]
-    keys = claim_keys(pod)
-    if not keys or not has_volume_binder(plane):
-        return found
-    for key in keys:
-        claim = plane.object(CLAIM, key)
-        if claim is None or is_deleting(claim) or _is_held_by_another_pod(plane, pod, key, claim):
-            return []
-        if claim.status.phase != "Bound":
-            if claim.spec.rest.get("volumeName") or not _is_provisioned_on_any_node(plane, claim):
-                return []
-            continue
-        volume = plane.object(VOLUME, claim.spec.rest.get("volumeName", ""))
-        found = [node for node in found if volume and not violates_volume_affinity(volume, node)]
+    if not pod.spec.rest.get("volumes"):
+        return list(nodes)
+    storage = StorageObjects.of(plane) if has_volume_binder(plane) else None
+    if storage and BINDER_CONTROLLER not in plane.processes and unbound_claims(storage, pod):
+        return []
+    placed = [
+        (each, each.spec.node_name)
+        for each in plane.objects(Pod.kind)
+        if each.spec.node_name and not is_terminal(each) and each.metadata.uid != pod.metadata.uid
+    ]
     return [
         node
-        for node in found
-        if not find_driver_over_limit(plane.object, pod, node, plane.objects("Pod"))
+        for node in nodes
+        if find_volume_conflict(storage, pod, node, placed) is None
+        and not is_volume_fit_uncertain(storage, pod, node, placed)
     ]
 
 
-def _inline_disks(pod: Pod) -> set[tuple[str, Any]]:
-    """Return the disks that the pod names without a claim. A node may reject a second user."""
-    id_fields = {
-        "awsElasticBlockStore": "volumeID",
-        "gcePersistentDisk": "pdName",
-        "iscsi": "iqn",
-        "rbd": "image",
-    }
-    volumes = pod.spec.rest.get("volumes") or ()
+def unbound_claims(storage: StorageObjects, pod: Pod) -> list[Any]:
+    """Return the pod's claims that exist and are not bound."""
+    claims = filter(None, map(storage.claims.get, dict.fromkeys(claim_keys(pod))))
+    return [each for each in claims if each.status.phase != "Bound"]
+
+
+def find_volume_conflict(
+    storage: StorageObjects | None, pod: Pod, node: Node, placed: PlacedPods
+) -> str | None:
+    """Return why the pod cannot use its volumes on the node, or None.
+
+    ``placed`` holds the other pods. Without ``storage``, claims are ignored.
+    """
+    if not pod.spec.rest.get("volumes"):
+        return None
+    neighbours = [each for each, name in placed if name == node.metadata.name]
+    own = _inline_disks(pod)
+    for disk, shares in (each for other in neighbours for each in _inline_disks(other).items()):
+        if disk in own and not (shares and own[disk]):
+            return f"another pod on the node uses the {disk[0]} volume {disk[-1]}"
+    if storage is None:
+        return None
+    for key in claim_keys(pod):
+        claim = storage.claims.get(key)
+        if claim is None or is_deleting(claim):
+            return f"PersistentVolumeClaim {key} does not exist or is being deleted"
+        is_exclusive = "ReadWriteOncePod" in access_modes(claim)
+        if is_exclusive and any(key in claim_keys(each) for each, _ in placed):
+            return f"another pod uses the ReadWriteOncePod claim {key}"
+        if why := _find_claim_conflict(storage, claim, node):
+            return f"PersistentVolumeClaim {key} {why}"
+    if _lacks_volumes(storage, pod, node, neighbours):
+        return "there are too few available PersistentVolumes for the pod's claims"
+    if driver := find_driver_over_limit(storage, pod, node, neighbours):
+        return f"the node has reached its max volume count for CSI driver {driver}"
+    return None
+
+
+def is_volume_fit_uncertain(
+    storage: StorageObjects | None, pod: Pod, node: Node, placed: PlacedPods
+) -> bool:
+    """Return whether the scheduler may reject a node that has no volume conflict.
+
+    It matches claims to volumes greedily, and attach limits also count ephemeral and in-tree
+    volumes.
+    """
+    if storage is None or not pod.spec.rest.get("volumes"):
+        return False
+    pods = [pod, *(each for each, name in placed if name == node.metadata.name)]
+    if limits := _attach_limits(storage, node):
+        volumes = (volume for each in pods for volume in each.spec.rest.get("volumes") or ())
+        if _MIGRATED_DRIVERS & limits.keys() or any("ephemeral" in each for each in volumes):
+            return True
+    options = _volume_options(storage, pods, node)
+    return any(
+        len(options[claim.metadata.uid])
+        < sum(not each.isdisjoint(options[claim.metadata.uid]) for each in options.values())
+        for claim in unbound_claims(storage, pod)
+        if not storage.can_provision(claim, node)
+    )
+
+
+def _find_claim_conflict(storage: StorageObjects, claim: Any, node: Node) -> str | None:
+    if claim.status.phase != "Bound":
+        if not storage.waits_for_consumer(claim):
+            return "is not bound, and does not wait for a consumer"
+        selected = claim.metadata.annotations.get(SELECTED_NODE_ANNOTATION, node.metadata.name)
+        return None if selected == node.metadata.name else f"is being provisioned for {selected}"
+    volume = storage.volume_of(claim)
+    if volume is None:
+        return "has lost its volume"
+    if violates_volume_affinity(volume, node):
+        return f"has the volume {volume.metadata.name}, whose node affinity excludes the node"
+    labels = node.metadata.labels
+    for key in _TOPOLOGY_LABELS if any(each in labels for each in _TOPOLOGY_LABELS) else ():
+        wanted = volume.metadata.labels.get(key)
+        here = labels.get(key, labels.get(key.replace(_DEPRECATED, _CURRENT)))
+        if wanted and here not in wanted.split("__"):
+            return f"has the volume {volume.metadata.name}, which is labelled {key}={wanted}"
+    return None
+
+
+def _volume_options(
+    storage: StorageObjects, pods: Sequence[Pod], node: Node
+) -> dict[str, frozenset[str]]:
+    """Return the names of the volumes that each unbound claim of the pods can get, by its UID."""
     return {
-        (key, each[key].get(id_fields[key]))
-        for each in volumes
-        for key in id_fields
-        if each.get(key)
+        claim.metadata.uid: frozenset(e.metadata.name for e in storage.candidates(claim, node))
+        for pod in pods
+        for claim in unbound_claims(storage, pod)
     }
+
+
+def _lacks_volumes(storage: StorageObjects, pod: Pod, node: Node, others: Sequence[Pod]) -> bool:
+    """Return whether the claims that cannot be provisioned outnumber the volumes left for them."""
+    own = [e for e in unbound_claims(storage, pod) if not storage.can_provision(e, node)]
+    if not own:
+        return False
+    options = _volume_options(storage, [pod], node)
+    theirs = _volume_options(storage, others, node)
+    taken = {min(each) for uid, each in theirs.items() if len(each) == 1 and uid not in options}
+    left = [options[claim.metadata.uid] - taken for claim in own]
+    return not all(left) or len(frozenset[str]().union(*left)) < len(left)
+
+
+def _inline_disks(pod: Pod) -> dict[tuple[Any, ...], bool]:
+    """Return the disks that the pod names without a claim, and whether readers can share each."""
+    return {
+        (source, *map(each[source].get, fields)): bool(each[source].get("readOnly"))
+        and source != "awsElasticBlockStore"
+        for each in pod.spec.rest.get("volumes") or ()
+        for source, fields in _DISK_ID_FIELDS.items()
+        if each.get(source)
+    }
+
+
+def _attach_limits(storage: StorageObjects, node: Node) -> dict[str, float]:
+    csi_node = storage.csi_nodes.get(node.metadata.name)
+    drivers = (csi_node and csi_node.rest.get("spec", {}).get("drivers")) or ()
+    return {each["name"]: (each.get("allocatable") or {}).get("count", inf) for each in drivers}
 
 
 def find_driver_over_limit(
-    get: Callable[[str, str], Any], pod: Pod, node: Node, pods: Iterable[Pod]
+    storage: StorageObjects, pod: Pod, node: Node, neighbours: Iterable[Pod]
 ) -> str:
     """Return the CSI driver whose attach limit the pod would exceed on the node, or "".
 
-    ``get(kind, key)`` looks up an object. Each claim counts as one volume.
+    ``neighbours`` are the other pods on the node. Each claim counts as one volume.
     """
-    name = node.metadata.name
-    csi_node = get("CSINode", name)
-    if csi_node is None:
+    limits = _attach_limits(storage, node)
+    if not limits:
         return ""
 
     def driver(key: str) -> Any:
-        claim = get(CLAIM, key)
-        volume = claim and get(VOLUME, claim.spec.rest.get("volumeName", ""))
-        storage_class = claim and get(CLASS, claim.spec.storage_class_name or "")
-        return (
-            volume.spec.rest.get("csi", {}).get("driver")
-            if volume
-            else storage_class and storage_class.provisioner
+        claim = storage.claims.get(key)
+        volume, storage_class = (
+            claim and storage.volume_of(claim),
+            claim and storage.class_of(claim),
         )
+        if volume:
+            return volume.spec.rest.get("csi", {}).get("driver")
+        return storage_class and storage_class.provisioner
 
-    attached_claims = {
-        k for p in pods if p.spec.node_name == name and not is_terminal(p) for k in claim_keys(p)
-    }
-    attached, new = (
-        Counter(map(driver, keys))
-        for keys in (attached_claims, set(claim_keys(pod)) - attached_claims)
-    )
-    drivers = csi_node.rest.get("spec", {}).get("drivers") or ()
-    limits = ((each["name"], (each.get("allocatable") or {}).get("count", inf)) for each in drivers)
-    return next(
-        (each for each, limit in limits if new[each] and attached[each] + new[each] > limit), ""
-    )
-
-
-def _is_held_by_another_pod(plane: ControlPlane, pod: Pod, key: str, claim: Any) -> bool:
-    """Return whether the claim is ReadWriteOncePod and another scheduled pod uses it."""
-    if "ReadWriteOncePod" not in (claim.spec.rest.get("accessModes") or ()):
-        return False
-    return any(
-        other.spec.node_name
-        and other.metadata.uid != pod.metadata.uid
-        and not is_terminal(other)
-        and key in claim_keys(other)
-        for other in plane.objects(Pod.kind)
-    )
-
-
-def _is_provisioned_on_any_node(plane: ControlPlane, claim: Any) -> bool:
-    """Return whether a volume will be provisioned wherever the claim's first pod is scheduled."""
-    if BINDER_CONTROLLER not in plane.processes:
-        return False
-    storage_class = plane.object(CLASS, claim.spec.storage_class_name or "")
-    if storage_class is None or storage_class.provisioner == "kubernetes.io/no-provisioner":
-        return False
-    waits = storage_class.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
-    return waits and not storage_class.rest.get("allowedTopologies")
+    in_use = {key for each in neighbours for key in claim_keys(each)}
+    attached, new = (Counter(map(driver, keys)) for keys in (in_use, set(claim_keys(pod)) - in_use))
+    return next((e for e, limit in limits.items() if new[e] and attached[e] + new[e] > limit), "")

@@ -17,6 +17,7 @@ from wavetank.invariants.feasibility import Feasible, build_problem, decide_feas
 from wavetank.invariants.feasibility.solve import first_fit
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.claims import StorageObjects
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.filters import (
     ANTI_AFFINITY_CONFLICT,
@@ -29,13 +30,13 @@ from wavetank.invariants.kube.oracle.pods import is_terminal, total_requests
 from wavetank.invariants.kube.oracle.scheduling import (
     feasible_nodes,
     must_be_scheduled,
-    placed_in_snapshot,
+    namespace_labels,
     scheduling_decision,
 )
+from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import (
     CLAIM,
-    VOLUME,
     claim_keys,
     filter_nodes_by_volumes,
     find_driver_over_limit,
@@ -67,7 +68,8 @@ def the_scheduler_binds_where_the_pod_fits(
 ) -> Generator[str, None, None]:
     """The scheduler binds a pod only to a node that passes every filter in its own snapshot.
 
-    The snapshot consists of its cache and the pods that it has assumed.
+    The snapshot consists of its cache and the pods that it has assumed. Pods that are nominated
+    for the node count too, unless their priority is lower.
     """
     choice = scheduling_decision(seen)
     if choice is None:
@@ -80,10 +82,7 @@ def the_scheduler_binds_where_the_pod_fits(
             "scheduler's cache"
         )
         return
-    nodes = {each.metadata.name: each for each in view.list(Node)}
-    why = find_unfit_reason(
-        pod, node, nodes, tuple(placed_in_snapshot(view, seen.memory.assumed, key))
-    )
+    why = Attempt(view, seen.memory, pod).find_conflict(name)
     if why is not None:
         yield (
             f"{seen.sentence()}, although the node fails a filter in the scheduler's own "
@@ -103,22 +102,23 @@ def pods_go_where_their_volumes_are(nothing: None, seen: Asked) -> Generator[str
     if not isinstance(request, Bind) or CLAIM not in view.kinds:
         return
     pod, node = view.get(Pod, request.key), view.get(Node, request.node_name)
-    for key in claim_keys(pod) if pod is not None and node is not None else ():
-        claim = view.get(CLAIM, key)
-        name = "" if claim is None else claim.spec.rest.get("volumeName", "")
-        volume = view.get(VOLUME, name)
-        if node is not None and volume is not None and violates_volume_affinity(volume, node):
+    if pod is None or node is None or not claim_keys(pod):
+        return
+    storage = StorageObjects.of(view)
+    claims = filter(None, map(storage.claims.get, claim_keys(pod)))
+    for volume in filter(None, map(storage.volume_of, claims)):
+        if violates_volume_affinity(volume, node):
             yield (
                 f"{seen.sentence()}, but the node does not match the node affinity of "
-                f"PersistentVolume {name}"
+                f"PersistentVolume {volume.metadata.name}"
             )
-    if pod is not None and node is not None and "CSINode" in view.kinds:
-        driver = find_driver_over_limit(view.get, pod, node, view.on_node(Pod, request.node_name))
-        if driver:
-            yield (
-                f"{seen.sentence()}, but the node has reached its max volume count for CSI driver "
-                f"{driver}"
-            )
+    neighbours = [each for each in view.on_node(Pod, request.node_name) if not is_terminal(each)]
+    driver = scheduling_decision(seen) and find_driver_over_limit(storage, pod, node, neighbours)
+    if driver:
+        yield (
+            f"{seen.sentence()}, but the node has reached its max volume count for CSI driver "
+            f"{driver}"
+        )
 
 
 @eventually(
@@ -206,12 +206,36 @@ def unlabelled_on_the_way(
     return uids if is_shown_bound else uids | {seen.uid}
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+def changed_by_users(
+    changes: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """Which of ``allocatable``, ``node labels`` and ``pod labels`` have changed.
+
+    Bound pods are not moved after such a change. Removing all labels of a pod does not count.
+    """
+    if seen.verb != "updated" or seen.kind not in (Node.kind, Pod.kind):
+        return changes
+    was, now, found = seen.before, seen.obj, set()
+    if now.metadata.labels != was.metadata.labels and now.metadata.labels:
+        found.add(f"{seen.kind.lower()} labels")
+    if seen.kind == Node.kind and now.status.allocatable != was.status.allocatable:
+        found.add("allocatable")
+    return changes if found <= changes else changes | found
+
+
 @transition(
     "kube",
     source="Kubernetes documentation: Kubernetes Scheduler, PodFitsResources; Assigning Pods to "
     "Nodes, nodeName",
     sees=(Bound,),
-    ghosts=(placed_by_hand, missed_at_a_restart, bound_unawares, ends_that_were_forgotten),
+    ghosts=(
+        placed_by_hand,
+        missed_at_a_restart,
+        bound_unawares,
+        ends_that_were_forgotten,
+        changed_by_users,
+    ),
 )
 def node_is_not_overcommitted(
     before: ControlPlane,
@@ -222,6 +246,7 @@ def node_is_not_overcommitted(
     missed: frozenset[str],
     unawares: frozenset[str],
     forgotten: frozenset[str],
+    changes: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """With a single scheduler, the pods that it binds to a node never request more than
     allocatable.
@@ -232,9 +257,13 @@ def node_is_not_overcommitted(
     terminal pods that a rebooted node runs again.
 
     Replicated schedulers are exempt, because a new leader does not know its predecessor's latest
-    bindings.
+    bindings. So are runs in which a node's allocatable changes.
     """
-    if after.config.controller_replicas > 1 or len(after.config.schedulers) > 1:
+    if (
+        after.config.controller_replicas > 1
+        or len(after.config.schedulers) > 1
+        or "allocatable" in changes
+    ):
         return
     for name in sorted({bound.node for bound in observed}):
         node = after.object("Node", name)
@@ -267,7 +296,13 @@ def find_conflict(plane: ControlPlane, pod: Pod, name: str) -> str | None:
     placed = [(each, each.spec.node_name) for each in others if each.spec.node_name]
     if name not in nodes:
         return None
-    return find_unfit_reason(pod, evolve(nodes[name], spec=NodeSpec()), nodes, placed)
+    return find_unfit_reason(
+        pod,
+        evolve(nodes[name], spec=NodeSpec()),
+        nodes,
+        placed,
+        namespace_labels(plane.objects("Namespace")),
+    )
 
 
 def _check_bindings(plane: ControlPlane, observed: tuple[Bound, ...], reason: str) -> Iterator[str]:
@@ -365,31 +400,34 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
     "kube",
     source="Kubernetes documentation: Kubernetes Scheduler, filtering",
     within=rounds_to_converge,
-    ghosts=(bound_unawares, missed_at_a_restart, unlabelled_on_the_way),
+    ghosts=(
+        bound_unawares,
+        missed_at_a_restart,
+        unlabelled_on_the_way,
+        placed_by_hand,
+        changed_by_users,
+    ),
 )
 def what_is_bound_is_a_placement(
     plane: ControlPlane,
     unawares: frozenset[str] = frozenset(),
     missed: frozenset[str] = frozenset(),
     unlabelled: frozenset[str] = frozenset(),
+    by_hand: frozenset[str] = frozenset(),
+    changes: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """The bound pods can all be placed together: z3 finds an assignment that meets their
     constraints.
 
     A pod whose labels were removed and then restored is exempt, because it may have been placed
-    without them.
+    without them. So is a pod that was created with a nodeName.
     """
     if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
         return  # each scheduler knows only its own bindings
     if _has_indirect_terms(plane):
         return
-    if "scheduler" not in plane.processes:
-        return  # the pods named their nodes themselves
-    if any(each.kind == "Node" for each in plane.config.edits):
-        return  # pods are not moved when node labels change
-    selector_keys = (key for pod in plane.objects("Pod") for key in pod.spec.node_selector)
-    if plane.config.rare_wishes and any("kubernetes.io/" not in key for key in selector_keys):
-        return  # users add and remove such labels
+    if changes:
+        return  # pods are not moved when labels or capacities change
     nodes = plane.objects("Node")
     names = {node.metadata.name for node in nodes}
     bound = [
@@ -398,7 +436,7 @@ def what_is_bound_is_a_placement(
         if pod.spec.node_name in names
         and not is_terminal(pod)
         and not _is_older_than_its_node(plane, pod)
-        and pod.metadata.uid not in unawares | missed
+        and pod.metadata.uid not in unawares | missed | by_hand
         and not (pod.metadata.uid in unlabelled and pod.metadata.labels)
     ]
     open_nodes = [

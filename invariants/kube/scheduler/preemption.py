@@ -6,21 +6,21 @@ scheduler's snapshot at that time. The cost of preempting on each node is comput
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Generator, Sequence
 
 from attrs import frozen
 
 from wavetank.invariants.invariant import history, sometimes
 from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
-from wavetank.invariants.kube.oracle.filters import PlacedPods, find_unfit_reason
+from wavetank.invariants.kube.oracle.filters import violates_pod_affinity
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import (
     is_scheduler,
-    placed_in_snapshot,
     scheduling_decision,
 )
+from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.kube.oracle.state import processes
+from wavetank.invariants.kube.oracle.volumes import unbound_claims
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
@@ -31,7 +31,6 @@ from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
 from wavetank.model.client.process import Process
-from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -43,29 +42,6 @@ MIN_PRIORITY = -(2**31)
 
 LOOP_THRESHOLD = 3
 """Repetitions after which evictions for the same reason count as an endless loop."""
-
-
-def _snapshot_with_nominated(
-    view: View, memory: Any, pod: Pod, key: str
-) -> tuple[Mapping[str, Node], list[tuple[Pod, str]]]:
-    """Return the nodes by name, and the other pods that occupy capacity, including nominated
-    ones.
-    """
-    nodes = {each.metadata.name: each for each in view.list(Node)}
-    return nodes, [
-        *placed_in_snapshot(view, memory.assumed, key),
-        *_nominated_pods(view, memory, pod, key),
-    ]
-
-
-def _nominated_pods(view: View, memory: Any, pod: Pod, key: str) -> Iterator[tuple[Pod, str]]:
-    """Yield (pod, node) for the other nominated pods of equal or higher priority."""
-    for other, each in memory.nominated.items():
-        waiting = view.get(Pod, other)
-        if waiting is None or other == key or waiting.metadata.uid != each.uid:
-            continue
-        if waiting.spec.priority >= pod.spec.priority and not waiting.spec.node_name:
-            yield waiting, each.node_name
 
 
 @history(
@@ -97,28 +73,20 @@ def victims_are_what_it_takes(nothing: None, seen: MakesRoom) -> Generator[str, 
     pod = seen.view.get(Pod, seen.pod)
     if pod is None:
         return
-    nodes, placed = _snapshot_with_nominated(seen.view, seen.memory, pod, seen.pod)
-    node = nodes[seen.node]
-    left = [(each, name) for each, name in placed if key_of(each) not in seen.victims]
-    why = find_unfit_reason(pod, node, nodes, left)
+    attempt = Attempt(seen.view, seen.memory, pod)
+    victims = [each for each in attempt.placed if key_of(each[0]) in seen.victims]
+    left = [each for each in attempt.placed if key_of(each[0]) not in seen.victims]
+    why = attempt.find_conflict(seen.node, left)
     if why is not None:
         yield f"{seen.sentence()}, but the preemptor still does not fit without the victims: {why}"
-    for victim in (each for each in placed if key_of(each[0]) in seen.victims):
-        if (
-            _has_monotonic_fit(pod)
-            and not seen.memory.plugins
-            and find_unfit_reason(pod, node, nodes, [*left, victim]) is None
-        ):
+    for victim in victims:
+        if victim[1] != seen.node:
+            yield f"{seen.sentence()}, but pod {key_of(victim[0])} is on node {victim[1]}"
+        elif attempt.surely_fits(seen.node, [*left, victim]):
             yield (
                 f"{seen.sentence()}, although the preemptor would fit without evicting pod "
                 f"{key_of(victim[0])}"
             )
-
-
-def _has_monotonic_fit(pod: Pod) -> bool:
-    """Return whether adding a pod to a node can never make this pod fit there."""
-    spec = pod.spec
-    return not (spec.topology_spread_constraints or (spec.affinity and spec.affinity.pod))
 
 
 PreemptionCost = tuple[int, int, int, int, int]
@@ -138,22 +106,28 @@ victims.
 def room_is_made_where_it_costs_least(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
     """The scheduler preempts on the cheapest node: fewest budget violations, then lowest
     priorities.
+
+    On that node, it spares the pods that a budget protects first, and then the most important.
     """
     pod = seen.view.get(Pod, seen.pod)
-    if (
-        pod is None
-        or not _has_monotonic_fit(pod)
-        or seen.memory.plugins
-        or len(seen.view.cache(Node)) > MAX_EXHAUSTIVE_NODES
-    ):
+    if pod is None or len(seen.view.cache(Node)) > MAX_EXHAUSTIVE_NODES:
         return
-    nodes, placed = _snapshot_with_nominated(seen.view, seen.memory, pod, seen.pod)
+    attempt = Attempt(seen.view, seen.memory, pod)
+    if not all(map(attempt.is_certain, attempt.nodes)):
+        return
     known = PodDisruptionBudget.kind in seen.view.kinds
     budgets = seen.view.list(PodDisruptionBudget) if known else ()
+    chosen_cost = preemption_cost(attempt, seen.node, budgets, seen.victims)
+    is_sampled = attempt.setting("min_candidate_nodes_absolute", 100) < len(attempt.nodes)
     costs = {
-        name: preemption_cost(pod, node, nodes, placed, budgets) for name, node in nodes.items()
+        name: preemption_cost(attempt, name, budgets)
+        for name in attempt.nodes
+        if name == seen.node or can_preemption_help(attempt, name)
     }
-    chosen_cost = costs[seen.node]
+    if is_sampled or (budgets and attempt.setting("release") == "1.20"):
+        # Of other nodes, only one without a violation must be preferred to one that has any.
+        violations = chosen_cost[0] if chosen_cost else 0
+        costs = {k: e for k, e in costs.items() if k == seen.node or (e and e[0] == 0 < violations)}
     for name, other in costs.items():
         if other is not None and (chosen_cost is None or other < chosen_cost):
             yield (
@@ -163,28 +137,41 @@ def room_is_made_where_it_costs_least(nothing: None, seen: MakesRoom) -> Generat
             )
 
 
-def preemption_cost(
-    pod: Pod,
-    node: Node,
-    nodes: Mapping[str, Node],
-    placed: PlacedPods,
-    budgets: Sequence[PodDisruptionBudget],
-) -> PreemptionCost | None:
-    """Return the cost of making the pod fit on the node, or None if preemption cannot.
+def can_preemption_help(attempt: Attempt, name: str) -> bool:
+    """Return whether the pod fits on the node once all pods of lower priority there are gone.
 
-    As many pods as possible are reprieved: first those whose eviction would violate a budget, and
-    within each group by descending priority.
+    Preemption does not resolve unmet pod affinity or a lack of volumes.
     """
-    name, least = node.metadata.name, pod.spec.priority
+    pod, node = attempt.pod, attempt.nodes[name]
+    stay = [e for e in attempt.placed if e[1] != name or e[0].spec.priority >= pod.spec.priority]
+    return (
+        len(stay) < len(attempt.placed)
+        and attempt.surely_fits(name, stay)
+        and attempt.is_certain(name)
+        and not violates_pod_affinity(pod, node, attempt.nodes, attempt.placed, attempt.namespaces)
+        and not (attempt.storage and unbound_claims(attempt.storage, pod))
+    )
+
+
+def preemption_cost(
+    attempt: Attempt,
+    name: str,
+    budgets: Sequence[PodDisruptionBudget],
+    chosen: Sequence[str] | None = None,
+) -> PreemptionCost | None:
+    """Return the cost of preempting the ``chosen`` pods on a node, or None if there are none.
+
+    By default, as many pods as possible are reprieved: first those whose eviction would violate a
+    budget, and within each group by descending priority.
+    """
+    placed, least = attempt.placed, attempt.pod.spec.priority
     candidates = [each for each, on in placed if on == name and each.spec.priority < least]
     stay = [(each, on) for each, on in placed if on != name or each.spec.priority >= least]
-    if not candidates or find_unfit_reason(pod, node, nodes, stay) is not None:
-        return None
     candidates.sort(key=lambda each: (-each.spec.priority, _start_time(each)))
     violating = _over_budget(candidates, budgets)
-    victims: list[Pod] = []
-    for each in sorted(candidates, key=lambda each: key_of(each) not in violating):
-        if find_unfit_reason(pod, node, nodes, [*stay, (each, name)]) is None:
+    victims = [each for each in candidates if key_of(each) in (chosen or ())]
+    for each in () if chosen else sorted(candidates, key=lambda e: key_of(e) not in violating):
+        if attempt.find_conflict(name, [*stay, (each, name)]) is None:
             stay.append((each, name))
         else:
             victims.append(each)
@@ -213,7 +200,9 @@ def _over_budget(pods: Sequence[Pod], budgets: Sequence[PodDisruptionBudget]) ->
             continue
         awaited = budget.status.disrupted_pods
         counted = [
-            each for each in pods_covered_by(budget, pods) if each.metadata.name not in awaited
+            each
+            for each in pods_covered_by(budget, pods)
+            if each.metadata.labels and each.metadata.name not in awaited
         ]
         over |= {key_of(each) for each in counted[budget.status.disruptions_allowed :]}
     return over
@@ -271,9 +260,9 @@ def room_that_is_made_is_kept(
     bound, node = view.get(Pod, request.key), view.get(Node, request.node_name)
     if bound is None or node is None or not (rooms or memory.nominated):
         return rooms
-    nodes = {each.metadata.name: each for each in view.list(Node)}
-    placed = list(placed_in_snapshot(view, memory.assumed, request.key))
-    expected = list(_nominated_pods(view, memory, bound, request.key))
+    attempt = Attempt(view, memory, bound)
+    placed = attempt.placed
+    expected = list(attempt.nominated)
     known = {key_of(each) for each, _ in (*placed, *expected)}
     for key, kept in rooms.items():
         waiting = view.get(Pod, key)
@@ -283,9 +272,12 @@ def room_that_is_made_is_kept(
         waits = key in memory.failed and key not in known and key != request.key
         if waits and kept.priority >= bound.spec.priority:
             expected.append((waiting, kept.node))
-    why = find_unfit_reason(bound, node, nodes, [*placed, *expected])
-    if why is not None and find_unfit_reason(bound, node, nodes, placed) is None:
-        preemptors = ", ".join(key_of(each) for each, name in expected if name == request.node_name)
+    name = request.node_name
+    nominees = [each for each in expected if each[1] == name]
+    without_nominees = Attempt(view, evolve(memory, nominated=FrozenMap()), bound)
+    why = without_nominees.find_conflict(name, [*placed, *nominees]) if nominees else None
+    if why is not None and without_nominees.find_conflict(name) is None:
+        preemptors = ", ".join(key_of(each) for each, _ in nominees)
         yield (
             f"{seen.sentence()}, which takes capacity that preemption freed for the nominated pod "
             f"{preemptors}: {why}"

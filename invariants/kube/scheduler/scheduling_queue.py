@@ -12,19 +12,18 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.invariants.kube.oracle.idleness import is_idle
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import (
     feasible_nodes,
     is_scheduler,
     needs_scheduling,
-    placed_in_snapshot,
     scheduler_names,
     scheduling_decision,
 )
+from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.kube.scheduler.placement import unlabelled_on_the_way
-from wavetank.model.api.node import Node
+from wavetank.invariants.kube.scheduler.requeueing import waiting_for_the_flush
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Get
 from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
@@ -89,7 +88,8 @@ def a_pod_gets_a_node_or_rightly_waits(
 ) -> Iterator[str]:
     """After its scheduling cycle, a pod is either assumed or queued for another attempt.
 
-    It is marked unschedulable only if it fits on no node, given the cached and assumed pods.
+    It is marked unschedulable only if it fits on no node, given the cached, assumed and nominated
+    pods.
     """
     for seen, pod in _started_cycles(observed):
         process, key = after.processes[seen.process], str(seen.key)
@@ -102,25 +102,11 @@ def a_pod_gets_a_node_or_rightly_waits(
                 "node and is in no queue"
             )
         failed = memory.failed.get(key)
-        if (
-            failed is seen.memory.failed.get(key)
-            or failed is None
-            or _has_extra_constraints(seen, pod)
-        ):
+        if failed is None or failed is seen.memory.failed.get(key) or failed.is_error:
             continue
-        nodes = {each.metadata.name: each for each in seen.view.list(Node)}
-        placed = tuple(placed_in_snapshot(seen.view, memory.assumed, key))
-        for name, node in nodes.items():
-            if find_unfit_reason(pod, node, nodes, placed) is None:
-                yield (
-                    f"{seen.process} marks pod {key} unschedulable, although it fits on node {name}"
-                )
-
-
-def _has_extra_constraints(seen: ReconcileBegan, pod: Pod) -> bool:
-    """Return whether constraints beyond the standard filters may keep the pod off a node."""
-    memory = seen.memory
-    return bool(memory.nominated or memory.plugins or memory.config or pod.spec.rest.get("volumes"))
+        attempt = Attempt(seen.view, seen.memory, pod)
+        for name in filter(attempt.surely_fits, attempt.nodes):
+            yield f"{seen.process} marks pod {key} unschedulable, although it fits on node {name}"
 
 
 @transition(
@@ -183,6 +169,8 @@ def a_cycle_tells_what_it_has_decided(
                     f"{seen.process} nominates a node for pod {key}, but does not set the pod's "
                     "status.nominatedNodeName"
                 )
+        if key in now.assumed and key not in was.assumed and key in now.nominated:
+            yield f"{seen.process} assumes pod {key}, but keeps its nomination"
         for other in now.assumed:
             if (shown := seen.view.get(Pod, other)) is None or shown.spec.node_name:
                 yield (
@@ -245,7 +233,7 @@ def a_bound_pod_was_assumed_elsewhere(
     "kube",
     source="scheduling_queue.go: queueing hints",
     when=attrgetter("clock"),
-    ghosts=(unlabelled_on_the_way, a_bound_pod_was_assumed_elsewhere),
+    ghosts=(unlabelled_on_the_way, a_bound_pod_was_assumed_elsewhere, waiting_for_the_flush),
 )
 def no_pod_has_to_wait_for_the_flush(
     before: ControlPlane,
@@ -253,13 +241,13 @@ def no_pod_has_to_wait_for_the_flush(
     after: ControlPlane,
     unlabelled: frozenset[str],
     elsewhere: bool,
+    excused: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """An event that makes an unschedulable pod fit requeues it, without waiting for the periodic
     flush.
 
-    As in Kubernetes, four changes requeue nothing: a pod starts terminating and so leaves a
-    topology spread count; a pod loses its labels while being bound; a pod turns out to be on
-    another node than assumed; or a nomination ends that was never written to a status.
+    This compares an idle scheduler with the store, in clusters of any size. The changes that
+    requeue nothing in Kubernetes are listed in ``waiting_for_the_flush``.
     """
     process = before.processes.get(SCHEDULER.name) if before.config.rare_wishes else None
     if process is None or not process.memory.failed or not is_idle(before, SCHEDULER):
@@ -273,7 +261,7 @@ def no_pod_has_to_wait_for_the_flush(
     if before.objects("PriorityClass") or any(each.spec.priority for each in pods):
         return
     any_terminating = any(each.metadata.deletion_timestamp is not None for each in pods)
-    for key in memory.failed:
+    for key in sorted(memory.failed.keys() - excused):
         pod = before.object("Pod", key)
         is_checked = pod is not None and needs_scheduling(pod) and not pod.spec.rest.get("volumes")
         is_checked = is_checked and not (any_terminating and pod.spec.topology_spread_constraints)

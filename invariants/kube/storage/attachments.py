@@ -9,21 +9,31 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator
 from typing import Any
 
-from wavetank.invariants.invariant import always, history
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import always, history, transition
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.state import machines, stored
+from wavetank.invariants.kube.oracle.state import machines, stored, was_fault_injected
 from wavetank.invariants.kube.oracle.volumes import VOLUME, claim_keys, has_volume_binder
+from wavetank.invariants.triggers import about, trigger
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.requests import UpdateStatus
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
 
 BINDER, ATTACH_DETACH_CONTROLLER = "persistentvolume-binder-controller", "attachdetach-controller"
 
 MULTI_NODE_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 """The access modes that allow several nodes to use a volume."""
+
+MAX_WAIT_FOR_UNMOUNT = 360
+"""Seconds after which a volume is detached from a node that is not ready, even if it is mounted."""
+
+Unneeded = FrozenMap[tuple[str, str], int]
 
 
 def _attached_volumes(node: Node) -> set[str]:
@@ -83,6 +93,66 @@ def a_volume_is_where_its_pods_are(nothing: None, seen: Asked) -> Generator[str,
             yield f"{prefix}: it detaches volume {name}, which is still in the node's volumesInUse"
 
 
+@ghost("kube", start=lambda plane: Unneeded(), sees=(ReconcileBegan,))
+def unneeded_since(
+    since: Unneeded, before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> Unneeded:
+    """When the controller first saw that no pod needs an attached volume, by (node, volume)."""
+    if seen.process != ATTACH_DETACH_CONTROLLER:
+        return since
+    view = seen.view
+    needed = _needed_volumes(view.list(Pod), view)
+    pairs = (
+        (node.metadata.name, volume)
+        for node in view.list(Node)
+        for volume in _attached_volumes(node) - needed.get(node.metadata.name, set())
+    )
+    found = FrozenMap({pair: since.get(pair, view.now) for pair in pairs})
+    return since if found == since else found
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Node Shutdowns, forced storage detach on timeout",
+    sees=(ReconcileBegan, Asked, ReconcileRan),
+    by=(ATTACH_DETACH_CONTROLLER,),
+    ghosts=(unneeded_since,),
+)
+def a_mounted_volume_is_detached_after_six_minutes(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Any, ...],
+    since: Unneeded,
+) -> Iterator[str]:
+    """A volume that is mounted on a node that is not ready is force-detached after six minutes.
+
+    They count from when no pod there needs it. A restart of the controller starts them again.
+    """
+    if not since or after.config.controller_replicas > 1:
+        return
+    first, last = observed[0], observed[-1]
+    if isinstance(last, Asked) and isinstance(last.request, UpdateStatus):
+        node = last.request.obj
+        cached = last.view.get(Node, node.metadata.name)
+        for volume in sorted(_attached_volumes(cached) - _attached_volumes(node)) if cached else ():
+            waited = last.view.now - since.get((node.metadata.name, volume), last.view.now)
+            is_mounted = volume in (node.status.rest.get("volumesInUse") or ())
+            if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT:
+                yield f"{last.sentence()}: it force-detaches volume {volume} after only {waited} s"
+    is_idle = isinstance(first, ReconcileBegan) and isinstance(last, ReconcileRan)
+    if not is_idle or was_fault_injected(after, "crash process", "skew clock"):
+        return
+    for (name, volume), began in since.items():
+        left, node = began + MAX_WAIT_FOR_UNMOUNT - first.view.now, first.view.get(Node, name)
+        is_due = left <= 0 and node.status.ready != "True"
+        if is_due or (left > 0 and (last.requeue_after is None or last.requeue_after > left)):
+            yield (
+                f"{last.sentence()}, but will not detach volume {volume} from node {name} within "
+                f"{MAX_WAIT_FOR_UNMOUNT} s after its last pod has left"
+            )
+
+
 def _is_single_node(volume: Any) -> bool:
     modes = volume.spec.rest.get("accessModes") or ()
     return volume.kind == VOLUME and MULTI_NODE_MODES.isdisjoint(modes)
@@ -110,11 +180,23 @@ def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
             )
 
 
+@trigger("kube", sees=(ApiEvent,))
+def detached_while_mounted(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Iterator[str]:
+    """The volumes that were force-detached, or whose Node object was deleted."""
+    if seen.kind == Node.kind and seen.verb == "deleted":
+        yield from _attached_volumes(seen.obj)
+    elif seen.kind == Node.kind and seen.before and seen.before.status.ready != "True":
+        yield from _attached_volumes(seen.before) - _attached_volumes(seen.obj)
+
+
 @always(
     "kube",
     source="kubernetes/kubernetes issues 61832 and 62061",
     when=machines,
     anomaly="H13",
+    unless=detached_while_mounted,
 )
 def one_node_writes_a_volume(plane: ControlPlane) -> Iterator[str]:
     """Containers on two nodes never use the same single-node volume at the same time."""
@@ -132,7 +214,7 @@ def one_node_writes_a_volume(plane: ControlPlane) -> Iterator[str]:
         volume = plane.object(VOLUME, name)
         if volume is None or _is_single_node(volume):
             who = " and ".join(f"pod {key} on node {node}" for node, key in users)
-            yield f"{who} write to single-node volume {name} at the same time"
+            yield about(name, f"{who} write to single-node volume {name} at the same time")
 
 
 class _StoreView:
@@ -163,7 +245,8 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
                 for other, volumes in attachments.items()
                 if other != name and volume in volumes
             ]
-            if not others:
+            stored_volume = plane.object(VOLUME, volume)
+            if not others or (stored_volume and not _is_single_node(stored_volume)):
                 yield (
                     f"volume {volume} is not attached to node {name}, although a pod there is "
                     "waiting for it"

@@ -6,11 +6,21 @@ only in configurations that have StorageClasses.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Generator, Iterable, Iterator
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.claims import (
+    DEFAULT_CLASS_ANNOTATION as DEFAULT_CLASS_ANNOTATION,
+)
+from wavetank.invariants.kube.oracle.claims import (
+    SELECTED_NODE_ANNOTATION,
+    StorageObjects,
+    access_modes,
+    capacity_of,
+    claim_reference,
+)
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
 from wavetank.invariants.kube.oracle.volumes import claim_keys, violates_volume_affinity
@@ -22,23 +32,21 @@ from wavetank.invariants.kube.storage.attachments import (
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Delete, Update
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
 
 DOCS = "Kubernetes documentation: Persistent Volumes"
-DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class"
-SELECTED_NODE_ANNOTATION = "volume.kubernetes.io/selected-node"
 LostVolumes = frozenset[tuple[str, str]]
 
 
 def _claim_uid(volume: PersistentVolume) -> str:
     """Return the UID in the volume's claimRef, or ""."""
-    reference: Any = volume.spec.rest.get("claimRef") or {}
-    return str(reference.get("uid") or "")
+    return claim_reference(volume)[1]
 
 
 @ghost("kube", start=lambda plane: frozenset[tuple[str, str]](), sees=(ApiEvent,))
@@ -83,16 +91,34 @@ def a_volume_has_one_claim(
         if seen.kind != PersistentVolumeClaim.kind or seen.verb == "deleted":
             continue
         name = seen.obj.spec.rest.get("volumeName")
+        if seen.by == BINDER:
+            yield from _find_binding_errors(
+                seen, after.object(PersistentVolume.kind, name or ""), lost
+            )
         if seen.before is not None and seen.before.spec.rest.get("volumeName") == name:
             continue
         for other in after.objects(PersistentVolumeClaim.kind) if name else ():
             if _is_lost(other, lost) or _is_lost(seen.obj, lost):
                 continue
-            if other.spec.rest.get("volumeName") == name and key_of(other) != seen.key:
+            is_bound = seen.by == BINDER and other.status.phase == "Bound"  # users may name any
+            if is_bound and other.spec.rest.get("volumeName") == name and key_of(other) != seen.key:
                 yield (
                     f"PersistentVolumeClaims {seen.key} and {key_of(other)} are both bound to "
                     f"PersistentVolume {name}"
                 )
+
+
+def _find_binding_errors(seen: ApiEvent, volume: Any, lost: LostVolumes) -> Iterator[str]:
+    """Check that a claim that the binder has written has a volume that refers back to it."""
+    claim = seen.obj
+    if any(name == claim.spec.rest.get("volumeName") for name, _ in lost):
+        return
+    if volume is None or _claim_uid(volume) != claim.metadata.uid:
+        yield f"{seen.sentence()}, but its volumeName names no volume whose claimRef refers to it"
+    elif claim.status.phase == "Bound":
+        shown = claim.status.rest
+        if "capacity" not in shown or "accessModes" not in shown:
+            yield f"{seen.sentence()}, but its status lacks the volume's capacity and access modes"
 
 
 @history("kube", source=f"{DOCS}, binding and provisioning", sees=(Asked,), by=(BINDER,))
@@ -109,48 +135,47 @@ def a_claim_gets_a_volume_that_fits(nothing: None, seen: Asked) -> Generator[str
     if claim is None or _claim_uid(volume) != claim.metadata.uid:
         yield f"{prefix}, but its claimRef does not refer to PersistentVolumeClaim {seen.key}"
         return
-    cached = view.get(PersistentVolume, volume.metadata.name)
-    if cached is not None and (kept := cached.spec.rest.get("claimRef")):
-        if f"{kept.get('namespace')}/{kept.get('name')}" != seen.key:
-            yield f"{prefix}, but the volume is reserved for another claim"
+    storage = StorageObjects.of(view)
+    cached = storage.volumes.get(volume.metadata.name)
+    if isinstance(request, Update) and cached is not None and cached.spec.rest.get("claimRef"):
+        if cached not in storage.reserved_for(claim):
+            yield f"{prefix}, but the volume is reserved for another claim, or is unsuitable"
         return
-    classes = {each.metadata.name: each for each in view.list(StorageClass)}
-    if not _satisfies_claim(volume, claim, classes):
+    is_new, named = isinstance(request, Create), claim.spec.rest.get("volumeName")
+    rest = claim.spec.rest.discard("selector") if is_new else claim.spec.rest
+    if not storage.satisfies(volume, evolve(claim, spec=evolve(claim.spec, rest=rest))):
         yield (
-            f"{prefix}, but its capacity, class, access modes or volumeMode do not satisfy "
+            f"{prefix}, but its capacity, class, labels, access modes or volumeMode do not satisfy "
             f"PersistentVolumeClaim {seen.key}"
         )
-    storage_class = classes.get(_class_of(claim, classes))
-    waits_for_consumer = (
-        storage_class is not None
-        and storage_class.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
-    )
-    if waits_for_consumer and not claim.spec.rest.get("volumeName"):
+    if is_deleting(volume) or (named or volume.metadata.name) != volume.metadata.name:
+        yield f"{prefix}, but the volume is being deleted, or the claim names another"
+    node = None
+    if storage.waits_for_consumer(claim):
+        node = view.get(Node, _selected_node(view.list(Pod), claim))
         yield from _find_topology_errors(seen, volume, claim)
-    free = [
-        v
-        for v in view.list(PersistentVolume)
-        if not (v.spec.rest.get("claimRef") or is_deleting(v))
-    ]
-    better = [
-        v
-        for v in free
-        if _satisfies_claim(v, claim, classes) and _match_rank(v) < _match_rank(volume)
-    ]
-    if isinstance(request, Create):
-        better = [v for v in free if _satisfies_claim(v, claim, classes)]
-        storage_class = classes.get(volume.spec.storage_class_name)
-        policy = (
-            None if storage_class is None else storage_class.rest.get("reclaimPolicy", "Delete")
-        )
-        if volume.spec.rest.get("persistentVolumeReclaimPolicy") != policy:
+    better = storage.candidates(claim, node)
+    if is_new:
+        storage_class = storage.class_of(claim)
+        policy = storage_class and storage_class.rest.get("reclaimPolicy", "Delete")
+        if not storage.can_provision(claim):
+            yield f"{prefix}, although the claim's StorageClass cannot provision a volume for it"
+        elif volume.spec.rest.get("persistentVolumeReclaimPolicy") != policy:
             yield f"{prefix} with the wrong reclaim policy; its StorageClass specifies {policy}"
-    better = [each for each in better if "nodeAffinity" not in each.spec.rest]
-    if better and not (claim.spec.rest.get("volumeName") or claim.spec.rest.get("selector")):
+    elif not storage.reserved_for(claim):
+        better = [each for each in better if _match_rank(each) < _match_rank(volume)]
+    if better:
         yield (
             f"{prefix}, although the free PersistentVolume {better[0].metadata.name} is a better "
             "match for the claim"
         )
+
+
+def _selected_node(pods: Iterable[Pod], claim: Any) -> str:
+    """Return the node that the scheduler selected for the claim, or that of its first pod."""
+    users = (pod.spec.node_name for pod in pods if key_of(claim) in claim_keys(pod))
+    selected = claim.metadata.annotations.get(SELECTED_NODE_ANNOTATION)
+    return str(selected or next(filter(None, users), ""))
 
 
 def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> Iterator[str]:
@@ -159,8 +184,7 @@ def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> 
     A newly provisioned volume must be restricted to that node's zone.
     """
     view = seen.view
-    users = [pod.spec.node_name for pod in view.list(Pod) if key_of(claim) in claim_keys(pod)]
-    name = claim.metadata.annotations.get(SELECTED_NODE_ANNOTATION) or next(filter(None, users), "")
+    name = _selected_node(view.list(Pod), claim)
     node = view.get(Node, name)
     if not name:
         yield (
@@ -186,34 +210,28 @@ def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> 
 
 
 def _match_rank(volume: PersistentVolume) -> tuple[int, int]:
-    return len(volume.spec.rest.get("accessModes") or ()), _capacity(volume)
+    return len(access_modes(volume)), capacity_of(volume)
 
 
-def _capacity(volume: PersistentVolume) -> int:
-    return volume.spec.capacity.get("storage", 0)
+@transition(
+    "kube", source=f"{DOCS}, phase; reclaiming", sees=(ApiEvent,), of=(PersistentVolume.kind,)
+)
+def a_volume_is_released_only_after_its_claim(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """The binder neither releases nor deletes a volume whose claim is in the store.
 
-
-def _class_of(claim: PersistentVolumeClaim, classes: Mapping[str, StorageClass]) -> str:
-    if claim.spec.storage_class_name is not None:
-        return claim.spec.storage_class_name
-    default = (
-        n
-        for n, each in classes.items()
-        if each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true"
-    )
-    return next(default, "")
-
-
-def _satisfies_claim(
-    volume: PersistentVolume, claim: PersistentVolumeClaim, classes: Mapping[str, StorageClass]
-) -> bool:
-    modes = volume.spec.rest.get("accessModes") or ()
-    return (
-        _capacity(volume) >= claim.spec.resources.requests.get("storage", 0)
-        and len({each.spec.rest.get("volumeMode") == "Block" for each in (volume, claim)}) == 1
-        and volume.spec.storage_class_name == _class_of(claim, classes)
-        and all(mode in modes for mode in claim.spec.rest.get("accessModes") or ())
-    )
+    Nor does it delete a volume that is not claimed, such as a new one of the same name.
+    """
+    for seen in (each for each in observed if each.by == BINDER):
+        key, uid = claim_reference(seen.obj)
+        claim = after.object(PersistentVolumeClaim.kind, key) if key else None
+        is_deleted = isinstance(seen.request, Delete)
+        if claim is not None and claim.metadata.uid == uid:
+            if is_deleted or seen.obj.status.phase == "Released":
+                yield f"{seen.sentence()}: it is reclaimed, although its claim {key} still exists"
+        elif is_deleted and not uid:
+            yield f"{seen.sentence()}, although it has never been bound"
 
 
 @history("kube", source=f"{DOCS}, reclaiming", sees=(Asked,), by=(BINDER,))
@@ -245,36 +263,34 @@ def volumes_find_their_places(
     if BINDER not in plane.processes:
         return
     pods = tuple(plane.objects(Pod.kind))
-    classes = {each.metadata.name: each for each in plane.objects(StorageClass.kind)}
-    used = {key for pod in pods if pod.spec.node_name for key in claim_keys(pod)}
-    claims = {claim.metadata.uid: claim for claim in plane.objects(PersistentVolumeClaim.kind)}
+    storage = StorageObjects.of(plane)
+    claims = {claim.metadata.uid: claim for claim in storage.claims.values()}
     for claim in claims.values():
-        storage_class = classes.get(_class_of(claim, classes))
-        if claim.status.phase == "Bound" or is_deleting(claim) or "selector" in claim.spec.rest:
+        if claim.status.phase == "Bound" or is_deleting(claim) or _is_lost(claim, lost):
             continue
-        if _is_lost(claim, lost):
-            continue
-        if storage_class is None:
-            free = (v for v in plane.objects(PersistentVolume.kind) if not _claim_uid(v))
-            if any(
-                _satisfies_claim(each, claim, classes) and not is_deleting(each) for each in free
-            ):
-                yield (
-                    f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}, "
-                    "although a matching PersistentVolume is available"
-                )
-            continue
-        waits = storage_class.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
-        if not waits or key_of(claim) in used:
+        node = None
+        if storage.waits_for_consumer(claim) and not storage.reserved_for(claim):
+            node = plane.object(Node.kind, _selected_node(pods, claim))
+            if node is None:
+                continue
+        state = f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}"
+        if node is None and storage.candidates(claim):
+            yield f"{state}, although a matching PersistentVolume is available"
+        elif storage.can_provision(claim, node) and "selector" not in claim.spec.rest:
             yield (
-                f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}, although "
-                f"StorageClass {storage_class.metadata.name} should provision a volume for it"
+                f"{state}, although StorageClass {storage.class_name(claim)} should provision a "
+                "volume for it"
             )
+        elif node is not None and storage.candidates(claim, node):
+            yield f"{state}, although a matching PersistentVolume is available on its node"
     for volume in plane.objects(PersistentVolume.kind):
         uid, name = _claim_uid(volume), volume.metadata.name
-        if not uid or is_deleting(volume):
+        if is_deleting(volume):
             continue
-        if uid in claims:
+        if not uid:
+            if volume.status.phase != "Available":
+                yield f"PersistentVolume {name} has no claim, but is {volume.status.phase}"
+        elif uid in claims:
             if volume.status.phase != "Bound":
                 yield (
                     f"PersistentVolume {name} has a claim, but its phase is "
