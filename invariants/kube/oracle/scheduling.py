@@ -50,7 +50,9 @@ def has_empty_spread_selector(pod: Pod) -> bool:
 def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether a scheduler must bind the pod if it passes the standard filters.
 
-    Pods that a custom plugin or a profile's own constraints may hold back are excluded.
+    Pods that a custom plugin or a profile's own constraints may hold back are excluded. So are
+    those behind the nomination of a pod that a finalizer keeps: it ends only when that pod is gone
+    (``eventhandlers.go``).
     """
     configs, name, key = plane.config.schedulers, pod.spec.scheduler_name, key_of(pod)
     if not needs_scheduling(pod) or name not in scheduler_names(configs):
@@ -69,6 +71,9 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     for memory in (
         each.memory for process_name, each in plane.processes.items() if is_scheduler(process_name)
     ):
+        for nominee in filter(None, (plane.object(Pod.kind, each) for each in memory.nominated)):
+            if is_deleting(nominee) and nominee.spec.priority >= pod.spec.priority:
+                return False
         rejected_by = memory.failed[key].plugins if key in memory.failed else ()
         for plugin in memory.plugins:
             waits = any(each.waits_for == plugin.name for each in memory.assumed.values())

@@ -230,8 +230,9 @@ def a_preemption_is_carried_out(
                 what = (
                     "delete victim" if (key, other) in work.victims else "clear the nomination of"
                 )
-                yield f"{seen.process} ends the preemption for pod {key}, but did not "
- f"{what} {other}"
+                yield (
+                    f"{seen.process} ends the preemption for pod {key}, but did not {what} {other}"
+                )
             if key in process.memory.preempting:
                 yield f"{seen.process} still holds pod {key} back after its preemption"
             if key in work.failed and key not in process.queue:

@@ -71,7 +71,10 @@ def the_scheduler_reserves_suitable_volumes(
     elif is_alone and sizes and (obj.kind == CLAIM or capacity_of(obj) > min(sizes.values())):
         best = min(sizes, key=sizes.__getitem__)
         yield f"{seen.sentence()}, although PersistentVolume {best} is a better match"
-    elif obj.kind == CLAIM and obj.metadata.annotations.get(SELECTED_NODE_ANNOTATION) != assumed.node_name:
+    elif (
+        obj.kind == CLAIM
+        and obj.metadata.annotations.get(SELECTED_NODE_ANNOTATION) != assumed.node_name
+    ):
         yield f"{seen.sentence()}, but does not select node {assumed.node_name}"
 
 
