@@ -144,11 +144,16 @@ class Checker(Generic[W]):
         if subscribers.seeing:
             rows = [row(observed) for row in subscribers.shown]
             for inv, place, row in subscribers.seeing:
-                if inv.ghosts:
-                    ghost_values = ghost_arguments(inv, ghosts)
-                    messages = inv.check(was[place], action, now[place], rows[row], *ghost_values)
+                check, read = inv.check, inv.ghosts
+                if not read:
+                    messages = check(was[place], action, now[place], rows[row])
+                elif len(read) == 1:  # a call that unpacks its arguments is much slower
+                    messages = check(
+                        was[place], action, now[place], rows[row], ghosts[read[0].name]
+                    )
                 else:
-                    messages = inv.check(was[place], action, now[place], rows[row])
+                    ghost_values = ghost_arguments(inv, ghosts)
+                    messages = check(was[place], action, now[place], rows[row], *ghost_values)
                 for sentence in messages:
                     evidence.append((inv, sentence))
         monitors = readings.monitors

@@ -87,12 +87,13 @@ class Dispatcher:
             place = self._places[reader] = views.setdefault((reader.component, reads), len(views))
             trigger = views.setdefault((reader.component, reader.when or reads), len(views))
             self._needs[reader] = 1 << place | 1 << trigger
-        self._nothing = [None] * len(views)
+        self._nothing = [None] * (2 * len(views))  # each component also has a spare place
         self._branches = tuple(
             ComponentViews(
                 parts[name],
                 place,
                 tuple((at, view) for (of, view), at in views.items() if of == name and view),
+                len(views) + place,
             )
             for (name, whole), place in views.items()
             if whole is None

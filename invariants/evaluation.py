@@ -201,14 +201,16 @@ def _run_monitors(
     """
     for inv, places in histories:
         started.append(inv)
+        check, read = inv.check, inv.ghosts
         previous = state = monitors.get(inv.name, inv.start)
         for place in places:
-            if inv.ghosts:
-                state = yield from inv.check(
-                    state, observed[place], *ghost_arguments(inv, ghost_history[place])
-                )
+            if not read:
+                state = yield from check(state, observed[place])
+            elif len(read) == 1:  # a call that unpacks its arguments is much slower
+                state = yield from check(state, observed[place], ghost_history[place][read[0].name])
             else:
-                state = yield from inv.check(state, observed[place])
+                ghost_values = ghost_arguments(inv, ghost_history[place])
+                state = yield from check(state, observed[place], *ghost_values)
         if state is not previous:
             updates.append((inv.name, state))
 

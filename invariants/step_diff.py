@@ -8,10 +8,9 @@ a value that a step does not change remains the same object.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from operator import is_
+from itertools import compress
+from operator import attrgetter, is_
 from typing import Any
-
-from attrs import frozen
 
 from wavetank.model.frozen_map import FrozenMap
 
@@ -21,18 +20,39 @@ if all its items are the same objects as before.
 """
 
 
-@frozen
-class ComponentViews:
+_Views = tuple[tuple[int, Projection], ...]
+
+
+def _fields_read(view: Projection) -> set[str]:
+    """Return the component's fields that an ``attrgetter`` reads; none for any other function."""
+    paths: Any = view.__reduce__()[1] if type(view) is attrgetter else ()
+    return {path.partition(".")[0] for path in paths}
+
+
+class ComponentViews(dict[tuple[bool, ...], _Views]):
     """A component of the state and its views, each with an index in the list of all views.
 
     - ``of``: extracts the component from the state.
     - ``place``: the index of the component.
     - ``views``: (index, projection) for each view of the component.
+    - ``fields``: returns the fields that the views are known to read, or is None if they are few.
+    - ``fields_place``: a spare index, for those fields.
+
+    Indexing it with whether each of those fields is unchanged gives the views that may differ.
     """
 
-    of: Projection
-    place: int
-    views: tuple[tuple[int, Projection], ...]
+    __slots__ = ("_names", "fields", "fields_place", "of", "place", "views")
+
+    def __init__(self, of: Projection, place: int, views: _Views, fields_place: int) -> None:
+        self.of, self.place, self.views, self.fields_place = of, place, views, fields_place
+        self._names = sorted({name for _, view in views for name in _fields_read(view)})
+        self.fields = attrgetter(*self._names) if len(self._names) > 2 else None
+
+    def __missing__(self, is_same: tuple[bool, ...]) -> _Views:
+        same = set(compress(self._names, is_same))
+        read = [(each, _fields_read(each[1])) for each in self.views]
+        views = self[is_same] = tuple([each for each, names in read if not names or names - same])
+        return views
 
 
 MapChanges = tuple[tuple[Any, Any, Any], ...]
@@ -64,7 +84,13 @@ class StepDiff:
                 continue
             now[branch.place] = component
             changed |= 1 << branch.place
-            for place, view in branch.views:
+            views = branch.views
+            if branch.fields is not None:
+                had = was[branch.fields_place]
+                has = now[branch.fields_place] = branch.fields(component)
+                if had is not None:
+                    views = branch[tuple(map(is_, had, has))]
+            for place, view in views:
                 old, new = was[place], view(component)
                 if new is not old and not (
                     type(new) is tuple is type(old)

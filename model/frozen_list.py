@@ -69,6 +69,9 @@ class FrozenList(Sequence[T], Generic[T]):
         if not items:
             return self
         chunks = self._chunks
+        if chunks and len(chunks[-1].items) + len(items) <= _FULL:
+            last = _Chunk(chunks[-1].items + items)
+            return self._adopt((*chunks[:-1], last), self._dropped, self._size + len(items))
         if chunks and len(chunks[-1].items) < _FULL:
             chunks, items = chunks[:-1], chunks[-1].items + items
             added = len(items) - len(self._chunks[-1].items)

@@ -157,7 +157,7 @@ def resume(
     running = _running.take(waiting)
     if running is None:
         running = _run_again(waiting)
-    answers = (*waiting.answers, answer)
+    answers = waiting.answers + (answer,)  # noqa: RUF005  (unpacking builds a list first)
     return _go_on(waiting.program, waiting.arguments, answers, running, answer)
 
 
@@ -207,9 +207,15 @@ class _Running:
 _running = _Running(_KEPT_RUNNING)
 
 
+@cache
+def _parts_of(name: str) -> tuple[str, ...]:
+    """Split a program's name. Interned strings are faster to look up."""
+    return tuple(map(sys.intern, name.partition(":")))
+
+
 def _function(name: str) -> Any:
     """Return the function that currently has this ``module:function`` name."""
-    module_name, _, function_name = name.partition(":")
+    module_name, _, function_name = _parts_of(name)
     module = sys.modules.get(module_name)
     if module is None:
         module = import_module(module_name)

@@ -141,7 +141,12 @@ class WatchCache:
                 return None
             return _in_everything(min(changes, key=_version))
         window: Window | None = self.windows.get(stream)
-        return None if window is None or position < window.dropped else window.after(position)
+        if window is None or position < window.dropped:
+            return None
+        changes = window.changes
+        if changes and changes[-1].resource_version <= position:  # by far the most common case
+            return None
+        return window.after(position)
 
     def behind(self, stream: str, position: int) -> int:
         """Return the number of changes that a watcher at this position has yet to receive."""

@@ -208,7 +208,9 @@ def reconcile(controller: Controller, process: Process, around: Around, name: st
     An empty name means the oldest key that is not being reconciled.
     """
     free = free_keys(process)
-    key = next(key for key in free if str(key) == name) if name else free[0]
+    key = free[0]
+    if name and str(key) != name:
+        key = next(key for key in free if str(key) == name)
     if controller.pop is not None and not name and len(free) > 1:
         key = controller.pop(process.memory, around.view, free)
     place = process.queue.index(key)

@@ -16,13 +16,14 @@ from wavetank.model.api.pod import PodSpec
 from wavetank.model.client.process import enqueue
 from wavetank.model.cluster.cast import KUBELET, component_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.container import ContainerRun, ended, stage_of
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.same import once
-from wavetank.model.sorts import NodeName, ObjectKey
+from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
 
@@ -267,13 +268,18 @@ PODS_THAT_STAY = frozenset(
 
 def containers_may_end(plane: ControlPlane) -> bool:
     """Return whether containers that run to completion can exist, starting from this state."""
-    for name in plane.names:
+    return _may_end(plane.names, plane.config)
+
+
+@once
+def _may_end(names: tuple[ProcessName, ...], config: KubeConfig) -> bool:
+    for name in names:
         known = component_of(name) in PODS_THAT_STAY or name == KUBECTL
         if not known and not name.startswith(KUBELET):
             return True
-    if any(each.mentions("initContainers") for each in plane.config.patches):
+    if any(each.mentions("initContainers") for each in config.patches):
         return True
-    return any(map(_has_an_end, (*plane.config.objects, *plane.config.edits)))
+    return any(map(_has_an_end, (*config.objects, *config.edits)))
 
 
 def _has_an_end(obj: KubeObject) -> bool:

@@ -64,3 +64,14 @@ def test_a_schedule_that_throws_is_a_finding() -> None:
         assert not work.go_on()
     assert work.run.findings
     assert work.run.actions == [CatchUp("deployment-controller")]
+
+
+def test_a_halved_pool_keeps_every_coverage_target() -> None:
+    pool = RunPool(Random(0))
+    pool.runs = {"common": [start() for _ in range(8)], "rare": [start()]}
+    for site in "abcd":
+        pool.moments.keep(site, Checkpoint(start()))
+    assert pool.size() == 13
+    pool.halve()
+    assert [len(pool.runs["common"]), len(pool.runs["rare"]), len(pool.moments)] == [4, 1, 2]
+    assert pool.moments.draw().run.world is start().world

@@ -171,3 +171,11 @@ def test_a_cluster_says_which_texts_are_names_of_what() -> None:
     assert set(values_of(plane, NodeName)) - {""} == set(plane.nodes)
     assert set(values_of(plane, ProcessName)) == set(plane.processes)
     assert set(plane.pods) <= set(values_of(plane, ObjectKey))
+
+
+def test_a_shared_object_has_the_form_of_its_copies() -> None:
+    def ship() -> Ship:
+        return Ship(Captain("Ada"), Berth(7), before=(Berth(3),), crane=Crane(Berth(9)))
+
+    one, treatments = ship(), {Berth: in_order, str: by_occurrence}
+    assert canonical((one, (one,)), treatments) == canonical((ship(), (ship(),)), treatments)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import gc
 import json
 from collections import Counter
 from math import inf
@@ -237,6 +238,7 @@ def run(options: argparse.Namespace) -> int:
     if order.coverage:  # rejects unknown components before the hunt
         report_coverage(order.layer, ReachedConditions(), components)
     early_saves = ProvisionalTraces(folder)
+    gc.freeze()  # the modules stay until the end, so the collector need not traverse them
     with progress(order.name) as show:
 
         def on_progress(now: HuntProgress) -> None:

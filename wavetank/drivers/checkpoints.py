@@ -15,8 +15,8 @@ from random import Random
 from typing import Any, Generic, TypeVar
 
 import attrs
-from attrs import frozen
 
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
 

@@ -13,7 +13,6 @@ watch.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable
 from functools import lru_cache
 from random import Random
@@ -51,6 +50,11 @@ def lane_of(action: Any) -> Action:
     required = (f for f in attrs.fields(kind) if f.default is attrs.NOTHING)
     lane: Action = kind(**{f.alias: getattr(action, f.name) for f in required})
     return lane
+
+
+@lru_cache(maxsize=4096)
+def _lane_label(action: Action) -> str:
+    return repr(lane_of(action))
 
 
 @lru_cache(maxsize=4096)
@@ -107,7 +111,7 @@ class DelayScheduler(Generic[W]):
         self.alone: tuple[Any, ...] | None = None
         self.made = 0
         self._roles, self._pool, self._random = roles, pool, random
-        self._met: Counter[Action] = Counter()
+        self._met: dict[Action, int] = {}
         self._priorities: dict[Action, float] | None = (
             {} if random.random() < REORDER_PROBABILITY else None
         )
@@ -153,6 +157,7 @@ class DelayScheduler(Generic[W]):
         while True:
             self._come_to_rest()
             if self._is_over or not self.held or self._random.random() >= patience:
+                self._until = bool  # ends a reference cycle, which would keep the run in memory
                 return not self._is_over and not self.held
             self._let_go(self._random.choice(list(self.held)))
 
@@ -182,7 +187,8 @@ class DelayScheduler(Generic[W]):
     def _round(self) -> tuple[list[Action], list[Action]]:
         """Return the work of one calm round: the distinct common actions, and the repairs."""
         roles, priorities = self._roles, self._priorities
-        calm = {id(each): each for each in self.run.layer.calm(self.run.world)}.values()
+        actions = self.run.layer.calm(self.run.world)
+        calm = dict(zip(map(id, actions), actions, strict=True)).values()
         usual = list(dict.fromkeys([each for each in calm if type(each) not in roles.rare]))
         if priorities is not None:
             usual.sort(key=lambda action: priorities.setdefault(action, self._random.random()))
@@ -191,6 +197,8 @@ class DelayScheduler(Generic[W]):
     def _try_all(self, actions: list[Action]) -> bool:
         made = self.made
         for action in actions:
+            if self._is_over:
+                break
             self._try(action)
         return self.made > made
 
@@ -218,7 +226,7 @@ class DelayScheduler(Generic[W]):
         """Take an enabled action; return whether it ran to completion."""
         self._roles.work.add(row.action)
         if isinstance(row, Schedule):
-            return action not in self._blocked and self._make_all(row, action)
+            return not (self._blocked and action in self._blocked) and self._make_all(row, action)
         if self._is_held(row, action):
             return False
         world, readings = self.run.world, self.run.readings
@@ -231,11 +239,12 @@ class DelayScheduler(Generic[W]):
     def _note(self, step: Action, world: W, readings: CheckerState) -> None:
         """Store a checkpoint from before the step just taken, if its site is worth one."""
         moments, observed = self._pool.moments, self.run.observed
-        labels = [self._cause + repr(lane_of(step))] if self._met[lane_of(step)] == 1 else []
+        labels = [self._cause + _lane_label(step)] if self._met.get(lane_of(step)) == 1 else []
         if len(observed) > 1:
             labels.append(observed[-1].sentence())
         for place in moments.places_for(labels, len(self.disturbances) + len(self.held)):
-            before = attrs.evolve(self.moment(), step=step)
+            held = tuple(self.held.items())
+            before = Checkpoint(Run.resume(self.run), self.disturbances, held, step)
             before.run.actions.pop()
             before.run.world, before.run.readings = world, readings
             moments.keep(place, before)
@@ -248,12 +257,12 @@ class DelayScheduler(Generic[W]):
         if self.alone:
             return actor_of(action) != self.alone
         lane = lane_of(action)
-        if lane in self.held:
+        if self.held and lane in self.held:
             only = self.held[lane]
             return only is None or action in (only, lane)
-        self._met[lane] += 1
+        met = self._met[lane] = self._met.get(lane, 0) + 1
         chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
-        if self._random.random() * self._met[lane] >= chance:
+        if self._random.random() * met >= chance:
             return False
         self.hold(action)
         return True
