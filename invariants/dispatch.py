@@ -24,6 +24,8 @@ _CACHE_SIZE = 4096
 IndexedGhosts = tuple[tuple[str, Callable[..., Any], int], ...]
 """Ghost variables, each as its name, its fold function and the view index of its component."""
 
+_Receivers = tuple[IndexedGhosts, list[tuple[int, Invariant]]]
+
 
 @frozen
 class Subscribers:
@@ -113,7 +115,7 @@ class Dispatcher:
         )
         self.sought = self._by_change(inv for inv in invariants if inv.kind is Kind.SOMETIMES)
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
-        self._of_type = lru_cache(_CACHE_SIZE)(self._receivers)
+        self._of_type: Callable[[type], _Receivers] = lru_cache(_CACHE_SIZE)(self._receivers)
 
     def sides(self, before: Any, after: Any) -> StepDiff:
         """Return the views before and after a step, reusing those of the previous call."""
@@ -204,7 +206,7 @@ class Dispatcher:
             ]
         return found
 
-    def _receivers(self, seen: type) -> tuple[IndexedGhosts, list[tuple[int, Invariant]]]:
+    def _receivers(self, seen: type) -> _Receivers:
         """Return the ghost variables and the numbered invariants for a type of observation."""
         return self._indexed(g for g in self.ghosts if issubclass(seen, g.sees)), [
             (number, inv)

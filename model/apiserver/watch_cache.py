@@ -143,8 +143,8 @@ class WatchCache:
         window: Window | None = self.windows.get(stream)
         if window is None or position < window.dropped:
             return None
-        changes = window.changes
-        if changes and changes[-1].resource_version <= position:  # by far the most common case
+        recent = window.changes
+        if recent and recent[-1].resource_version <= position:  # by far the most common case
             return None
         return window.after(position)
 
