@@ -1,28 +1,31 @@
 """DaemonSets: one pod on each eligible node, rolling updates, backoff and status.
 
-Source: Kubernetes documentation (DaemonSet). Node eligibility is derived from labels and taints, so
-most invariants skip DaemonSets whose template has an affinity.
+Source: Kubernetes documentation (DaemonSet).
 """
 
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
 
-from wavetank.invariants.invariant import always, eventually, history
+from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.daemon_sets import (
+    EXPECTATIONS_TIMEOUT,
     daemon_pod_range,
+    expected_counts,
     may_have_missed_node_update,
     target_node,
 )
 from wavetank.invariants.kube.oracle.names import (
     REVISION_HASH_LABEL,
     SCHEDULER_PROCESS,
+    SERVER_ERROR,
     TERMINAL_PHASES,
 )
 from wavetank.invariants.kube.oracle.ownership import (
     created_dependent,
+    has_controller_uid,
     has_orphans,
     is_controlled_by,
     selected_dependents,
@@ -30,30 +33,35 @@ from wavetank.invariants.kube.oracle.ownership import (
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import (
     has_been_ready_for,
+    is_active,
     is_active_for,
     is_ready,
-    is_terminal,
 )
 from wavetank.invariants.kube.oracle.rollouts import resolve_percentage
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
-from wavetank.invariants.kube.oracle.state import runs_controllers, stored
+from wavetank.invariants.kube.oracle.set_syncs import (
+    DAEMON_SET_CONTROLLER,
+    Syncs,
+    has_update_hash,
+    running_syncs,
+)
+from wavetank.invariants.kube.oracle.state import runs_controllers, was_fault_injected
 from wavetank.invariants.kube.oracle.status_updates import find_status_mismatches, status_update_of
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.triggers import Fired, trigger
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.index import ORPHANS
-from wavetank.model.client.observed import Asked, ReconcileBegan
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.etcd.mvcc import Store
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
-
-DAEMON_SET_CONTROLLER = "daemonset-controller"
+from wavetank.model.world import Action
 
 
 def _has_pod_by_owner_name(plane: ControlPlane, owner: DaemonSet, node: str) -> bool:
@@ -66,12 +74,6 @@ def _has_pod_by_owner_name(plane: ControlPlane, owner: DaemonSet, node: str) -> 
     return (owner.kind, owner.metadata.name) in ((by.kind, by.name) for by in managers if by)
 
 
-def _checked_daemon_sets(owners: Iterable[DaemonSet]) -> Iterator[DaemonSet]:
-    for owner in owners:
-        if not is_deleting(owner) and owner.spec.template.spec.affinity is None:
-            yield owner
-
-
 @eventually(
     "kube",
     source="DaemonSet documentation",
@@ -80,7 +82,9 @@ def _checked_daemon_sets(owners: Iterable[DaemonSet]) -> Iterator[DaemonSet]:
 )
 def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
     """A DaemonSet eventually has one up-to-date pod on each eligible node, and none elsewhere."""
-    for owner in _checked_daemon_sets(plane.objects(DaemonSet.kind)):
+    for owner in plane.objects(DaemonSet.kind):
+        if is_deleting(owner):
+            continue
         pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]
         images = [container.image for container in owner.spec.template.spec.containers]
         strategy = owner.spec.update_strategy
@@ -121,30 +125,63 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
                     )
 
 
-@always(
+@trigger("kube", sees=(ReconcileBegan, Answered, ApiEvent))
+def daemon_pods_may_go_uncounted(
+    before: ControlPlane, seen: ReconcileBegan | Answered | ApiEvent, after: ControlPlane
+) -> Fired:
+    """The controller cannot know of a pod that it created, or pods changed their owner.
+
+    A creation is unknown if its response is an error, or if the expectations were lost or expired.
+    """
+    if isinstance(seen, ApiEvent):
+        if seen.kind != Pod.kind or seen.verb == "deleted":
+            return False
+        old, new = seen.before and controller_of(seen.before), controller_of(seen.obj)
+        is_daemon = any(each and each.kind == DaemonSet.kind for each in (old, new))
+        is_own = seen.before is None and seen.by.startswith(DAEMON_SET_CONTROLLER)
+        return is_daemon and old != new and not is_own
+    if not seen.process.startswith(DAEMON_SET_CONTROLLER):
+        return False
+    if isinstance(seen, Answered):
+        return isinstance(seen.request, Create) and seen.response.code >= SERVER_ERROR
+    if after.config.controller_replicas > 1 or was_fault_injected(after, *_FORGETFUL_FAULTS):
+        return True
+    return any(
+        getattr(each, "creations", 0) > 0 and seen.view.now - each.since > EXPECTATIONS_TIMEOUT
+        for each in seen.memory.values()
+    )
+
+
+_FORGETFUL_FAULTS = ("crash process", "restore etcd")
+
+
+@transition(
     "kube",
     source="kubernetes/kubernetes issue 54096",
-    reads=stored,
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
     anomaly="D1",
+    unless=daemon_pods_may_go_uncounted,
 )
-def one_daemon_a_node(store: Store) -> Iterator[str]:
-    """A DaemonSet never has two non-terminating pods for one node.
-
-    The check does not allow for maxSurge.
-    """
-    found: dict[tuple[str, str], str] = {}
-    for kv in store.range(store_prefix(Pod.kind)):
-        pod = kv.value
-        owner = controller_of(pod)
-        if owner is None or owner.kind != DaemonSet.kind or is_deleting(pod):
+def one_daemon_a_node(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A DaemonSet never creates a second active pod of one revision for a node."""
+    for seen in observed:
+        owner = controller_of(seen.obj) if seen.verb == "created" else None
+        if owner is None or owner.kind != DaemonSet.kind:
             continue
-        place = owner.uid, target_node(pod)
-        if place in found:
-            yield (
-                f"DaemonSet {owner.name} has two pods for node {place[1]}: {found[place]} and "
-                f"{key_of(pod)}"
-            )
-        found[place] = key_of(pod)
+        node, revision = target_node(seen.obj), seen.obj.metadata.labels.get(REVISION_HASH_LABEL)
+        keys = [
+            key_of(pod)
+            for pod in after.objects(Pod.kind)
+            if pod.metadata.labels.get(REVISION_HASH_LABEL) == revision
+            and has_controller_uid(pod, owner.uid)
+            and is_active(pod)
+            and target_node(pod) == node
+        ]
+        if len(keys) > 1:
+            yield f"DaemonSet {owner.name} has two pods for node {node}: {keys[0]} and {keys[1]}"
 
 
 @history(
@@ -177,9 +214,8 @@ def a_daemon_is_made_for_a_node(nothing: None, seen: Asked) -> Generator[str, No
     for other in seen.view.managed_by(Pod, owner.metadata.uid):
         affinity = other.spec.affinity
         fields = [f.values for t in (affinity and affinity.node) or () for f in t.match_fields]
-        is_live = not is_deleting(other) and other.status.phase not in TERMINAL_PHASES
         if (
-            is_live
+            is_active_for(owner, other)
             and fields[:1] == [*targets][:1]
             and other.metadata.labels.get(REVISION_HASH_LABEL) == revision
         ):
@@ -212,7 +248,7 @@ def daemons_are_replaced_within_bounds(
     if not isinstance(request, Delete) or request.kind != Pod.kind:
         return gone
     owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
-    if owner is None or pod is None or owner.spec.template.spec.affinity is not None:
+    if owner is None or pod is None:
         return gone
     if any(is_active_for(owner, each) for each in view.managed_by(Pod, ORPHANS)):
         return gone  # it may have just adopted them
@@ -259,7 +295,7 @@ def daemons_surge_within_bounds(
         return 0
     view, pod = seen.view, seen.request.obj if isinstance(seen.request, Create) else None
     owner = view.get(DaemonSet, str(seen.key))
-    if not isinstance(pod, Pod) or owner is None or owner.spec.template.spec.affinity is not None:
+    if not isinstance(pod, Pod) or owner is None:
         return made
     pods = [p for p in view.managed_by(Pod, owner.metadata.uid) if is_active_for(owner, p)]
     node_pods = [each for each in pods if target_node(each) == target_node(pod)]
@@ -340,11 +376,15 @@ BACKOFF_RESET = 1800
     start=FrozenMap(),
     sees=(ReconcileBegan, Asked),
     by=(DAEMON_SET_CONTROLLER,),
+    ghosts=(running_syncs,),
 )
 def failed_daemons_are_replaced_ever_more_slowly(
-    gone: FailedPodDeletions, seen: ReconcileBegan | Asked
+    gone: FailedPodDeletions, seen: ReconcileBegan | Asked, syncs: Syncs
 ) -> Generator[str, None, FailedPodDeletions]:
-    """Failed daemon pods on a node are replaced with exponential backoff."""
+    """Failed daemon pods on a node are deleted with exponential backoff.
+
+    That also delays their replacement, except with maxSurge (``podsShouldBeOnNode``).
+    """
     if isinstance(seen, ReconcileBegan):
         if gone and not seen.memory:  # it has just started, and has no backoff records
             return FrozenMap({key: at for key, at in gone.items() if seen.process not in key})
@@ -356,11 +396,11 @@ def failed_daemons_are_replaced_ever_more_slowly(
     owner = None if pod is None else controller_of(pod)
     if pod is None or owner is None or pod.status.phase != "Failed":
         return gone
-    daemon_set = seen.view.get(DaemonSet, str(seen.key))
-    if daemon_set is None or _revision_fields(daemon_set.spec.template) != _revision_fields(pod):
+    sync = syncs.get(seen.process)
+    if sync is None or not has_update_hash(sync, pod):
         return gone  # a rolling update replaces it immediately
     node = seen.view.get(Node, target_node(pod))
-    if node is not None and not daemon_pod_range(daemon_set, node)[1]:
+    if node is None or not daemon_pod_range(sync.owner, node)[1]:
         return gone  # it will not be replaced
     place, now = f"{seen.process} {owner.uid} {target_node(pod)}", seen.view.now
     last, times = gone.get(place, (0, 0))
@@ -416,37 +456,10 @@ def a_daemon_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
     If a node has several pods, a bound pod counts before an unbound one, and then the oldest.
     """
     owner = status_update_of(seen, DaemonSet)
-    if owner is None:
+    if owner is None or has_orphans(seen.view, owner, Pod):
         return
-    template = owner.spec.template.spec
-    if template.affinity is not None or template.node_name:
-        return
-    view, now, seconds = seen.view, seen.view.now, owner.spec.min_ready_seconds
-    if has_orphans(view, owner, Pod):
-        return
-    nodes = {node.metadata.name: daemon_pod_range(owner, node)[0] for node in view.list(Node)}
-    first: dict[str, Pod] = {}
-    for pod in sorted(selected_dependents(view, owner, Pod), key=_status_order):
-        if not (is_terminal(pod) and is_deleting(pod)):
-            first.setdefault(target_node(pod), pod)
-    counted = [pod for name, pod in first.items() if nodes.get(name)]
-    ready = [pod for pod in counted if is_ready(pod)]
-    available = sum(has_been_ready_for(pod, seconds, now) for pod in ready)
-    wanted = sum(nodes.values())
-    yield from find_status_mismatches(
-        seen,
-        owner.status,
-        {
-            "desired_number_scheduled": wanted,
-            "current_number_scheduled": len(counted),
-            "number_misscheduled": sum(nodes.get(name) == 0 for name in first),
-            "number_ready": len(ready),
-            "number_available": available,
-            "number_unavailable": wanted - available,
-            "observed_generation": owner.metadata.generation,
-        },
+    view = seen.view
+    counts = expected_counts(
+        owner, view.list(Node), selected_dependents(view, owner, Pod), view.now
     )
-
-
-def _status_order(pod: Pod) -> tuple[bool, int, str]:
-    return not pod.spec.node_name, pod.metadata.creation_timestamp, pod.metadata.name
+    yield from find_status_mismatches(seen, owner.status, counts)

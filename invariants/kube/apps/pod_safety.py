@@ -7,16 +7,47 @@ force-deleted (anomaly C3). The invariants observe containers, not pod statuses.
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 
-from wavetank.invariants.invariant import history
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
+from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.observed import Notified
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodStarted, PodStopped
+from wavetank.model.world import Action
 
 RunningPods = FrozenMap[str, tuple[str, str]]
 """(node, UID) of each running pod, by pod key."""
+
+
+@trigger("kube", sees=(ApiEvent, Notified))
+def a_pod_may_outlive_its_object(
+    before: ControlPlane, seen: ApiEvent | Notified, after: ControlPlane
+) -> Fired:
+    """A pod is removed without its kubelet's confirmation, or a kubelet is shown a deleted pod."""
+    if isinstance(seen, ApiEvent):
+        if seen.verb != "deleted" or seen.kind != Pod.kind or not seen.obj.spec.node_name:
+            return False
+        return seen.by != f"{KUBELET_PREFIX}{seen.obj.spec.node_name}" and (seen.key,)
+    if not seen.process.startswith(KUBELET_PREFIX):
+        return False
+    return [each.key for each in seen.events if _revives_a_pod(after, each)]
+
+
+def _revives_a_pod(plane: ControlPlane, event: WatchEvent) -> bool:
+    if event.kind != Pod.kind or event.type == "DELETED" or is_deleting(event.obj):
+        return False
+    uid, old = event.obj.metadata.uid, event.old
+    if old is not None and old.metadata.uid == uid and not is_deleting(old):
+        return False
+    stored = plane.object(Pod.kind, event.key)
+    return stored is None or stored.metadata.uid != uid or is_deleting(stored)
 
 
 @history(
@@ -24,6 +55,7 @@ RunningPods = FrozenMap[str, tuple[str, str]]
     source="Kubernetes design proposals: pod safety; kubernetes/kubernetes issue 59848",
     start=FrozenMap(),
     anomaly="A1",
+    unless=a_pod_may_outlive_its_object,
     sees=(PodStarted, PodStopped, ApiEvent),
 )
 def one_pod_of_a_name_runs(
@@ -45,31 +77,31 @@ def one_pod_of_a_name_runs(
         return running.discard(seen.pod) if is_same else running
     if current is not None and current[0] != seen.node:
         node, uid = current
-        yield (
+        yield about(
+            seen.pod,
             f"{seen.sentence()}, but node {node} is still running a pod with the same name, "
-            f"{seen.pod} ({uid})"
+            f"{seen.pod} ({uid})",
         )
     return running.set(seen.pod, (seen.node, seen.uid))
 
 
-@history(
+@transition(
     "kube",
     source="Kubernetes documentation: Force Delete StatefulSet Pods; kubernetes issue 61832",
-    start=FrozenMap(),
     anomaly="C3",
-    sees=(PodStarted, PodStopped),
+    unless=a_pod_may_outlive_its_object,
+    sees=(PodStarted,),
 )
 def one_pod_of_a_name_runs_by_force_too(
-    running: RunningPods, seen: PodStarted | PodStopped
-) -> Generator[str, None, RunningPods]:
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodStarted, ...]
+) -> Iterator[str]:
     """Two nodes never run pods with the same name at the same time, even after a force deletion."""
-    current = running.get(seen.pod)
-    if isinstance(seen, PodStopped):
-        is_same = current == (seen.node, seen.uid)
-        return running.discard(seen.pod) if is_same else running
-    if current is not None and current[0] != seen.node:
-        yield (
-            f"{seen.sentence()}, but node {current[0]} is still running a pod with the same name, "
-            f"{seen.pod} ({current[1]})"
-        )
-    return running.set(seen.pod, (seen.node, seen.uid))
+    for seen in observed:
+        for node, machine in after.machines.items():
+            for sandbox in machine.pods.values() if node != seen.node else ():
+                if sandbox.key == seen.pod and sandbox.state != "stopped":
+                    yield about(
+                        seen.pod,
+                        f"{seen.sentence()}, but node {node} is still running a pod with the same "
+                        f"name, {seen.pod} ({sandbox.uid})",
+                    )

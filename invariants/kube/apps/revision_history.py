@@ -9,10 +9,15 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER, REVISION_HASH_LABEL
-from wavetank.invariants.kube.oracle.ownership import has_orphans
+from wavetank.invariants.kube.oracle.names import (
+    DEPLOYMENT_CONTROLLER,
+    REVISION_HASH_LABEL,
+    STATEFUL_SET_CONTROLLER,
+)
+from wavetank.invariants.kube.oracle.ownership import has_orphans, selected_dependents
 from wavetank.invariants.kube.oracle.rollouts import has_current_template, owned_replica_sets
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.controller_revision import ControllerRevision
@@ -22,8 +27,9 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Delete
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 
 REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
 CONTROLLER_REVISION_OWNERS: dict[str, type[Any]] = {
@@ -36,12 +42,39 @@ def _revision_number(rs: ReplicaSet) -> int:
     return int(rs.metadata.annotations.get(REVISION_ANNOTATION, "0"))
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan, ApiEvent))
+def unseen_revisions(
+    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of the StatefulSets whose last sync did not know all changes to the revisions.
+
+    No ControllerRevision event enqueues a StatefulSet (``stateful_set.go``).
+    """
+    kind = ControllerRevision.kind
+    if isinstance(seen, ApiEvent):
+        is_own = seen.by.startswith(STATEFUL_SET_CONTROLLER) and not seen.by.endswith(GIVEN_UP)
+        if seen.kind != kind or is_own:
+            return uids
+        return uids.union(each.metadata.uid for each in after.objects(StatefulSet.kind))
+    if not seen.process.startswith(STATEFUL_SET_CONTROLLER):
+        return uids
+    owner = seen.view.get(StatefulSet, str(seen.key))
+    if owner is None:
+        return uids
+    if seen.view.list(kind) != before.objects(kind):
+        return uids | {owner.metadata.uid}
+    return uids - {owner.metadata.uid} if uids else uids
+
+
 @eventually(
     "kube",
     source="Deployment documentation: revision history limit; rolling back",
     within=rounds_to_converge,
+    ghosts=(unseen_revisions,),
 )
-def the_newest_version_has_the_highest_number(plane: ControlPlane) -> Iterator[str]:
+def the_newest_version_has_the_highest_number(
+    plane: ControlPlane, unseen: frozenset[str] = frozenset()
+) -> Iterator[str]:
     """A workload's current template eventually has the highest revision number.
 
     For a Deployment, no other ReplicaSet has that number. At most revisionHistoryLimit old
@@ -59,7 +92,7 @@ def the_newest_version_has_the_highest_number(plane: ControlPlane) -> Iterator[s
                 )
     for process, kind in CONTROLLER_REVISION_OWNERS.items():
         for each in plane.objects(kind.kind) if process in plane.processes else ():
-            if not is_deleting(each):
+            if not is_deleting(each) and each.metadata.uid not in unseen:
                 yield from _check_controller_revisions(plane, each)
 
 
@@ -203,10 +236,10 @@ def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None,
             )
     if request.kind == ControllerRevision.kind:
         revision = view.get(ControllerRevision, request.key)
-        owner = None if revision is None else controller_of(revision)
+        owner = view.get(CONTROLLER_REVISION_OWNERS[seen.process.partition("#")[0]], str(seen.key))
         if revision is None or owner is None:
             return
         names = (revision.metadata.name, revision.metadata.labels.get(REVISION_HASH_LABEL))
-        for pod in view.managed_by(Pod, owner.uid):
+        for pod in selected_dependents(view, owner, Pod):
             if pod.metadata.labels.get(REVISION_HASH_LABEL) in names and not is_deleting(pod):
                 yield f"{seen.sentence()}, although pod {key_of(pod)} still uses that revision"

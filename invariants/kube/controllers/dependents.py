@@ -80,7 +80,8 @@ def what_is_made_is_as_its_owner_says(nothing: None, seen: Asked) -> Generator[s
     if not same:
         yield f"{prefix}, but its spec does not match the template of {owner.kind} {seen.key}"
     labels = template.metadata.labels.items()
-    if not labels <= metadata.labels.items():
+    # a StatefulSet may use the template of an earlier revision
+    if not isinstance(owner, StatefulSet) and not labels <= metadata.labels.items():
         yield f"{prefix} without all the labels of its template"
     if not isinstance(owner, CronJob) and not selector_matches(
         owner.spec.selector, metadata.labels

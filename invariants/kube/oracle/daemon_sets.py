@@ -1,16 +1,26 @@
 """DaemonSet placement: which nodes should run a daemon pod.
 
-Source: Kubernetes documentation (DaemonSet). Node selectors and taints are evaluated; node affinity
-in the template is not.
+Source: Kubernetes documentation (DaemonSet).
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
+from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready, is_terminal
+from wavetank.invariants.kube.oracle.rollouts import resolve_percentage
+from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
 from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.api.selectors import Toleration
 from wavetank.model.cluster.cluster import ControlPlane
+
+EXPECTATIONS_TIMEOUT = 300
+"""Seconds after which the controller stops waiting to observe its own requests."""
 
 DAEMON_TOLERATIONS = {
     f"node.kubernetes.io/{name}": effect
@@ -26,23 +36,30 @@ DAEMON_TOLERATIONS = {
 """The taints that every DaemonSet pod tolerates, as key to effect."""
 
 
+_ADDED = frozenset(Toleration(k, "Exists", effect=e) for k, e in DAEMON_TOLERATIONS.items())
+_NO_NETWORK = Toleration("node.kubernetes.io/network-unavailable", "Exists", effect="NoSchedule")
+
+
+def added_tolerations(spec: PodSpec) -> frozenset[Toleration]:
+    """Return the tolerations that the controller adds to pods of this template."""
+    return _ADDED | {_NO_NETWORK} if spec.rest.get("hostNetwork") is True else _ADDED
+
+
 def daemon_pod_range(owner: DaemonSet, node: Node) -> tuple[int, int]:
     """Return the minimum and maximum number of the DaemonSet's pods that the node should have.
 
     A pod that predates an untolerated NoSchedule taint may stay.
     """
-    spec, labels = owner.spec.template.spec, node.metadata.labels
-    if any(labels.get(key) != value for key, value in spec.node_selector.items()):
+    spec, name = owner.spec.template.spec, node.metadata.name
+    required = None if spec.affinity is None else spec.affinity.node
+    is_selected = matches_node_affinity(spec.node_selector, required, node.metadata.labels, name)
+    if not is_selected or spec.node_name not in ("", name):
         return 0, 0
     untolerated = {
         taint.effect
         for taint in node.spec.taints
-        if DAEMON_TOLERATIONS.get(taint.key) != taint.effect
-        and not any(
-            each.effect in ("", taint.effect)
-            and (each.key == taint.key or (not each.key and each.operator == "Exists"))
-            and (each.operator == "Exists" or each.value == taint.value)
-            for each in spec.tolerations
+        if not any(
+            tolerates_taint(each, taint) for each in (*spec.tolerations, *added_tolerations(spec))
         )
     }
     if "NoExecute" in untolerated:
@@ -57,8 +74,64 @@ def target_node(pod: Pod) -> str:
         return pod.spec.node_name
     required = affinity.node_affinity.required
     terms = () if required is None else required.node_selector_terms
-    named = [field.values[0] for term in terms for field in term.match_fields if field.values]
+    fields = (field for term in terms for field in term.match_fields)
+    named = [field.values[0] for field in fields if field.operator == "In" and field.values]
     return named[0] if named else ""
+
+
+def pods_by_node(pods: Iterable[Pod]) -> dict[str, list[Pod]]:
+    """Group daemon pods by node: bound ones first, then the oldest.
+
+    A terminal pod that is being deleted no longer occupies its node.
+    """
+    grouped: dict[str, list[Pod]] = {}
+    for pod in sorted(pods, key=_seniority):
+        if (node := target_node(pod)) and not (is_terminal(pod) and is_deleting(pod)):
+            grouped.setdefault(node, []).append(pod)
+    return grouped
+
+
+def _seniority(pod: Pod) -> tuple[bool, int, str]:
+    return not pod.spec.node_name, pod.metadata.creation_timestamp, pod.metadata.name
+
+
+def update_limits(owner: DaemonSet, nodes: int) -> tuple[int, int]:
+    """Return maxSurge and maxUnavailable for this many eligible nodes; zeros for OnDelete."""
+    strategy = owner.spec.update_strategy
+    if strategy.type != "RollingUpdate":
+        return 0, 0
+    if (update := strategy.rolling_update) is None:
+        return 0, 1
+    surge = resolve_percentage(update.max_surge, nodes, up=True)
+    return surge, resolve_percentage(update.max_unavailable, nodes, up=True)
+
+
+def expected_counts(
+    owner: DaemonSet,
+    nodes: Iterable[Node],
+    pods: Iterable[Pod],
+    now: int,
+    hashed: str | None = None,
+) -> dict[str, int]:
+    """Return the status counters, in which each node is represented by its first pod.
+
+    Updated pods are counted only if the hash of the update revision is given.
+    """
+    eligible = {str(node.metadata.name): daemon_pod_range(owner, node)[0] for node in nodes}
+    first = {node: here[0] for node, here in pods_by_node(pods).items()}
+    counted = [pod for node, pod in first.items() if eligible.get(node)]
+    ready = [pod for pod in counted if is_ready(pod)]
+    available = sum(has_been_ready_for(pod, owner.spec.min_ready_seconds, now) for pod in ready)
+    updated = sum(pod.metadata.labels.get(REVISION_HASH_LABEL) == hashed for pod in counted)
+    return {
+        "desired_number_scheduled": sum(eligible.values()),
+        "current_number_scheduled": len(counted),
+        "number_misscheduled": sum(eligible.get(node) == 0 for node in first),
+        "number_ready": len(ready),
+        "number_available": available,
+        "number_unavailable": sum(eligible.values()) - available,
+        "observed_generation": owner.metadata.generation,
+    } | ({"updated_number_scheduled": updated} if hashed else {})
 
 
 def may_have_missed_node_update(plane: ControlPlane, owner: DaemonSet) -> bool:

@@ -109,6 +109,7 @@ def daemon_set_nodes(choices: Choices, draft: Draft) -> None:
 
 def daemon_set_rejected(choices: Choices, draft: Draft) -> None:
     """A DaemonSet whose pods bypass the scheduler, and which the kubelet may reject."""
+    choices.flag("web.surge", 10)  # rare: rejected pods are then recreated without backoff
     spec = _add_daemon_set(choices, draft, ("a", "aa"))["spec"]["template"]["spec"]
     spec["nodeName"] = choices.pick("web.nodeName", "n1", "n1", "n1", "n2", None)
     spec["containers"][0]["resources"] = {

@@ -32,14 +32,13 @@ def _add_stateful_set(choices: Choices, draft: Draft) -> Manifest:
     strategies: dict[str, Manifest] = {
         "RollingUpdate": {"type": "RollingUpdate", "rollingUpdate": rolling},
         "OnDelete": {"type": "OnDelete"},
-        "unpartitioned": {"type": "RollingUpdate"},
     }
     start = web.pick("start", 0, 0, 0, 0, 1, 9)  # web-10 sorts before web-9
     spec = versioned_spec(web, draft) | {
         "replicas": web.pick("replicas", 1, 2, 2, 3, 3, 0),
         "serviceName": web.pick("serviceName", "web", "web", ""),
         "podManagementPolicy": "Parallel" if web.flag("parallel") else "OrderedReady",
-        "updateStrategy": web.choose("strategy", strategies, first=5),
+        "updateStrategy": web.choose("strategy", strategies, first=4),
         "ordinals": {"start": start} if start else None,
     }
     draft.emphasis["scale"] = 3

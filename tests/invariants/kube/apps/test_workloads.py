@@ -23,11 +23,13 @@ from wavetank.invariants.kube.apps.deployments import (
     recreate_waits_for_old_pods,
 )
 from wavetank.invariants.kube.apps.replica_sets import pods_that_serve_go_last
-from wavetank.invariants.kube.apps.stateful_sets import (
+from wavetank.invariants.kube.apps.stateful_set_convergence import (
     a_pod_comes_once_its_old_claim_is_gone,
+    stateful_sets_converge,
+)
+from wavetank.invariants.kube.apps.stateful_sets import (
     stateful_pods_are_replaced_from_the_top,
     stateful_pods_come_and_go_in_order,
-    stateful_sets_converge,
 )
 from wavetank.model.api.daemon_set import (
     DaemonSet,
@@ -236,7 +238,8 @@ def test_a_pod_may_have_waited_for_a_claim_that_went_unnoticed(
     db = StatefulSet(ObjectMeta("db"), spec)
     missing = ["StatefulSet default/db is missing pod db-0"]
     nobody = KUBE.start(KubeConfig(objects=(db,)))
-    assert list(stateful_sets_converge(nobody)) == ([] if is_excused else missing)
+    assert list(stateful_sets_converge(nobody)) == missing  # no sync has seen an old claim
+    assert list(stateful_sets_converge(nobody, waiting=frozenset({"default/db"}))) == []
     strict = list(a_pod_comes_once_its_old_claim_is_gone(nobody))
     assert strict == (missing if is_excused else [])
     size = ResourceRequirements(FrozenMap({"storage": GIB}))

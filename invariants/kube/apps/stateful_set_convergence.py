@@ -1,0 +1,463 @@
+"""StatefulSets converge, and the known anomalies that keep them from it.
+
+Source: Kubernetes documentation (StatefulSets). These invariants read the stored state. A pod is
+*broken* if it has an old revision, is not ready, and can never stay ready.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from functools import partial
+from typing import Any
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually
+from wavetank.invariants.kube.oracle.admission import has_quota_on
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.field_names import json_field_name
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
+from wavetank.invariants.kube.oracle.names import (
+    REVISION_HASH_LABEL,
+    SCHEDULER_PROCESS,
+    STATEFUL_SET_CONTROLLER,
+)
+from wavetank.invariants.kube.oracle.ownership import (
+    is_controlled_by,
+)
+from wavetank.invariants.kube.oracle.pod_health import can_be_ready, stays_healthy
+from wavetank.invariants.kube.oracle.pods import is_ready
+from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.kube.oracle.stateful_sets import (
+    claim_keys_for,
+    desired_ordinals,
+    expected_counts,
+    is_ordered,
+    ordinal_in,
+    stale_claim,
+    updated_ordinals,
+)
+from wavetank.invariants.kube.oracle.volumes import claim_keys
+from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.observed import Asked, ReconcileBegan
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+
+_KINDS = (Pod.kind, StatefulSet.kind)
+
+
+def _owned_pods(plane: ControlPlane, owner: StatefulSet) -> dict[int, Pod]:
+    """Return the stored pods that the StatefulSet owns, by ordinal."""
+    return {
+        ordinal_in(pod.metadata.name): pod
+        for pod in plane.objects(Pod.kind)
+        if is_controlled_by(pod, owner)
+    }
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
+def waits_for_a_stale_claim(
+    keys: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> frozenset[str]:
+    """The StatefulSets whose last sync saw a claim that was to be deleted with an earlier pod."""
+    if not seen.process.startswith(STATEFUL_SET_CONTROLLER):
+        return keys
+    key = str(seen.key)
+    owner = seen.view.get(StatefulSet, key)
+    if owner and any(stale_claim(seen.view, owner, each) for each in desired_ordinals(owner)):
+        return keys | {key}
+    return keys - {key} if key in keys else keys
+
+
+def _awake(plane: ControlPlane, asleep: MissedKeys, waiting: frozenset[str]) -> list[StatefulSet]:
+    """Return the live StatefulSets that do not wait for a sync that may never come."""
+    return [
+        owner
+        for owner in plane.objects(StatefulSet.kind)
+        if not is_deleting(owner)
+        and key_of(owner) not in waiting
+        and (STATEFUL_SET_CONTROLLER, key_of(owner)) not in asleep
+    ]
+
+
+def _unhealthy_pods(plane: ControlPlane, owner: StatefulSet) -> list[Pod]:
+    pods = _owned_pods(plane, owner).values()
+    return [pod for pod in pods if not stays_healthy(plane, pod.spec, pod.metadata.namespace)]
+
+
+@eventually(
+    "kube",
+    source="StatefulSet documentation",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
+    ghosts=(unwoken, waits_for_a_stale_claim),
+)
+def stateful_sets_converge(
+    plane: ControlPlane, asleep: MissedKeys = frozenset(), waiting: frozenset[str] = frozenset()
+) -> Iterator[str]:
+    """A StatefulSet eventually has one pod for each ordinal, at the right revision, and says so.
+
+    Other invariants cover a StatefulSet with a broken pod (anomalies C1 and C11), and one whose
+    last sync waited for an old claim to be deleted (anomaly C10).
+    """
+    for owner in _awake(plane, asleep, waiting):
+        if not _unhealthy_pods(plane, owner):
+            yield from _find_unconverged(plane, owner)
+
+
+def _is_obstructed(plane: ControlPlane, owner: StatefulSet) -> bool:
+    """Return whether something outside the controller keeps the StatefulSet from converging."""
+    if is_deleting(owner) or not can_be_ready(plane, owner) or _lacks_storage_class(plane, owner):
+        return True
+    namespace, pods = owner.metadata.namespace, _owned_pods(plane, owner)
+    if owner.spec.volume_claim_templates and has_quota_on(plane, namespace, ".storage", "claims"):
+        return True
+    for number in desired_ordinals(owner):
+        if number not in pods and _is_name_taken(plane, owner, number):
+            return True
+        for key in claim_keys_for(owner, number):
+            claim = plane.object(PersistentVolumeClaim.kind, key)
+            if claim is not None and is_deleting(claim):
+                return True
+    return any(
+        any(_missing_claims(owner, pod)) or (is_deleting(pod) and pod.metadata.finalizers)
+        for pod in pods.values()
+    )
+
+
+def _has_template(pod: Pod, owner: StatefulSet) -> bool:
+    """Return whether the pod has the update revision."""
+    return pod.metadata.labels.get(REVISION_HASH_LABEL) == owner.status.update_revision
+
+
+def _find_unconverged(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
+    if _is_obstructed(plane, owner):
+        return
+    pods, wanted = _owned_pods(plane, owner), desired_ordinals(owner)
+    for number in wanted:
+        pod = pods.get(number)
+        if pod is None:
+            yield f"StatefulSet {key_of(owner)} is missing pod {owner.metadata.name}-{number}"
+        elif number in updated_ordinals(owner) and not _has_template(pod, owner):
+            yield (
+                f"pod {key_of(pod)} has not been updated to the current template of StatefulSet "
+                f"{key_of(owner)}"
+            )
+    for number in sorted(pods.keys() - set(wanted)):
+        yield (
+            f"surplus pod {key_of(pods[number])} still exists, although its StatefulSet has "
+            f"spec.replicas={owner.spec.replicas}"
+        )
+    counts = expected_counts(owner, list(pods.values()), plane.clock) if pods or not wanted else {}
+    counts["replicas"] = len(pods)
+    if owner.spec.min_ready_seconds:  # that depends on the controller's clock
+        counts.pop("available_replicas", None)
+    for name, count in counts.items():
+        if (reported := getattr(owner.status, name)) != count:
+            yield (
+                f"StatefulSet {key_of(owner)} reports status.{json_field_name(name)}={reported}, "
+                f"but the stored objects imply {count}"
+            )
+
+
+def _is_name_taken(plane: ControlPlane, owner: StatefulSet, number: int) -> bool:
+    """Return whether a pod has this ordinal's name. If not owned, it blocks the StatefulSet."""
+    key = f"{owner.metadata.namespace}/{owner.metadata.name}-{number}"
+    return plane.object(Pod.kind, key) is not None
+
+
+def _lacks_storage_class(plane: ControlPlane, owner: StatefulSet) -> bool:
+    """Return whether a pod waits for a claim whose StorageClass has been deleted."""
+    if not owner.spec.volume_claim_templates:
+        return False
+    if not any(machine.attaches for machine in plane.machines.values()):
+        return False  # here pods start even if their claims are unbound
+    spec, name, namespace = owner.spec, owner.metadata.name, owner.metadata.namespace
+    for template in spec.volume_claim_templates:
+        for number in range(spec.start, spec.start + spec.replicas):
+            key = f"{namespace}/{template['metadata']['name']}-{name}-{number}"
+            claim = plane.object(PersistentVolumeClaim.kind, key)
+            if claim is None or claim.status.phase == "Bound":
+                continue
+            wanted = claim.spec.storage_class_name
+            if wanted and plane.object(StorageClass.kind, wanted) is None:
+                return True
+    return False
+
+
+def _missing_claims(owner: StatefulSet, pod: Pod) -> Iterator[str]:
+    """Yield the StatefulSet's claims for which an adopted pod has no volume."""
+    mounted = {
+        (each.get("persistentVolumeClaim") or {}).get("claimName")
+        for each in pod.spec.rest.get("volumes") or ()
+    }
+    for template in owner.spec.volume_claim_templates:
+        name = f"{template['metadata']['name']}-{pod.metadata.name}"
+        if name not in mounted:
+            yield name
+
+
+@eventually(
+    "kube",
+    source="pkg/controller/statefulset/stateful_set.go: PersistentVolumeClaim events are not "
+    "handled; KEP-1847",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
+    anomaly="C10",
+    unless=waits_for_a_stale_claim,
+    ghosts=(unwoken,),
+)
+def a_pod_comes_once_its_old_claim_is_gone(
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
+) -> Iterator[str]:
+    """A StatefulSet that is scaled down and up again gets all its pods, even if claims were
+    deleted.
+    """
+    for owner in _awake(plane, asleep, frozenset()):
+        policy = owner.spec.persistent_volume_claim_retention_policy
+        deletes_claims = owner.spec.volume_claim_templates and policy.when_scaled == "Delete"
+        if deletes_claims and not _unhealthy_pods(plane, owner):
+            yield from (about(key_of(owner), each) for each in _find_unconverged(plane, owner))
+
+
+def _is_old_and_unready(pod: Pod, owner: StatefulSet) -> bool:
+    return (
+        bool(owner.status.update_revision) and not is_ready(pod) and not _has_template(pod, owner)
+    )
+
+
+def _with_unready_old_pod(
+    plane: ControlPlane, seen: ApiEvent | None, *, ordered: bool
+) -> Iterator[str]:
+    """Yield the StatefulSets of one policy that have an unready pod of an old revision."""
+    owners: Iterable[Any] = ()
+    if seen is None:
+        owners = plane.objects(StatefulSet.kind)
+    elif seen.kind == StatefulSet.kind:
+        owners = (seen.obj,)
+    elif seen.kind == Pod.kind and (by := controller_of(seen.obj)) and by.kind == StatefulSet.kind:
+        owners = filter(None, [plane.object(by.kind, f"{seen.obj.metadata.namespace}/{by.name}")])
+    for owner in owners:
+        if is_ordered(owner) == ordered:
+            pods = (
+                [seen.obj] if seen and seen.kind == Pod.kind else _owned_pods(plane, owner).values()
+            )
+            if any(_is_old_and_unready(pod, owner) for pod in pods):
+                yield key_of(owner)
+
+
+@trigger(
+    "kube", sees=(ApiEvent,), initially=partial(_with_unready_old_pod, seen=None, ordered=True)
+)
+def ordered_set_has_an_unready_old_pod(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """An OrderedReady StatefulSet has a pod of an old revision that is not ready."""
+    return seen.kind in _KINDS and _with_unready_old_pod(after, seen, ordered=True)
+
+
+@trigger(
+    "kube", sees=(ApiEvent,), initially=partial(_with_unready_old_pod, seen=None, ordered=False)
+)
+def parallel_set_has_an_unready_old_pod(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """A Parallel StatefulSet has a pod of an old revision that is not ready."""
+    return seen.kind in _KINDS and _with_unready_old_pod(after, seen, ordered=False)
+
+
+def _find_stuck_rollouts(plane: ControlPlane, *, ordered: bool) -> Iterator[str]:
+    """Yield what is missing in the StatefulSets of one policy that should replace a broken pod."""
+    for owner in plane.objects(StatefulSet.kind):
+        if is_ordered(owner) == ordered and any(
+            _is_old_and_unready(pod, owner)
+            and ordinal_in(pod.metadata.name) in updated_ordinals(owner)
+            for pod in _unhealthy_pods(plane, owner)
+        ):
+            yield from (about(key_of(owner), each) for each in _find_unconverged(plane, owner))
+
+
+@eventually(
+    "kube",
+    source="kubernetes/kubernetes issue 67250",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
+    anomaly="C1",
+    unless=ordered_set_has_an_unready_old_pod,
+)
+def a_mended_stateful_set_recovers(plane: ControlPlane) -> Iterator[str]:
+    """An OrderedReady StatefulSet converges to a working template after a broken one."""
+    yield from _find_stuck_rollouts(plane, ordered=True)
+
+
+@eventually(
+    "kube",
+    source="kubernetes/kubernetes issue 137409; stateful_set_control.go: "
+    "updateStatefulSetAfterInvariantEstablished",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
+    anomaly="C11",
+    unless=parallel_set_has_an_unready_old_pod,
+)
+def a_parallel_stateful_set_replaces_broken_pods(plane: ControlPlane) -> Iterator[str]:
+    """A Parallel StatefulSet converges to a working template after a broken one.
+
+    With the MaxUnavailableStatefulSet feature gate, Kubernetes counts the broken pod against
+    maxUnavailable, which leaves no budget to replace it.
+    """
+    yield from _find_stuck_rollouts(plane, ordered=False)
+
+
+def _offset_partition(owner: StatefulSet) -> list[str]:
+    return [key_of(owner)] if owner.spec.start and owner.spec.update_strategy.rolling_update else []
+
+
+@trigger(
+    "kube",
+    sees=(ApiEvent,),
+    initially=lambda plane: [
+        k for o in plane.objects(StatefulSet.kind) for k in _offset_partition(o)
+    ],
+)
+def ordinals_do_not_start_at_zero(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """A StatefulSet has ``ordinals.start``, from which its partition counts."""
+    return seen.kind == StatefulSet.kind and _offset_partition(seen.obj)
+
+
+@eventually(
+    "kube",
+    source="kubernetes/kubernetes issue 128529; StatefulSet documentation: partitions",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER, SCHEDULER_PROCESS),
+    anomaly="C6",
+    unless=ordinals_do_not_start_at_zero,
+    ghosts=(unwoken, waits_for_a_stale_claim),
+)
+def a_partition_is_an_ordinal(
+    plane: ControlPlane, asleep: MissedKeys = frozenset(), waiting: frozenset[str] = frozenset()
+) -> Iterator[str]:
+    """A rolling update reaches every pod whose ordinal is at least the partition."""
+    for owner in _awake(plane, asleep, waiting):
+        update = owner.spec.update_strategy.rolling_update
+        if update is None or not update.partition:
+            continue
+        if _unhealthy_pods(plane, owner) or _is_obstructed(plane, owner):
+            continue
+        for number, pod in _owned_pods(plane, owner).items():
+            if number >= update.partition and not _has_template(pod, owner):
+                yield about(
+                    key_of(owner),
+                    f"pod {key_of(pod)} has not been updated, although its ordinal {number} is at "
+                    f"or above partition={update.partition}",
+                )
+
+
+def _initial_pods(plane: ControlPlane) -> list[str]:
+    return [pod.metadata.uid for pod in plane.objects(Pod.kind) if controller_of(pod)]
+
+
+@trigger("kube", sees=(ApiEvent,), initially=_initial_pods)
+def pod_was_not_created_by_its_set(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """A pod got its controller by adoption, from a user, or before the run."""
+    owner = controller_of(seen.obj) if seen.kind == Pod.kind else None
+    if owner is None or owner.kind != StatefulSet.kind:
+        return False
+    if seen.before is None:
+        return not seen.by.startswith(STATEFUL_SET_CONTROLLER) and (seen.uid,)
+    return controller_of(seen.before) != owner and (seen.uid,)
+
+
+@eventually(
+    "kube",
+    source="kubernetes/kubernetes issue 141876",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER),
+    anomaly="C9",
+    unless=pod_was_not_created_by_its_set,
+)
+def an_adopted_pod_gets_its_volumes(plane: ControlPlane) -> Iterator[str]:
+    """A pod that a StatefulSet adopts eventually has a volume for each volumeClaimTemplate."""
+    for owner in plane.objects(StatefulSet.kind):
+        has_claims = owner.spec.volume_claim_templates and can_be_ready(plane, owner)
+        for pod in _owned_pods(plane, owner).values() if has_claims else ():
+            for name in _missing_claims(owner, pod):
+                yield about(
+                    pod.metadata.uid,
+                    f"pod {key_of(pod)} has no volume for its StatefulSet's PersistentVolumeClaim "
+                    f"{name}",
+                )
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent, Asked))
+def lost_claims(
+    keys: frozenset[str], before: ControlPlane, seen: ApiEvent | Asked, after: ControlPlane
+) -> frozenset[str]:
+    """The keys of claims that a user changed or that were collected, and have not been recreated.
+
+    The latter were owned by a StatefulSet, or by a pod without the controller's cache showing that
+    when it created the next pod, or after ``whenScaled`` had been changed to Retain.
+    """
+    if isinstance(seen, Asked):
+        return (
+            keys.union(_claims_wrongly_reused(after, seen))
+            if seen.process.startswith(STATEFUL_SET_CONTROLLER)
+            else keys
+        )
+    if seen.kind != PersistentVolumeClaim.kind:
+        return keys
+    if seen.by.startswith(KUBECTL) and seen.verb != "created":
+        return keys | {seen.key}
+    if seen.verb == "deleted" and _has_owner_of_kind(seen.before, StatefulSet.kind):
+        return keys | {seen.key}
+    return keys - {seen.key} if seen.verb == "created" else keys
+
+
+def _claims_wrongly_reused(plane: ControlPlane, seen: Asked) -> Iterator[str]:
+    pod = seen.request.obj if isinstance(seen.request, Create) else None
+    owner = seen.view.get(StatefulSet, str(seen.key))
+    # PodClaimIsStale (stateful_pod_control.go) ignores a claim's owners under this policy
+    retains = owner and owner.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete"
+    for key in claim_keys(pod) if isinstance(pod, Pod) else ():
+        shown = seen.view.get(PersistentVolumeClaim, key)
+        stored_claim = plane.object(PersistentVolumeClaim.kind, key)
+        seems_to_stay = shown is not None and (retains or not _has_owner_of_kind(shown, Pod.kind))
+        if seems_to_stay and (stored_claim is None or _has_owner_of_kind(stored_claim, Pod.kind)):
+            yield key
+
+
+def _has_owner_of_kind(claim: PersistentVolumeClaim, kind: str) -> bool:
+    return any(each.kind == kind for each in claim.metadata.owner_references)
+
+
+@eventually(
+    "kube",
+    source="kubernetes/kubernetes issues 74374 and 89910; StatefulSet documentation: stable "
+    "storage",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER),
+    ghosts=(lost_claims,),
+)
+def stateful_pods_have_their_claims(plane: ControlPlane, gone: frozenset[str]) -> Iterator[str]:
+    """The claims of every StatefulSet pod eventually exist.
+
+    A claim that is deleted under a running pod stays missing until the pod is recreated. So claims
+    that a user may delete are exempt, as are garbage-collected claims of an earlier StatefulSet or
+    pod of the same name.
+    """
+    configured = {key_of(obj) for obj in (*plane.config.objects, *plane.config.edits)}
+    for owner in plane.objects(StatefulSet.kind):
+        names = [str(each["metadata"]["name"]) for each in owner.spec.volume_claim_templates]
+        for pod in _owned_pods(plane, owner).values() if names and not is_deleting(owner) else ():
+            for name in names:
+                key = f"{pod.metadata.namespace}/{name}-{pod.metadata.name}"
+                is_there = plane.object(PersistentVolumeClaim.kind, key) is not None
+                if not is_there and key not in configured | gone and not is_deleting(pod):
+                    yield f"pod {key_of(pod)} exists, but its PersistentVolumeClaim {key} does not"

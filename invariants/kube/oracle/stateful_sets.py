@@ -1,0 +1,119 @@
+"""StatefulSet ordinals, pod counts and claim ownership.
+
+Source: Kubernetes documentation (StatefulSets: pod identity, update strategies,
+PersistentVolumeClaim retention).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
+from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.client.view import View
+
+POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
+POD_INDEX_LABEL = "apps.kubernetes.io/pod-index"
+
+
+def ordinal_in(name: str) -> int:
+    """Return the number that a name ends in, or -1."""
+    digits = name.rpartition("-")[2]
+    return int(digits) if digits.isdecimal() else -1
+
+
+def by_ordinal(pods: Iterable[Pod]) -> dict[int, Pod]:
+    """Return the pods by ordinal."""
+    return {ordinal_in(pod.metadata.name): pod for pod in pods}
+
+
+def desired_ordinals(owner: StatefulSet) -> range:
+    """Return the ordinals that should have a pod."""
+    return range(owner.spec.start, owner.spec.start + owner.spec.replicas)
+
+
+def is_ordered(owner: StatefulSet) -> bool:
+    """Return whether the pod management policy is OrderedReady."""
+    return owner.spec.pod_management_policy != "Parallel"
+
+
+def updated_ordinals(owner: StatefulSet) -> range:
+    """Return the ordinals whose pods the controller replaces when the template changes."""
+    strategy = owner.spec.update_strategy
+    if strategy.type == "OnDelete":
+        return range(0)
+    update = strategy.rolling_update
+    return desired_ordinals(owner)[0 if update is None else update.partition :]
+
+
+def max_unavailable(owner: StatefulSet) -> int:
+    """Return how many pods may be unavailable during a rolling update."""
+    update = owner.spec.update_strategy.rolling_update
+    amount = None if update is None else update.max_unavailable
+    if isinstance(amount, str):
+        amount = owner.spec.replicas * int(amount.removesuffix("%")) // 100
+    return max(amount or 1, 1)
+
+
+def expected_counts(owner: StatefulSet, pods: Sequence[Pod], now: int) -> dict[str, int]:
+    """Return the status counters that these pods imply, given the revisions in the status."""
+    ready = [pod for pod in pods if pod.status.phase == "Running" and is_ready(pod)]
+    revisions = [p.metadata.labels.get(REVISION_HASH_LABEL) for p in pods if not is_deleting(p)]
+    seconds = owner.spec.min_ready_seconds
+    return {
+        "replicas": len(pods),
+        "ready_replicas": len(ready),
+        "available_replicas": sum(has_been_ready_for(pod, seconds, now) for pod in ready),
+        "updated_replicas": revisions.count(owner.status.update_revision),
+        "current_replicas": revisions.count(owner.status.current_revision),
+        "observed_generation": owner.metadata.generation,
+    }
+
+
+def claim_keys_for(owner: StatefulSet, ordinal: int) -> list[str]:
+    """Return the keys of an ordinal's claims, in the order of ``volumeClaimTemplates``."""
+    namespace, name = owner.metadata.namespace, owner.metadata.name
+    templates = owner.spec.volume_claim_templates
+    return [f"{namespace}/{each['metadata']['name']}-{name}-{ordinal}" for each in templates]
+
+
+def cached_claims(view: View, owner: StatefulSet, ordinal: int) -> list[PersistentVolumeClaim]:
+    """Return those of an ordinal's claims that the cache shows."""
+    claims = (view.get(PersistentVolumeClaim, key) for key in claim_keys_for(owner, ordinal))
+    return [each for each in claims if each is not None]
+
+
+def stale_claim(view: View, owner: StatefulSet, ordinal: int) -> str:
+    """Return the key of a claim that is to be deleted with the ordinal's previous pod, or ""."""
+    if owner.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete":
+        return ""
+    pod = (Pod.kind, f"{owner.metadata.name}-{ordinal}")
+    for claim in cached_claims(view, owner, ordinal):
+        if any((each.kind, each.name) == pod for each in claim.metadata.owner_references):
+            return key_of(claim)
+    return ""
+
+
+def expected_claim_owners(owner: StatefulSet, pod: Pod, claim: PersistentVolumeClaim) -> set[str]:
+    """Return the UIDs of the owners that a pod's claim should have.
+
+    Other owners stay. If one of them is a controller, the retention policy does not apply. A claim
+    that still belongs to an earlier StatefulSet or pod of the same name is left as it is.
+    """
+    references = claim.metadata.owner_references
+    others = [e for e in references if e.uid not in (owner.metadata.uid, pod.metadata.uid)]
+    names = {(each.kind, each.metadata.name) for each in (owner, pod)}
+    if any((each.kind, each.name) in names for each in others):
+        return {each.uid for each in references}
+    uids: set[str] = {each.uid for each in others}
+    if any(each.controller for each in others):
+        return uids
+    policy = owner.spec.persistent_volume_claim_retention_policy
+    is_scaled_down = ordinal_in(pod.metadata.name) not in desired_ordinals(owner)
+    if is_scaled_down and policy.when_scaled == "Delete":
+        return uids | {pod.metadata.uid}
+    return uids | {owner.metadata.uid} if policy.when_deleted == "Delete" else uids

@@ -1,0 +1,29 @@
+"""C11: a Parallel StatefulSet counts a broken pod against maxUnavailable, and never replaces it.
+
+This needs the MaxUnavailableStatefulSet feature gate, which the model has on. Kubernetes has it on
+by default in 1.35.0 to 1.35.3, and off in 1.36 (pull request 137904). Pull request 137666 is the
+fix.
+"""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+
+_WEB = web_deployment().spec
+_SPEC = StatefulSetSpec(1, _WEB.selector, _WEB.template, pod_management_policy="Parallel")
+
+DEFECT = Anomaly(
+    id="C11",
+    name="sts-parallel-keeps-broken-pod",
+    title="A Parallel StatefulSet counts a pod of a broken revision against maxUnavailable, and "
+    "so never replaces it after the template is fixed.",
+    source="kubernetes/kubernetes issue 137409",
+    layer="kube",
+    breaks=("a_parallel_stateful_set_replaces_broken_pods",),
+    holds=("stateful_sets_converge", "a_mended_stateful_set_recovers"),
+    config=KubeConfig(
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(StatefulSet(ObjectMeta("web"), _SPEC),),
+    ),
+)
