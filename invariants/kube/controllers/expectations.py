@@ -100,6 +100,8 @@ def nobody_waits_for_what_has_happened(
     uids = {pod.metadata.uid for pod in plane.objects(Pod.kind)}
     for name in CONTROLLERS_WITH_EXPECTATIONS:
         process = plane.processes.get(ProcessName(name))
+        if process is not None and plane.next_change(process.name, Pod.kind) is not None:
+            continue  # a DaemonSet with maxSurge replaces rejected pods without a pause
         memory: Any = None if process is None else process.memory
         has_relisted = isinstance(relisted, frozenset) and name in relisted
         excused = {uid for uid, by_relist in missed if not by_relist or has_relisted}

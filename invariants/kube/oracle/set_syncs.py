@@ -55,13 +55,16 @@ class Sync:
 
     @property
     def failures(self) -> list[Answered]:
-        """The failed requests. A revision whose name is taken is not a failure."""
-        return [
-            each
-            for each in self.answers
-            if not each.response.ok
-            and (each.response.reason, target_of(each.request)[0]) != ("AlreadyExists", REVISION)
-        ]
+        """The failed requests, and any read that shows the owner to be deleted."""
+        return [each for each in self.answers if self._is_failure(each)]
+
+    def _is_failure(self, answer: Answered) -> bool:
+        response, (kind, _) = answer.response, target_of(answer.request)
+        if not response.ok:  # a revision whose name is taken is read instead
+            return (response.reason, kind) != ("AlreadyExists", REVISION)
+        if not isinstance(answer.request, Get) or kind != self.owner.kind:
+            return False
+        return response.obj.metadata.uid != self.owner.metadata.uid or is_deleting(response.obj)
 
     def is_available(self, pod: Pod | None) -> bool:
         """Return whether the pod is not terminating, and has been ready for minReadySeconds."""
