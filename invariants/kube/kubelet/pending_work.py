@@ -165,5 +165,26 @@ def kubelets_renew_their_lease(
             yield f"{seen.sentence()}, but schedules no heartbeat within {LEASE_RENEW_INTERVAL} s"
 
 
+@transition(
+    "kube",
+    source="pkg/kubelet/pod_workers.go: completeWork",
+    sees=(Answered, ReconcileRan),
+    by=(KUBELET_PREFIX,),
+)
+def kubelets_do_not_spin(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Answered | ReconcileRan, ...],
+) -> Iterator[str]:
+    """A kubelet syncs a pod again immediately only after a failed request."""
+    if any(isinstance(each, Answered) and not each.response.ok for each in observed):
+        return
+    for seen in observed:
+        if isinstance(seen, ReconcileRan) and seen.requeue_after is not None:  # noqa: SIM102
+            if seen.requeue_after <= 0:
+                yield f"{seen.sentence()}, and syncs it again at once, although no request failed"
+
+
 def _is_lease_update(request: Request) -> bool:
     return isinstance(request, Update) and isinstance(request.obj, Lease)

@@ -8,17 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, transition
 from wavetank.invariants.kube.oracle.config_references import (
     env_references,
-    has_key,
-    required_references,
+    has_env_sources,
+    has_volume_sources,
     volume_references,
     volumes_of,
 )
 from wavetank.invariants.kube.oracle.containers import (
     MIRROR_ANNOTATION,
     cached_pod_of,
+    has_started,
+    should_start,
     started_containers,
 )
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
@@ -28,10 +31,11 @@ from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_ter
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
-from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.apiserver.requests import Delete, Get
-from wavetank.model.client.observed import Answered, Asked, ReconcileRan
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.world import Action
 
@@ -66,7 +70,8 @@ def containers_start_with_what_they_need(
                 current = after.store.keys.get(store_key(kind, f"{namespace}/{wanted}"))
                 if not key or current is None or current.mod_revision != versions[read]:
                     continue
-                if key not in {*current.value.data, *(current.value.rest.get("binaryData") or ())}:
+                binary = current.value.rest.get("binaryData") if references is from_volumes else ()
+                if key not in {*current.value.data, *(binary or ())}:
                     yield f"{name} was started without the required key {key} of {read}"
         claims = sum(1 for _ in _claim_names(pod.spec))
         if after.machines[node].attaches and len(sandbox.volumes) != claims:
@@ -99,19 +104,69 @@ def who_has_what_it_needs_starts(plane: ControlPlane) -> Iterator[str]:
             )
             if pod is None or any(_claim_names(pod.spec)):
                 continue
-            namespace, containers = (
-                pod.metadata.namespace,
-                pod.spec.init_containers + pod.spec.containers,
-            )
-            if all(each.image not in plane.config.missing_images for each in containers) and all(
-                f"{kind} {namespace}/{name}" in plane.config.granted
-                or has_key(plane, kind, namespace, name, key)
-                for kind, name, key in required_references(pod.spec)
-            ):
+            if _has_dependencies(plane, pod, *pod.spec.init_containers, *pod.spec.containers):
                 yield (
                     f"pod {sandbox.key} is still waiting ({held[0].held_up_by}), although its "
                     "images, ConfigMaps and Secrets all exist"
                 )
+
+
+def _has_dependencies(plane: ControlPlane, pod: Pod, *containers: Container) -> bool:
+    """Return whether the pod's volume sources, and these containers' images and sources, exist."""
+    namespace = pod.metadata.namespace
+    return (
+        all(each.image not in plane.config.missing_images for each in containers)
+        and has_volume_sources(plane, namespace, pod.spec)
+        and has_env_sources(plane, namespace, *containers)
+    )
+
+
+@ghost("kube", start=lambda plane: True, sees=(ReconcileBegan, Answered, ApiEvent))
+def reads_may_be_outdated(
+    outdated: bool,
+    before: ControlPlane,
+    seen: ReconcileBegan | Answered | ApiEvent,
+    after: ControlPlane,
+) -> bool:
+    """Whether a request failed, or a ConfigMap or Secret changed, since a kubelet began a sync."""
+    if isinstance(seen, ApiEvent):
+        return outdated or seen.kind in ("ConfigMap", "Secret")
+    if isinstance(seen, Answered):
+        return outdated or not (seen.response.ok or seen.response.code == 404)
+    return outdated and not seen.process.startswith(KUBELET_PREFIX)
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: ConfigMaps; Secrets; Images",
+    sees=(ReconcileRan,),
+    ghosts=(last_look, reads_may_be_outdated),
+    by=(KUBELET_PREFIX,),
+)
+def containers_wait_only_for_missing_dependencies(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ReconcileRan, ...],
+    look: SyncStart,
+    outdated: bool,
+) -> Iterator[str]:
+    """A pod sync does not leave the next container waiting if everything that it needs exists."""
+    for sync in () if outdated else completed_syncs(after, observed, look):
+        unfinished = (
+            run
+            for run in sync.runs
+            if not has_started(run) and (run.state != "ended" or should_start(sync.pod, run))
+        )
+        run = next(unfinished, None)
+        if run is None or not run.held_up_by or any(_claim_names(sync.pod.spec)):
+            continue
+        container = container_of(sync.pod, run.name)
+        if container and _has_dependencies(after, sync.pod, container):
+            yield (
+                f"container {run.name} of pod {key_of(sync.pod)} is waiting ({run.held_up_by}), "
+                "although its image, ConfigMaps and Secrets all exist"
+            )
 
 
 @transition(
@@ -218,11 +273,7 @@ def mounted_configuration_is_followed(plane: ControlPlane) -> Iterator[str]:
             if not _is_running_normally(pod, sandbox):
                 continue
             namespace = pod.metadata.namespace
-            if not all(
-                f"{kind} {namespace}/{source}" in plane.config.granted
-                or has_key(plane, kind, namespace, source, key)
-                for kind, source, key in volume_references(pod.spec)
-            ):
+            if not has_volume_sources(plane, namespace, pod.spec):
                 continue  # a volume whose source is missing keeps its contents
             for kind, source, _ in volume_references(pod.spec, refreshed=True):
                 name = f"{kind} {namespace}/{source}"

@@ -193,6 +193,30 @@ def new_containers_await_their_probes(
             )
 
 
+@transition("kube", source="Liveness, Readiness, and Startup Probes", when=machines)
+def probes_kill_only_at_their_threshold(
+    before: ControlPlane, action: Action, after: ControlPlane
+) -> Iterator[str]:
+    """A container is stopped for a probe only once that probe has reached its failureThreshold."""
+    for node, machine in after.machines.items() if after.config.behaviours else ():
+        old_machine = before.machines.get(node)
+        if old_machine is None or machine.pods is old_machine.pods:
+            continue
+        for uid, sandbox in machine.pods.items():
+            old = old_machine.pods.get(uid, sandbox)
+            for was, run in zip(old.containers, sandbox.containers, strict=False):
+                if was.stopped_for or not run.stopped_for or was.state != "running":
+                    continue
+                view = synced_view(before, node, sandbox.key)
+                pod = view.get(Pod, sandbox.key)
+                container = container_of(pod, run.name) if pod and pod.metadata.uid == uid else None
+                if container and not simulate_probes(container, was).is_over(view.now):
+                    yield (
+                        f"container {run.name} of pod {sandbox.key} is killed, although its "
+                        f"{run.stopped_for} probe has not reached its failureThreshold"
+                    )
+
+
 def _inherits_readiness(plane: ControlPlane, node: str, pod: Pod, run: ContainerRun) -> bool:
     """Return whether a starting kubelet takes this container's readiness from the pod's status."""
     memory: Any = plane.processes[ProcessName(f"kubelet-{node}")].memory

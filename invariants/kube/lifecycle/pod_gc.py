@@ -214,6 +214,8 @@ def pod_gc_pass_is_complete(
                 yield f"{seen.sentence()}; expected only updates that fail a non-terminal pod"
             if pod.spec.node_name in work.gone and not is_disruption_target(pod):
                 yield f"{seen.sentence()}, but the orphaned pod gets no DisruptionTarget condition"
+            if pod.status.rest.get("observedGeneration", 0) != pod.metadata.generation:
+                yield f"{seen.sentence()}, but observedGeneration is not the pod's generation"
             handled = work.handled if seen.response.ok else work.handled | {key}
             return evolve(work, marked=work.marked | {key}, handled=handled)
         case Delete(key=key, grace_period_seconds=grace):

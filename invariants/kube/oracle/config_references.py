@@ -21,12 +21,6 @@ def volumes_of(spec: PodSpec) -> tuple[Any, ...]:
     return (spec.rest.get("volumes") or ()) if spec.rest else ()
 
 
-def required_references(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
-    """Yield the references of a pod's volumes and environment variables."""
-    yield from volume_references(spec)
-    yield from env_references(*spec.init_containers, *spec.containers)
-
-
 def volume_references(spec: PodSpec, *, refreshed: bool = False) -> Iterator[tuple[str, str, str]]:
     """Yield the references of the volumes that at least one container mounts.
 
@@ -76,9 +70,27 @@ def env_references(
                     yield kind, reference["name"], reference["key"]
 
 
-def has_key(plane: ControlPlane, kind: str, namespace: str, name: str, key: str) -> bool:
-    """Return whether the object exists and has this key. An empty key requires only the object."""
+def has_volume_sources(plane: ControlPlane, namespace: str, spec: PodSpec) -> bool:
+    """Return whether every object and key that the pod's volumes require exists."""
+    return all(_exists(plane, namespace, each, binary=True) for each in volume_references(spec))
+
+
+def has_env_sources(plane: ControlPlane, namespace: str, *containers: Container) -> bool:
+    """Return whether every object and key that the containers' environment requires exists."""
+    return all(
+        _exists(plane, namespace, each, binary=False) for each in env_references(*containers)
+    )
+
+
+def _exists(
+    plane: ControlPlane, namespace: str, reference: tuple[str, str, str], *, binary: bool
+) -> bool:
+    """Return whether a reference resolves. Only a volume can use a key in ``binaryData``."""
+    kind, name, key = reference
+    if f"{kind} {namespace}/{name}" in plane.config.granted:
+        return True
     found = plane.object(kind, f"{namespace}/{name}")
     if found is None:
         return False
-    return not key or key in found.data or key in (found.rest.get("binaryData") or ())
+    fields = ("stringData", "binaryData") if binary else ("stringData",)
+    return not key or key in found.data or any(key in (found.rest.get(f) or ()) for f in fields)

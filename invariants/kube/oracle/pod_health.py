@@ -12,8 +12,8 @@ from typing import Any
 
 from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.config_references import (
-    has_key,
-    required_references,
+    has_env_sources,
+    has_volume_sources,
     volumes_of,
 )
 from wavetank.invariants.kube.oracle.names import ATTACH_CONTROLLER, BINDER_CONTROLLER
@@ -76,9 +76,8 @@ def stays_healthy(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
         return False
     if not all(_can_get_volume(plane, namespace, volume) for volume in volumes_of(spec)):
         return False
-    return all(
-        f"{kind} {namespace}/{name}" in config.granted or has_key(plane, kind, namespace, name, key)
-        for kind, name, key in required_references(spec)
+    return has_volume_sources(plane, namespace, spec) and has_env_sources(
+        plane, namespace, *containers
     )
 
 

@@ -43,7 +43,7 @@ NODE_FAILURE_TOLERATIONS: dict[str, list[Manifest]] = {
 def unreachable_nodes(choices: Choices, draft: Draft) -> None:
     """Nodes in one or two zones that stop reporting or report problems, alone or together."""
     nodes = choices.within("nodes")
-    zones = nodes.pick("zones", "aa", "aa", "ab", "a", "aab", "aaaa", "aaab")
+    zones = nodes.pick("zones", "aa", "aa", "ab", "a", "aab", "aaa", "aaaa", "aaab")
     for number, zone in enumerate(zones, 1):
         draft.nodes.append(node(f"n{number}", zone))
     if nodes.flag("region", 5):
@@ -69,7 +69,14 @@ def unreachable_nodes(choices: Choices, draft: Draft) -> None:
         _condition_patch(problem, "False"),
     )
     draft.faults |= {"cut node": 5, "crash node": 3}
-    draft.emphasis |= {"time": 3, "cut_node": 16, "crash_node": 6, "cordon": 5, "remove_node": 4}
+    draft.emphasis |= {
+        "time": 3,
+        "cut_node": 16,
+        "crash_node": 6,
+        "cordon": 5,
+        "remove_node": 4,
+        "taint_node": 3,
+    }
 
 
 TAINT_TOLERATIONS: dict[str, list[Manifest]] = {
