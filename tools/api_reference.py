@@ -35,6 +35,7 @@ not interpret is JSON in `rest` (`pod.spec.rest.get("volumes")`).
 
 OTHER_MODULES = {
     "wavetank.stateful": "Hypothesis state machines",
+    "wavetank.strategies": "Hypothesis strategies",
 }
 
 TABLE_SECTIONS = ("Kubernetes objects", "Parts of Kubernetes objects", "Actions", "Observations")

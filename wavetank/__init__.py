@@ -1,7 +1,7 @@
 """wavetank: a simulator and model checker for Kubernetes.
 
-Import everything from here, except the Hypothesis state machines (``wavetank.stateful``). Other
-modules are internal and may move::
+Import everything from here, except the Hypothesis state machines (``wavetank.stateful``) and
+strategies (``wavetank.strategies``). Other modules are internal and may move::
 
     from wavetank import ControlPlane, Pod, always
 
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from wavetank.invariants.invariant import sometimes as sometimes
     from wavetank.invariants.invariant import history as history
     from wavetank.invariants.ghosts import ghost as ghost
+    from wavetank.invariants.triggers import trigger as trigger
     from wavetank.invariants.invariant import Invariant as Invariant
     from wavetank.invariants.invariant import InvariantViolation as InvariantViolation
 
@@ -51,6 +52,8 @@ if TYPE_CHECKING:
     from wavetank.model.scheduler.config import SchedulerConfig as SchedulerConfig
     from wavetank.model.scheduler.config import ProfileConfig as ProfileConfig
     from wavetank.model.worlds.network import NetworkConfig as NetworkConfig
+    from wavetank.model.cluster.edits import ObjectPatch as ObjectPatch
+    from wavetank.model.cluster.edits import ObjectDeletion as ObjectDeletion
     from wavetank.model.machines.behaviour import Behaviour as Behaviour
     from wavetank.variants.restrictions import Restrictions as Restrictions
     from wavetank.inventory.configuration import load_manifest_world as load_manifest_world
@@ -144,6 +147,9 @@ if TYPE_CHECKING:
     from attrs import field as field
 
     # Actions
+    from wavetank.model.cluster.edit_operations import PatchObject as PatchObject
+    from wavetank.model.cluster.edit_operations import DeleteMatching as DeleteMatching
+    from wavetank.model.cluster.suspension import SuspendHandler as SuspendHandler
     from wavetank.model.cluster.users import Scale as Scale
     from wavetank.model.cluster.users import RollOut as RollOut
     from wavetank.model.cluster.users import Apply as Apply
@@ -232,6 +238,7 @@ if TYPE_CHECKING:
     from wavetank.own import add_defect as add_defect
     from wavetank.defects.defect import Defect as Defect
     from wavetank.defects.defect import Replacement as Replacement
+    from wavetank.defects.source_edit import SourceEdit as SourceEdit
     from wavetank.own import add_world as add_world
     from wavetank.model.world import Layer as Layer
     from wavetank.model.world import Component as Component

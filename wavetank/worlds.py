@@ -150,7 +150,7 @@ BUILT_IN_WORLDS = (
         has_controllers=True,
         look=2_000,
         variants="wavetank.variants.full:VARIANTS",
-        swarm="wavetank.variants.full:random_config",
+        swarm="wavetank.generation.full:random_config",
         summary="The kube model on a replicated etcd cluster",
     ),
     World(

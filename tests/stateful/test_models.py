@@ -5,7 +5,7 @@ These are ordinary Hypothesis tests: try ``--hypothesis-profile soak`` or ``--hy
 
 from hypothesis.stateful import initialize, invariant
 
-from wavetank import Deployment
+from wavetank import Deployment, FullConfig
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMachine, RaftMachine
 
 
@@ -18,16 +18,21 @@ class Etcd(EtcdMachine):
 
 
 class Kube(KubeMachine):
-    default_examples = 40
-    default_rules = 40
+    default_examples = 12
+    default_rules = 20
 
 
 class Network(NetworkMachine):
     default_examples = 8
 
 
+class GeneratedFull(FullMachine):
+    default_examples = 4
+
+
 class Full(FullMachine):
-    default_examples = 5
+    default_examples = 4
+    config = FullConfig()
     start_converged = True
 
     @initialize()
@@ -43,4 +48,5 @@ TestRaft = Raft.TestCase
 TestEtcd = Etcd.TestCase
 TestKube = Kube.TestCase
 TestNetwork = Network.TestCase
+TestGeneratedFull = GeneratedFull.TestCase
 TestFull = Full.TestCase

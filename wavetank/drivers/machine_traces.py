@@ -176,7 +176,7 @@ def _script_of(trace: Trace, record: MachineRecord, names: set[str]) -> Script:
                 raise BadInput(f"the saved arguments of {call.rule} are damaged") from None
             entries += [*trace.actions[position : call.start], Call(call.rule, arguments)]
             position = call.stop
-    return Script((*entries, *trace.actions[position : record.stop]), record.ends)
+    return Script((*entries, *trace.actions[position : record.stop]), record.ends, trace.config)
 
 
 def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:

@@ -42,7 +42,7 @@ T = TypeVar("T")
 SHRINK_STEPS = 15_000
 """Actions that shrinking may execute. A limit in steps keeps the result deterministic."""
 
-_REPLAYING: ContextVar[bool] = ContextVar("replaying", default=False)
+_REPLAYING: ContextVar[Script | None] = ContextVar("replaying", default=None)
 
 
 def without_shrinking(wanted: settings) -> settings:
@@ -108,7 +108,9 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
     def __init__(self) -> None:
         super().__init__()
-        self._is_replay = _REPLAYING.get()
+        replayed = _REPLAYING.get()
+        self._is_replay = replayed is not None
+        self._start: Any = None if replayed is None else replayed.start
         self._spans: list[Span] = []
         self._first_action: int | None = None
         self._in_call = self._is_checked = self._has_failed = self._is_ending = False
@@ -246,7 +248,7 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         add_field_hint(error)
         spans, first = tuple(self._spans), self._first_action or 0
         return Failure(
-            type(self), name, error, is_built_in, self.tank, first, spans, self._is_ending
+            type(self), name, error, is_built_in, self.tank, first, spans, self._is_ending, self._start
         )
 
     def _guarded(self, work: Callable[[], T]) -> T:
@@ -273,28 +275,54 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         kept = [finding.invariant for finding in run.findings[:1]] if found.is_built_in else []
         session = _Shrinking(Checker.of(run.layer, kept))
 
-        def attempt(entries: Iterable[Action | Call]) -> tuple[Action | Call, ...] | None:
+        def repeat(script: Script) -> Failure | None:
             session.known.executed += 1
-            again = self._rerun(Script(tuple(entries), found.script.ends), session)
-            return again.script.entries if again is not None and again.is_like(found) else None
+            again = self._rerun(script, session)
+            return again if again is not None and again.is_like(found) else None
+
+        def attempt(entries: Iterable[Action | Call]) -> tuple[Action | Call, ...] | None:
+            again = repeat(evolve(found.script, entries=tuple(entries)))
+            return again and again.script.entries
 
         best = found
         if (entries := attempt(found.script.entries)) is not None:
             entries = shrink_entries(
                 entries, attempt, lambda: session.known.executed < SHRINK_STEPS
             )
-            best = self._rerun(Script(entries, found.script.ends)) or found
+            script = evolve(found.script, entries=entries)
+            best = self._rerun(self._with_simplest_start(script, repeat)) or found
         else:
             found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
         attach_trace(best, self._defect_id())
         return best
+
+    def _with_simplest_start(
+        self, script: Script, repeat: Callable[[Script], Failure | None]
+    ) -> Script:
+        """Return the script with the simplest start from which all of it runs and fails alike."""
+        tried: set[str] = set()
+        best = repeat(script) if script.start is not None else None
+        while best is not None:
+            script, starts, best = best.script, self._simpler_starts(best), None
+            for name, start in starts:
+                if name not in tried:
+                    tried.add(name)
+                    again = repeat(evolve(script, start=start))
+                    if again is not None and again.script.entries == script.entries:
+                        best = again
+                        break
+        return script
+
+    def _simpler_starts(self, failure: Failure) -> Iterator[tuple[str, Any]]:
+        """Yield starts that are one change simpler than the failure's, each with a name."""
+        yield from ()
 
     def _defect_id(self) -> str | None:
         """Return the ID of the bug that this machine injects."""
         return None
 
     def _rerun(self, script: Script, session: _Shrinking | None = None) -> Failure | None:
-        with _replaying():
+        with _replaying(script):
             machine = self._construct()
         if session is not None:
             session.attach(machine)
@@ -314,7 +342,7 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
         Raises :class:`InvalidScript` if a call cannot be repeated.
         """
-        with _replaying():
+        with _replaying(script):
             machine = cls()
         failure, skipped = machine._follow(script)
         return failure, machine.tank, skipped
@@ -402,8 +430,8 @@ def _recorded(rule: Any) -> Any:
 
 
 @contextmanager
-def _replaying() -> Iterator[None]:
-    token = _REPLAYING.set(True)
+def _replaying(script: Script) -> Iterator[None]:
+    token = _REPLAYING.set(script)
     try:
         yield
     finally:

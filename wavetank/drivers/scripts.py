@@ -96,10 +96,14 @@ class Call:
 
 @frozen
 class Script:
-    """The ``entries`` of a run, and whether it ``ends`` with the calm phase and ``teardown``."""
+    """The ``entries`` of a run, and whether it ``ends`` with the calm phase and ``teardown``.
+
+    ``start`` is where it begins, for a machine that draws that: the draw, or a configuration.
+    """
 
     entries: tuple[Action | Call, ...]
     ends: bool = False
+    start: Any = field(default=None, repr=False)
 
 
 @frozen
@@ -119,7 +123,7 @@ class Failure:
     - ``name``: the invariant or rule that failed, and ``error``, what it raised.
     - ``is_built_in``: whether that is an invariant of the model, as opposed to the machine's own.
     - ``run``: the run, whose actions before ``first_action`` are the machine's set-up.
-    - ``spans``, ``ends``: the script that was executed.
+    - ``spans``, ``ends``, ``start``: the script that was executed.
     """
 
     machine: type[Any]
@@ -130,6 +134,7 @@ class Failure:
     first_action: int
     spans: tuple[Span, ...]
     ends: bool
+    start: Any = None
     traceback: TracebackType | None = field(
         default=Factory(lambda self: self.error.__traceback__, takes_self=True)
     )
@@ -137,7 +142,7 @@ class Failure:
     @property
     def script(self) -> Script:
         """The script that reproduces the failure."""
-        return Script(tuple(span.entry for span in self.spans), self.ends)
+        return Script(tuple(span.entry for span in self.spans), self.ends, self.start)
 
     def is_like(self, other: Failure) -> bool:
         """Return whether both are the same kind of error from the same invariant or rule."""

@@ -12,6 +12,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.generation.choices import Recipe
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.runs.run import Run
@@ -55,9 +56,15 @@ def _failure(run: Run[ControlPlane]) -> tuple[str, str] | None:
 
 def _simpler(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
     """Yield each scenario with one command or choice less, and a name for that change."""
-    script, recipe = scenario.script, scenario.recipe
+    script = scenario.script
     for at in reversed(range(len(script))):
         yield evolve(scenario, script=script[:at] + script[at + 1 :]), "; ".join(script[: at + 1])
+    for name, recipe in simpler_recipes(scenario.recipe):
+        yield evolve(scenario, recipe=recipe), name
+
+
+def simpler_recipes(recipe: Recipe) -> Iterator[tuple[str, Recipe]]:
+    """Yield each choice's name, and the recipe in which it takes its simplest option."""
     for name in recipe:
         if name not in _REQUIRED:
-            yield evolve(scenario, recipe={k: v for k, v in recipe.items() if k != name}), name
+            yield name, {each: value for each, value in recipe.items() if each != name}

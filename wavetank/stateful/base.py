@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from difflib import get_close_matches
-from typing import Any, ClassVar, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
 import attrs
 from hypothesis import settings
@@ -16,7 +16,8 @@ from hypothesis.stateful import precondition, rule
 
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.drivers.scripted_machine import ScriptedMachine, without_shrinking
-from wavetank.drivers.scripts import Span
+from wavetank.drivers.scripts import Failure, Span
+from wavetank.model.same import once
 from wavetank.model.world import Action, Row
 from wavetank.runs.calm import run_calm_phase
 from wavetank.runs.run import Run, why_not_enabled
@@ -27,6 +28,9 @@ from wavetank.support.errors import BadInput, did_you_mean
 from wavetank.variants.convergence import MAX_ROUNDS, pending_work
 from wavetank.variants.restrictions import fault_named
 
+if TYPE_CHECKING:
+    from wavetank.stateful.generated import GeneratedStarts
+
 W = TypeVar("W")
 
 MAX_STEPS_PER_RULE = 12
@@ -34,6 +38,7 @@ MAX_STEPS_PER_RULE = 12
 
 _OPTIONS = (
     "manifests",
+    "clusters",
     "start_converged",
     "faults",
     "user_operations",
@@ -41,6 +46,15 @@ _OPTIONS = (
     "only_invariants",
     "skip_invariants",
 )
+
+
+@once
+def _generated_starts(machine: Any, setup: Setup) -> GeneratedStarts:
+    """Return the source of one test's starts."""
+    from wavetank.stateful.generated import GeneratedStarts
+
+    assert setup.generates is not None
+    return GeneratedStarts(setup, setup.generates, machine.clusters)
 
 
 class ModelMachine(ScriptedMachine[W]):
@@ -98,7 +112,16 @@ class ModelMachine(ScriptedMachine[W]):
             injection = ExitStack()
             cleanup(injection.close)
             injection.enter_context(put_back(defect_named(self.defect)))
-        self._setup = self._setup_for(getattr(context, "wrapped_test", None))
+        self._setup = shared = self._setup_for(getattr(context, "wrapped_test", None))
+        self._opening: tuple[Action, ...] = ()
+        if shared.generates is not None:
+            self._starts = _generated_starts(type(self), shared)
+            if self._start is None and context is not None and not self._is_replay:
+                self._start = self._starts.draw(context.data.draw)
+                self._opening = self._start.opening
+            elif isinstance(self._start, shared.start.layer.config):
+                self._start = self._starts.resume(self._start)
+            self._setup = shared if self._start is None else self._start.setup
         self.tank = Run.resume(self._setup.start)
         self.known = self._setup.known
         self.known.make_room()
@@ -129,6 +152,16 @@ class ModelMachine(ScriptedMachine[W]):
         if base.stateful_step_count == stock.stateful_step_count:
             ours = settings(ours, stateful_step_count=cls.default_rules)
         return ours
+
+    def _simpler_starts(self, failure: Failure) -> Iterator[tuple[str, Any]]:
+        if self._setup.generates is not None and failure.start is not None:
+            yield from self._starts.simpler(failure.start, removes_objects=failure.is_built_in)
+
+    def _play_opening(self) -> bool:
+        """Take the opening's actions, once. Return whether the built-in rules may add others."""
+        opening, self._opening = self._opening, ()
+        self._take_all(opening)
+        return not getattr(self._start, "is_failing", False)
 
     def _defect_id(self) -> str | None:
         return None if self.defect is None else defect_named(self.defect).id
@@ -202,6 +235,8 @@ class ModelMachine(ScriptedMachine[W]):
     @rule(data=st.data())
     def run_fair_round(self, data: st.DataObject) -> None:
         """Give each component a turn, so that the system makes progress. It may stop halfway."""
+        if not self._play_opening():
+            return
         turns = self.tank.layer.calm(self.state)
         self._take_all(turns[: data.draw(st.integers(0, 2 * len(turns)))])
 
@@ -220,7 +255,7 @@ class ModelMachine(ScriptedMachine[W]):
 
     def _take_one_of(self, rows: Sequence[Row[W]], data: st.DataObject) -> None:
         """Take an action of the first kind that is enabled, from a drawn position in ``rows``."""
-        if not rows:
+        if not self._play_opening() or not rows:
             return
         start = data.draw(st.integers(0, len(rows) - 1))
         for offset in range(len(rows)):
@@ -230,6 +265,7 @@ class ModelMachine(ScriptedMachine[W]):
 
     def _settle(self) -> None:
         """Stop the faults and check the ``eventually`` invariants, and the user's on the way."""
+        self._play_opening()
         run, spans = self.tank, len(self._spans)
         count = self._steps_before_calm = len(run.actions)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
@@ -40,7 +40,13 @@ class ClusterMachine(ModelMachine[W]):
 
     manifests: ClassVar[str | Path | Sequence[str | Path] | None] = None
     """Files or folders with the cluster's objects, relative to the test file or a folder above it.
-    Nodes are generated if they have none. None for one Deployment and Service named ``web``.
+    Nodes are generated if they have none. Without manifests and ``config``, each run of
+    ``KubeMachine`` and ``FullMachine`` generates a cluster.
+    """
+
+    clusters: ClassVar[st.SearchStrategy[Any] | None] = None
+    """A strategy for each run's cluster, from ``wavetank.strategies.clusters``. None for any
+    cluster, including those of the seed corpus.
     """
 
     user_operations: ClassVar[Sequence[str] | None] = None

@@ -6,12 +6,14 @@ import inspect
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import Any, TypeAlias
 
-from attrs import frozen
+from attrs import evolve, frozen
+from hypothesis.strategies import SearchStrategy
 
 from wavetank.contracts.extension_checks import check_invariants
-from wavetank.defects.bank import defect_named, is_applicable_to
+from wavetank.defects.bank import defect_named, is_applicable_to, is_user_defect
+from wavetank.defects.defect import Defect
 from wavetank.drivers.step_cache import StepCache
 from wavetank.extensions import invariants_for, load_extensions
 from wavetank.invariants.checker import Checker
@@ -32,6 +34,11 @@ from wavetank.variants.restrictions import (
 )
 from wavetank.worlds import layer_named
 
+GENERATED_MODELS = ("kube", "full")
+"""The models whose machines generate clusters."""
+
+Rows: TypeAlias = tuple[Row[Any], ...]
+
 _FROM_MANIFESTS = ("nodes", "objects", "edits", "images", "bad_images", "granted", "schedulers")
 
 
@@ -45,6 +52,7 @@ class Setup:
     - ``known``: steps already taken and checked.
     - ``unchecked``: a checker without invariants.
     - ``notes``: what was generated for the manifests, or left out of them.
+    - ``generates``: if each run draws its own cluster, the restrictions on it.
     """
 
     start: Run[Any]
@@ -54,6 +62,7 @@ class Setup:
     known: StepCache
     unchecked: Checker[Any]
     notes: tuple[str, ...]
+    generates: Restrictions | None = None
 
 
 def set_up(machine: Any) -> Setup:
@@ -91,28 +100,54 @@ def _set_up(machine: Any) -> Setup:
         if not has_cluster:
             raise BadInput(f"the {layer.name} model takes no manifests; use KubeMachine")
         config, notes = _with_manifests(config, _manifest_paths(machine, manifests))
-    config = Restrictions(
+    restrictions = Restrictions(
         machine.start_converged and has_cluster,
         machine.faults,
         getattr(machine, "user_operations", None),
         getattr(machine, "max_user_operations", None),
-    ).apply(layer, config)
+    )
+    config = restrictions.apply(layer, config)
     invariants = _select_invariants(machine, invariants_for(layer, defect.id if defect else ""))
     if machine.refine:
         invariants += refinement_invariants(layer)
     start = Run(layer, config, Checker.of(layer, invariants))
     if machine.start_converged and not has_cluster:
         _elect_leader(layer, start)
-    rows = [row for row in layer.rules if row.allowed(start.world)]
-    by_users = set(USER_OPERATIONS.values()) if has_cluster else set()
-    return Setup(
-        start,
+    generates = restrictions if _generates_clusters(machine, defect) else None
+    return Setup(start, *_rows_of(start), StepCache(), Checker.of(layer, ()), notes, generates)
+
+
+def starting_with(setup: Setup, config: Any) -> Setup:
+    """Return the set-up for another configuration. Raises ``ValueError`` if that is invalid."""
+    start = Run(setup.start.layer, config, setup.start.checker)
+    any_action, faults, operations = _rows_of(start)
+    return evolve(
+        setup, start=start, any_action=any_action, faults=faults, user_operations=operations
+    )
+
+
+def _generates_clusters(machine: Any, defect: Defect | None) -> bool:
+    """Return whether each run draws its cluster, because nothing else defines one."""
+    is_given = machine.config is not None or getattr(machine, "manifests", None) is not None
+    if (clusters := getattr(machine, "clusters", None)) is not None:
+        if is_given or machine.model not in GENERATED_MODELS:
+            raise BadInput("clusters: needs KubeMachine or FullMachine, without manifests or config")
+        if not isinstance(clusters, SearchStrategy):
+            raise BadInput("clusters: expected a strategy, such as wavetank.strategies.clusters()")
+        return True
+    is_prepared = defect is not None and not defect.is_benchmark and not is_user_defect(defect)
+    has_config = is_prepared or (defect is not None and defect.config is not None)
+    return machine.model in GENERATED_MODELS and not is_given and not has_config
+
+
+def _rows_of(start: Run[Any]) -> tuple[Rows, Rows, Rows]:
+    """Return the kinds of action that are possible: all, the faults and the user operations."""
+    rows = [row for row in start.layer.rules if row.allowed(start.world)]
+    by_users = set(USER_OPERATIONS.values()) if cluster_config(start.config) else set()
+    return (
         _weighted(rows),
         _weighted(row for row in rows if row.fault),
         _weighted(row for row in rows if row.name in by_users),
-        StepCache(),
-        Checker.of(layer, ()),
-        notes,
     )
 
 

@@ -65,7 +65,9 @@ def count_run(machine: Any, setup: Setup, run: Run[Any], steps: int | None) -> N
     totals.runs += 1
     tally_run(run.readings.ghosts, totals.refinement)
     totals.steps += (len(run.actions) if steps is None else steps) - len(start.actions)
-    totals.reached |= totals.targets - {each.name for each in run.readings.unreached}
+    possible = frozenset(each.name for each in start.readings.unreached)
+    totals.targets |= possible
+    totals.reached |= possible - {each.name for each in run.readings.unreached}
 
 
 def take_totals() -> list[Totals]:
