@@ -7,7 +7,9 @@ from hypothesis.errors import InvalidArgument
 from wavetank import strategies
 from wavetank.model.worlds.kube import KUBE
 
-FEW = settings(max_examples=15, deadline=None, database=None, suppress_health_check=list(HealthCheck))
+FEW = settings(
+    max_examples=15, deadline=None, database=None, suppress_health_check=list(HealthCheck)
+)
 SEARCH = settings(FEW, max_examples=300, derandomize=True)
 
 

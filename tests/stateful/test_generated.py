@@ -39,14 +39,14 @@ def trace_of(machine):
 def test_a_trace_replays_in_the_cluster_that_was_drawn():
     trace = trace_of(NoJobPods)
     assert "Job" in {each.kind for each in trace.config.objects}
-    assert NoJobPods.replay_trace(trace).status == "same"
+    assert NoJobPods.replay_trace(trace).outcome == "same"
 
 
 def test_the_cluster_of_a_failure_is_simplified():
     trace = trace_of(FewPods)
     assert trace.config.edits == ()
     assert trace.config.api_servers == 1
-    assert FewPods.replay_trace(trace).status == "same"
+    assert FewPods.replay_trace(trace).outcome == "same"
 
 
 @pytest.mark.parametrize(

@@ -248,7 +248,15 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         add_field_hint(error)
         spans, first = tuple(self._spans), self._first_action or 0
         return Failure(
-            type(self), name, error, is_built_in, self.tank, first, spans, self._is_ending, self._start
+            type(self),
+            name,
+            error,
+            is_built_in,
+            self.tank,
+            first,
+            spans,
+            self._is_ending,
+            self._start,
         )
 
     def _guarded(self, work: Callable[[], T]) -> T:
@@ -353,6 +361,12 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         cls.setup_state()
         invariants = (each.function.__name__ for each in cls._definitions.invariants)
         return {*cls._definitions.rules, *invariants, "teardown"}
+
+    @classmethod
+    def has_own_rules(cls) -> bool:
+        """Return whether the user has added rules or initializers."""
+        cls.setup_state()
+        return bool(cls._definitions.rules)
 
     def _follow(self, script: Script) -> tuple[Failure | None, list[Action | Call]]:
         skipped: list[Action | Call] = []

@@ -1,8 +1,8 @@
 """Starts of a Kubernetes machine that has no manifests: a generated cluster and an opening.
 
-The opening is a list of actions that the machine takes before its first built-in rule. It comes from
-a seed of the shipped corpus, or from a few random phrases. Everything follows from Hypothesis's
-draws, so a failure repeats from its example database.
+The opening is a list of actions that the machine takes before its first built-in rule. It comes
+from a seed of the shipped corpus, or from a few random phrases. Everything follows from
+Hypothesis's draws, so a failure repeats from its example database.
 """
 
 from __future__ import annotations
@@ -109,7 +109,9 @@ class GeneratedStarts:
             return cluster
         config = draw(self._clusters)
         if not isinstance(config, KubeConfig):
-            raise BadInput(f"clusters: expected a strategy for KubeConfig, which drew {config!r:.60}")
+            raise BadInput(
+                f"clusters: expected a strategy for KubeConfig, which drew {config!r:.60}"
+            )
         return Cluster(config, {})
 
     def _adapt(self, cluster: KubeConfig) -> Any:
@@ -157,7 +159,9 @@ class GeneratedStarts:
             self._passed.add(seed)
 
         def play(player: Player) -> None:
-            for command in chosen.script[: (len(chosen.script) + 1) // 2 if stops_halfway else None]:
+            for command in chosen.script[
+                : (len(chosen.script) + 1) // 2 if stops_halfway else None
+            ]:
                 player.play(command)
 
         return self._opened(build_cluster(chosen.recipe), play)

@@ -41,7 +41,8 @@ class ClusterMachine(ModelMachine[W]):
     manifests: ClassVar[str | Path | Sequence[str | Path] | None] = None
     """Files or folders with the cluster's objects, relative to the test file or a folder above it.
     Nodes are generated if they have none. Without manifests and ``config``, each run of
-    ``KubeMachine`` and ``FullMachine`` generates a cluster.
+    ``KubeMachine`` and ``FullMachine`` generates a cluster; with own rules or ``start_converged``,
+    and in ``NetworkMachine``, it has one Deployment and Service named ``web``.
     """
 
     clusters: ClassVar[st.SearchStrategy[Any] | None] = None

@@ -127,17 +127,25 @@ def starting_with(setup: Setup, config: Any) -> Setup:
 
 
 def _generates_clusters(machine: Any, defect: Defect | None) -> bool:
-    """Return whether each run draws its cluster, because nothing else defines one."""
+    """Return whether each run draws its cluster, because nothing else defines one.
+
+    A machine's own rules name objects, and many generated clusters never converge. With own rules
+    or ``start_converged``, a machine therefore keeps the example cluster unless it sets
+    ``clusters``.
+    """
     is_given = machine.config is not None or getattr(machine, "manifests", None) is not None
     if (clusters := getattr(machine, "clusters", None)) is not None:
         if is_given or machine.model not in GENERATED_MODELS:
-            raise BadInput("clusters: needs KubeMachine or FullMachine, without manifests or config")
+            raise BadInput(
+                "clusters: needs KubeMachine or FullMachine, without manifests or config"
+            )
         if not isinstance(clusters, SearchStrategy):
             raise BadInput("clusters: expected a strategy, such as wavetank.strategies.clusters()")
         return True
     is_prepared = defect is not None and not defect.is_benchmark and not is_user_defect(defect)
     has_config = is_prepared or (defect is not None and defect.config is not None)
-    return machine.model in GENERATED_MODELS and not is_given and not has_config
+    needs_example = machine.start_converged or machine.has_own_rules()
+    return machine.model in GENERATED_MODELS and not (is_given or has_config or needs_example)
 
 
 def _rows_of(start: Run[Any]) -> tuple[Rows, Rows, Rows]:
