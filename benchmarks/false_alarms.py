@@ -1,42 +1,53 @@
-"""Hunts an unmodified model: ``python benchmarks/false_alarms.py WORLD FIRST_SEED LAST_SEED``.
+"""Hunts an unmodified model: ``python benchmarks/false_alarms.py MODEL FIRST_SEED LAST_SEED``.
 
-Each hunt is ``wavetank hunt --world WORLD --seed SEED --budget 100000``, whose budget counts the
-actions drawn. This script also prints the number of small steps checked, both within those actions
-and in the calm phases. The exit code is that of the last hunt that failed.
+Each hunt takes 100,000 actions in one process, and goes on after a violation. The script prints the
+small steps checked, and the peak resident memory. With ``--generated``, a ``kube`` hunt skips the
+shipped seeds, which are known to pass. The exit code is 1 if an invariant was violated.
 """
 
 from __future__ import annotations
 
+import argparse
+import gc
+import resource
 import sys
-from collections.abc import Iterator
-from typing import Any
 
-from side_by_side import SmallSteps
+from attrs import evolve
 
-from wavetank.cli import main
-from wavetank.runs.run import Run
+from wavetank.cli import GC_THRESHOLD
+from wavetank.cli.options import DEFAULT_TRACE_DIR
+from wavetank.hunts.request import HuntRequest
+from wavetank.hunts.scenario_runs import seed_slices
+from wavetank.traces.saving import save_traces
 
-SMALL = SmallSteps()
-INTERRUPTED = 130
+MAX_FINDINGS = 10
 
 
-def uncounted(*about: Any, doorsteps: Any = Run.doorsteps) -> Iterator[Any]:
-    """Do not count the steps that are repeated to find where an action reached a coverage
-    target.
-    """
-    count = SMALL.count
-    yield from doorsteps(*about)
-    SMALL.count = count
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("model")
+    parser.add_argument("seeds", nargs=2, type=int)
+    parser.add_argument("--steps", default="100000")
+    parser.add_argument("--generated", action="store_true")
+    options = parser.parse_args()
+    gc.set_threshold(GC_THRESHOLD)
+    small_steps = alarms = 0
+    for seed in range(options.seeds[0], options.seeds[1] + 1):
+        request = HuntRequest.of(world=options.model, budget=options.steps, seed=seed)
+        if options.generated and request.scenarios:
+            request = evolve(request, scenarios=evolve(request.scenarios, part=len(seed_slices())))
+        result = request.carry_out(MAX_FINDINGS)
+        for path in save_traces(result.traces, DEFAULT_TRACE_DIR).paths:
+            print(f"seed {seed}: {path}")
+        small_steps, alarms = small_steps + result.small_steps, alarms + len(result.traces)
+        peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024
+        print(
+            f"seed {seed}: {alarms} alarms in {small_steps:,} small steps; {peak} MiB", flush=True
+        )
+        if result.interrupted:
+            break
+    return 1 if alarms else 0
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 4 or not all(map(str.isdecimal, sys.argv[2:])):
-        sys.exit(__doc__)
-    Run.doorsteps = uncounted  # type: ignore[method-assign]
-    hunt, code = ["hunt", "--world", sys.argv[1], "--budget", "100000"], 0
-    for seed in range(int(sys.argv[2]), int(sys.argv[3]) + 1):
-        code = main([*hunt, "--seed", str(seed)]) or code
-        print(f"{SMALL.count:,} small steps so far", flush=True)
-        if code == INTERRUPTED:
-            break
-    sys.exit(code)
+    sys.exit(main())

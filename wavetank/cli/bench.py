@@ -89,6 +89,11 @@ def add_to(commands: Any) -> None:
     add("--clean", action="store_true", help="Also hunt once without the bug, with the same limit")
     add("--keep", metavar="FILE", type=Path, help="Cache results in this file, and reuse them")
     add("--save", metavar="DIR", type=Path, help="Save the shortest trace of each bug in DIR")
+    add(
+        "--no-hints",
+        action="store_true",
+        help="Use the default hunt, and no prepared configuration",
+    )
     add("--no-shrink", action="store_true", help="Skip shrinking, which is faster")
     add_extension_option(parser)
     add_format_option(parser)
@@ -149,7 +154,9 @@ def _measure_defect(
     An exhaustive search does not depend on the seed, so it runs only once.
     """
     order = evolve(
-        build_benchmark_request(name, driver, budget_of(options, DEFAULT_LIMIT)),
+        build_benchmark_request(
+            name, driver, budget_of(options, DEFAULT_LIMIT), hints=not options.no_hints
+        ),
         polishes=options.save is not None,
         shrinks=not options.no_shrink,
     )
@@ -166,6 +173,7 @@ def _measure_defect(
     def shot(order: HuntRequest) -> DetectionResult:
         key = f"{name}{'' if order.defect else ' clean'}, {driver}, {order.budget}, {order.seed}"
         key += "" if order.shrinks else ", as found"
+        key += ", no hints" if options.no_hints else ""
         key += ", polished" if order.polishes else ""
         if key not in shots.known:
             shots.add(key, hunted(order, key))

@@ -78,8 +78,9 @@ def _fails_without_defect(order: HuntRequest, trace: Trace) -> bool:
     invariants = [inv for inv in baseline.asked if inv.name == trace.invariant]
     if not invariants:
         return False
+    config = trace.config if order.swarm else baseline.config
     with hang_watchdog():
-        return bool(run_enabled_steps(trace, baseline.config, invariants).findings)
+        return bool(run_enabled_steps(trace, config, invariants).findings)
 
 
 class DetectionCache:
@@ -116,9 +117,11 @@ class DetectionCache:
             replace_file(self._path, json.dumps(data, indent=1) + "\n")
 
 
-def build_benchmark_request(defect: str, driver: str, budget: str | Budget) -> HuntRequest:
+def build_benchmark_request(
+    defect: str, driver: str, budget: str | Budget, *, hints: bool = True
+) -> HuntRequest:
     """Return the hunt for a defect, with its budget in CPU time so that load has no effect."""
-    order = HuntRequest.of(defect=defect, budget=budget, driver=driver)
+    order = HuntRequest.of(defect=defect, budget=budget, driver=driver, hints=hints)
     return evolve(order, budget=evolve(order.budget, of_cpu=True))
 
 

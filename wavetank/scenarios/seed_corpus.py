@@ -22,23 +22,30 @@ TYPICAL_STEPS = 100
 
 @frozen(eq=False)
 class Scenario:
-    """A cluster's ``recipe`` and a ``script``. ``steps`` estimates the actions that it takes."""
+    """A cluster's ``recipe`` and a ``script``. ``steps`` estimates the actions that it takes.
+
+    A seed that ``is_written`` was made so that a mistake has a visible consequence. Coverage does
+    not measure that, so it stays in the corpus even if it adds no conditions.
+    """
 
     recipe: Recipe
     script: tuple[str, ...]
     steps: int = TYPICAL_STEPS
+    is_written: bool = False
 
     def to_json(self) -> str:
         """Return the scenario as a line of a seed file."""
-        script = "; ".join(self.script)
-        return json.dumps({"cluster": self.recipe, "script": script, "steps": self.steps})
+        data = {"cluster": self.recipe, "script": "; ".join(self.script), "steps": self.steps}
+        return json.dumps(data | {"written": True} if self.is_written else data)
 
     @classmethod
     def from_json(cls, line: str) -> Scenario:
         """Parse a line of a seed file."""
         data = json.loads(line)
         script = tuple(filter(None, map(str.strip, data["script"].split(";"))))
-        return cls(data["cluster"], script, data.get("steps", TYPICAL_STEPS))
+        return cls(
+            data["cluster"], script, data.get("steps", TYPICAL_STEPS), data.get("written", False)
+        )
 
 
 def read_scenarios(path: Path) -> list[Scenario]:

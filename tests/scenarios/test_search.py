@@ -1,0 +1,61 @@
+"""The scenario search is deterministic, quiet on the unmodified model, and shrinks clusters."""
+
+from itertools import islice
+from random import Random
+
+import pytest
+from attrs import evolve
+
+from wavetank.extensions import invariants_for
+from wavetank.generation.clusters import build_cluster, mutate_cluster, random_cluster
+from wavetank.generation.subjects import all_subjects
+from wavetank.hunts.request import HuntRequest
+from wavetank.hunts.scenario_runs import seed_slices
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+
+CHECKER = Checker.of(KUBE, invariants_for(KUBE, ""))
+
+
+@pytest.mark.parametrize("subject", all_subjects())
+def test_a_recipe_builds_the_same_valid_cluster_again(subject):
+    random = Random(0)
+    cluster = mutate_cluster(random_cluster(random, subject), random)
+    assert build_cluster(cluster.recipe).config == cluster.config
+    assert KUBE.start(build_cluster({"subject": subject}).config).names
+
+
+def test_the_same_seed_gives_the_same_scenarios():
+    def scenarios():
+        search = ScenarioSearch(Checker.of(KUBE, ()), Random(5))
+        return [outcome.scenario.to_json() for outcome in islice(search.explore(), 8)]
+
+    assert scenarios() == scenarios()
+
+
+def test_a_search_ends_if_no_cluster_meets_the_settings():
+    search = ScenarioSearch(CHECKER, Random(0), adapt=lambda config: None, subjects=["deployment"])
+    assert list(search.explore()) == []
+
+
+@pytest.mark.parametrize("part", range(len(seed_slices())))
+def test_the_shipped_seeds_hold_on_the_unmodified_model(part):
+    search = ScenarioSearch(CHECKER, Random(0))
+    for seed in seed_slices()[part]:
+        outcome = search.play(seed)
+        assert outcome is not None, search.rejected
+        assert not outcome.run.findings, seed.to_json()
+
+
+def test_a_seed_survives_its_file_format():
+    seed = shipped_seeds()[0]
+    assert Scenario.from_json(seed.to_json()).to_json() == seed.to_json()
+
+
+def test_a_bug_is_found_without_its_configuration_in_a_simplified_cluster():
+    request = HuntRequest.of(defect="T1", hints=False, budget="20000")
+    (trace,) = evolve(request, polishes=False).carry_out().traces
+    assert trace.config != request.defect.config
+    assert [each.kind for each in trace.config.objects] in (["Job"], ["CronJob"])
