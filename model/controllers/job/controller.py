@@ -125,12 +125,13 @@ def sync(
 ) -> Program[Ask, Any, Reconciled]:
     """Run the release-specific ``work`` on an unfinished Job, and compute the requeue delay."""
     job = view.get(Job, key)
-    if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
-        return Reconciled(note="managed by another controller (spec.managedBy)")
+    memory = yield Recall()
     for pod in _uncounted_for_ever(view, key, job):
         response = yield from stop_tracking(view, pod)
         if not response.ok:
             return again_after(response)
+    if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
+        return Reconciled(note="managed by another controller (spec.managedBy)")
     if job is None:
         return Reconciled(note="the Job no longer exists")
     uid = job.metadata.uid
@@ -139,6 +140,8 @@ def sync(
         return Reconciled(note="the Job has finished")
     if (yield from known_of(uid)).has_ended:
         return Reconciled(note="the Job has finished, but the cache does not show it yet")
+    if (yield Recall()).get(uid) != memory.get(uid):  # the event has enqueued the Job again
+        return Reconciled(note="the Job's pods have changed since the sync began")
     result = yield from work(view, job)
     if result.requeue_after == 0:
         return result
@@ -150,10 +153,10 @@ def bring_further(
     view: View, job: Job, *, as_of_1_34: bool = False
 ) -> Program[Ask, Any, Reconciled]:
     """Create or delete pods, and count the finished ones."""
+    known = yield from known_of(job.metadata.uid)  # before any request: it must match the view
     pods = yield from claim(view, job, job.spec.selector, Pod, finalizers=(TRACKING,))
     if isinstance(pods, Response):
         return again_after(pods)
-    known = yield from known_of(job.metadata.uid)
     pod_tally = tally(job, tuple(pods), known.let_go)
     known = with_ends(known, pod_tally)
     managed = yield from _manage(view, job, pod_tally, known)
@@ -174,6 +177,8 @@ def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
     """
     namespace, name = names_in_key(key)
     counting = None if job is None or is_finished(job) else job.metadata.uid
+    if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
+        counting = job.metadata.uid  # its manager removes the finalizers, even once it is finished
     for pod in filter(is_tracked, view.list(Pod, namespace)):
         owner = controller_of(pod)
         if owner is None:

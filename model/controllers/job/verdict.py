@@ -99,6 +99,8 @@ def _success_policy(job: Job, pod_tally: Tally) -> tuple[str, str] | None:
         indexes: Sequence[int] = indexes_of(job)
         if rule.succeeded_indexes is not None:
             indexes = parse_indexes(rule.succeeded_indexes, len(indexes))
+        if not indexes:  # the Job was scaled down below them
+            continue
         required = len(indexes) if rule.succeeded_count is None else rule.succeeded_count
         if len(set(pod_tally.succeeded_indexes).intersection(indexes)) >= required:
             return "SuccessPolicy", f"Matched rules at index {number}"
