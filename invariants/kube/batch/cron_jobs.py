@@ -11,6 +11,7 @@ from collections.abc import Generator, Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.admission import has_quota_on
+from wavetank.invariants.kube.oracle.batch_syncs import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.cron import (
     LOOKBACK_MINUTES,
@@ -21,6 +22,7 @@ from wavetank.invariants.kube.oracle.cron import (
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.jobs import true_condition
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.times import format_time, parse_time
@@ -29,10 +31,8 @@ from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
-CRON_JOB_CONTROLLER = ProcessName("cronjob-controller")
 SCHEDULED_TIME_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-timestamp"
 DOCS = "Kubernetes documentation: CronJob"
 
@@ -117,9 +117,30 @@ def started_jobs(
     return started if time is None else started.set(time, started.get(time, 0) + 1)
 
 
+@trigger("kube", sees=(ApiEvent,))
+def job_was_deleted_unrecorded(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A scheduled Job is deleted while a controller may not know that it has recorded that run."""
+    if seen.kind != Job.kind or seen.verb != "deleted":
+        return False
+    at = seen.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION)
+    if at is None or CronJob.kind not in after.informers:
+        return False
+    key = f"{seen.obj.metadata.namespace}/{seen.obj.metadata.name.rpartition('-')[0]}"
+    informer = after.informers[CronJob.kind].get(CRON_JOB_CONTROLLER)
+    shown = None if informer is None else informer.objects.get(key)
+    is_known = (
+        shown is not None
+        and (shown.obj.status.last_schedule_time or 0) >= (parse_time(at) or 0)
+        and not after.processes[CRON_JOB_CONTROLLER].running
+        and not any(map(after.is_behind, after.servers))
+    )
+    return not is_known and (seen.key,)
+
+
 @transition(
     "kube",
     source=f"{DOCS}, limitations",
+    unless=job_was_deleted_unrecorded,
     sees=(ApiEvent,),
     ghosts=(started_jobs,),
     of=("Job",),
@@ -133,27 +154,18 @@ def a_time_has_one_job(
 ) -> Iterator[str]:
     """A CronJob never creates a second Job for a scheduled time, even if the first was deleted.
 
-    A deleted CronJob that is still in the controller's cache is exempt. So is one with a history
-    limit of zero, because the cache may show the Job's end before the status update for its start.
+    Only the Job's name prevents that until the controller sees the run in lastScheduleTime. The
+    real controller therefore repeats a Job that is deleted sooner (``cronjob_controllerv2.go``).
     """
     for seen in observed:
         time = _run_identifier(seen)
-        if time is not None and started[time] > 1 and _keeps_history(after, seen):
+        if time is not None and started[time] > 1:
             at = seen.obj.metadata.annotations[SCHEDULED_TIME_ANNOTATION]
-            yield (
+            yield about(
+                seen.key,
                 f"{seen.sentence()}: the CronJob has now created {started[time]} Jobs for the "
-                f"scheduled time {at}; expected 1"
+                f"scheduled time {at}; expected 1",
             )
-
-
-def _keeps_history(plane: ControlPlane, seen: ApiEvent) -> bool:
-    """Return whether the new Job's CronJob is live and has non-zero history limits."""
-    owner = controller_of(seen.obj)
-    return owner is not None and any(
-        each.spec.successful_jobs_history_limit and each.spec.failed_jobs_history_limit
-        for each in plane.objects(CronJob.kind)
-        if each.metadata.uid == owner.uid and not is_deleting(each)
-    )
 
 
 @history("kube", source=f"{DOCS}, concurrency policy", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
@@ -417,10 +429,23 @@ def a_forbidden_run_is_left_out(
                 )
 
 
+@trigger("kube", sees=(ApiEvent,))
+def job_was_created_by_a_fast_clock(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """A Job is created by a user, or while the clock of a CronJob controller is ahead."""
+    if seen.kind != Job.kind or seen.verb != "created":
+        return False
+    skews = (p.skew for name, p in after.processes.items() if name.startswith(CRON_JOB_CONTROLLER))
+    return (not seen.by.startswith(CRON_JOB_CONTROLLER) or any(skews)) and (seen.uid,)
+
+
 @transition(
     "kube",
     source="cronjob/utils.go: mostRecentScheduleTime",
     sees=(ApiEvent,),
+    of=("Job",),
+    unless=job_was_created_by_a_fast_clock,
     anomaly="T9",
 )
 def no_job_starts_before_its_time(
@@ -430,7 +455,8 @@ def no_job_starts_before_its_time(
     for seen in observed:
         due = _scheduled_time(seen)
         if due is not None and due > seen.at:
-            yield (
+            yield about(
+                seen.uid,
                 f"{seen.sentence()}, {due - seen.at} s before its scheduled time; no other Job "
-                "will be created until then"
+                "will be created until then",
             )

@@ -1,4 +1,4 @@
-"""Job policies: backoff limits, pod failure policy, success policy and deadline.
+"""Job policies: backoff limits, pod failure policy, success policy, deadline and suspension.
 
 Source: Kubernetes documentation (Jobs). Each policy is evaluated independently over the pods and
 the status in the controller's cache.
@@ -6,312 +6,280 @@ the status in the controller's cache.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator
+from collections import Counter
+from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import eventually, history
-from wavetank.invariants.kube.oracle.jobs import JOB_DOCS, parse_indexes, true_condition
-from wavetank.invariants.kube.oracle.names import (
-    COMPLETION_INDEX_ANNOTATION,
-    JOB_CONTROLLER,
-    JOB_TRACKING_FINALIZER,
+from wavetank.invariants.kube.oracle.admission import is_admissible
+from wavetank.invariants.kube.oracle.batch_syncs import (
+    Syncs,
+    batch_syncs,
+    describe_requeue,
+    is_requeued_within,
 )
-from wavetank.invariants.kube.oracle.ownership import (
-    has_orphans,
-    is_controlled_by,
-    selected_dependents,
+from wavetank.invariants.kube.oracle.job_syncs import MAX_PODS_PER_SYNC, JobSync, job_sync
+from wavetank.invariants.kube.oracle.jobs import (
+    JOB_DOCS,
+    backoff_seconds,
+    completion_index,
+    earlier_failures,
+    finish_time,
+    has_tracking_finalizer,
+    interim_condition,
+    is_managed_externally,
+    is_scheduled,
+    terminal_condition,
+    true_condition,
+    uncounted_pods,
 )
-from wavetank.invariants.plurals import format_count
-from wavetank.model.api.batch import Job, JobStatus, PodFailurePolicyRule, UncountedTerminatedPods
+from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
-from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
+from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
+from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 
-INITIAL_BACKOFF = 10
-"""Seconds before a pod is recreated after the first failure. Each further failure doubles it."""
+TERMINAL_TYPES = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
+"""The terminal condition that follows each interim condition."""
 
 
-def _failed_pods(pods: Iterable[Pod]) -> list[Pod]:
-    return [pod for pod in pods if pod.status.phase == "Failed"]
-
-
-def _tracked_pods(pods: Iterable[Pod]) -> list[Pod]:
-    """Return the pods with the tracking finalizer. The others are already counted or ignored."""
-    return [pod for pod in pods if JOB_TRACKING_FINALIZER in pod.metadata.finalizers]
-
-
-def _has_failed(job: Job, pod: Pod) -> bool:
-    """Return whether the pod has failed, or is terminating and the Job does not wait for it."""
-    waits = job.spec.pod_failure_policy or job.spec.pod_replacement_policy == "Failed"
-    phase = pod.status.phase
-    return phase == "Failed" or (is_deleting(pod) and phase != "Succeeded" and not waits)
-
-
-def _rule_matches(rule: PodFailurePolicyRule, pod: Pod) -> bool:
-    """Return whether a pod failure policy rule matches this failed pod."""
-    exit_codes = rule.on_exit_codes
-    if exit_codes is None:
-        return any(
-            (each.type, each.status) == (pattern.type, pattern.status)
-            for pattern in rule.on_pod_conditions
-            for each in pod.status.conditions
-        )
-    for each in (*pod.status.container_statuses, *pod.status.init_container_statuses):
-        terminated = each.state.terminated
-        if (
-            terminated is None
-            or not terminated.exit_code
-            or exit_codes.container_name not in (None, each.name)
-        ):
-            continue
-        if (terminated.exit_code in exit_codes.values) is (exit_codes.operator == "In"):
-            return True
-    return False
-
-
-def failure_action(job: Job, pod: Pod) -> str:
-    """Return the action of the first matching pod failure policy rule, or Count."""
-    policy = job.spec.pod_failure_policy
-    rules = () if policy is None else policy.rules
-    return next((rule.action for rule in rules if _rule_matches(rule, pod)), "Count")
-
-
-def _terminal_condition(status: JobStatus) -> tuple[str, str] | None:
-    """Return (type, reason) of the Job's terminal or target condition, or None while it runs."""
-    for type in ("Failed", "Complete", "FailureTarget", "SuccessCriteriaMet"):
-        found = true_condition(status, type)
-        if found is not None:
-            return type, found.reason
-    return None
+def _outcomes(sync: JobSync) -> dict[tuple[str, str], str]:
+    """Return an explanation of each (interim condition, reason) that applies."""
+    if decided := interim_condition(sync.job.status):
+        return {(decided.type, decided.reason): "that is already decided"}
+    if sync.failure_reasons:  # terminating policies take precedence over success
+        return {("FailureTarget", reason): why for reason, why in sync.failure_reasons.items()}
+    if sync.meets_success_policy:
+        indexes = sorted(sync.completed_indexes)
+        return {("SuccessCriteriaMet", "SuccessPolicy"): f"indexes {indexes} have succeeded"}
+    if sync.has_all_completions:
+        return {("SuccessCriteriaMet", "CompletionsReached"): "enough pods have succeeded"}
+    return {}
 
 
 @history(
     "kube",
     source=f"{JOB_DOCS}, termination and cleanup, pod failure policy, success policy",
-    start=frozenset(),
-    sees=(ReconcileBegan, Asked, Answered),
+    sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
+    ghosts=(batch_syncs,),
 )
-def a_job_is_over_by_its_policies(
-    refused: frozenset[str], seen: ReconcileBegan | Asked | Answered
-) -> Generator[str, None, frozenset[str]]:
-    """A Job ends when one of its policies requires it, and reports a reason that applies.
+def a_job_is_over_by_its_policies(nothing: None, seen: ReconcileRan, syncs: Syncs) -> Iterator[str]:
+    """A Job ends exactly when one of its policies requires it, and reports a reason that applies.
 
-    The controller may defer this to the next sync if it could not delete a pod or has unfulfilled
-    expectations (``syncJob``).
+    The controller defers this to the next sync if it could not delete a pod or has unfulfilled
+    expectations (``syncJob``). It requeues the Job in time for its deadline.
     """
-    if isinstance(seen, ReconcileBegan):
-        job = seen.view.get(Job, str(seen.key))
-        expected = None if job is None else seen.memory.get(job.metadata.uid)
-        if expected is not None and (expected.creations > 0 or expected.deletions):
-            return refused | {seen.process}
-        return refused - {seen.process} if refused else refused
-    if isinstance(seen, Asked):
-        yield from _check_termination(seen, may_go_on=seen.process in refused)
-    elif isinstance(seen.request, Delete) and not seen.response.ok and seen.response.code != 404:
-        return refused | {seen.process}
-    return refused
-
-
-def _check_termination(seen: Asked, *, may_go_on: bool) -> Iterator[str]:
-    request = seen.request
-    if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Job):
+    sync = job_sync(syncs, seen)
+    if sync is None:
         return
-    job, cached = request.obj, seen.view.get(Job, str(seen.key))
-    if cached is None or _terminal_condition(cached.status) is not None or is_deleting(cached):
-        return
-    if has_orphans(seen.view, job, Pod):
-        return
-    pods, now, prefix = selected_dependents(seen.view, job, Pod), seen.view.now, seen.sentence()
-    reasons, condition = (
-        dict(_termination_reasons(cached, pods, now)),
-        _terminal_condition(job.status),
-    )
-    if condition is None:
-        for reason in () if may_go_on else reasons:
-            yield (
-                f"{prefix}: the Job keeps running, but should end with reason {reason}, because "
-                f"{reasons[reason]}"
-            )
-    elif condition[1] in CHECKED_REASONS and condition[1] not in reasons:
-        yield (
-            f"{prefix} with condition {condition[0]} and reason {condition[1]}, but that reason "
-            "does not apply"
-        )
-
-
-CHECKED_REASONS = (
-    "PodFailurePolicy",
-    "DeadlineExceeded",
-    "SuccessPolicy",
-    "MaxFailedIndexesExceeded",
-)
-"""The reasons that can be verified from a single snapshot of the controller's cache."""
-
-
-def _termination_reasons(job: Job, pods: list[Pod], now: int) -> Iterator[tuple[str, str]]:
-    """Yield (reason, explanation) for each policy that ends the Job."""
-    spec, status = job.spec, job.status
-    for pod in _failed_pods(pods):
-        if spec.pod_failure_policy is not None and failure_action(job, pod) == "FailJob":
-            yield "PodFailurePolicy", f"failed pod {key_of(pod)} matches a FailJob rule"
-    since, deadline = status.start_time, spec.active_deadline_seconds
-    if deadline is not None and since is not None and not spec.suspend and now - since >= deadline:
-        yield (
-            "DeadlineExceeded",
-            f"it has run for {now - since} s and activeDeadlineSeconds={deadline}",
-        )
-    if spec.template.spec.restart_policy == "OnFailure":
-        live = (pod.status for pod in pods if pod.status.phase in ("Pending", "Running"))
-        statuses = (
-            c for each in live for c in each.init_container_statuses + each.container_statuses
-        )
-        restarts = sum(each.restart_count for each in statuses)
-        if restarts and restarts >= spec.backoff_limit:
-            yield (
-                "BackoffLimitExceeded",
-                (
-                    f"its containers have {format_count(restarts, 'restart')} and "
-                    f"backoffLimit={spec.backoff_limit}"
-                ),
-            )
-    if not spec.is_indexed:
-        return
-    done = parse_indexes(status.completed_indexes)
-    done |= {
-        _completion_index(pod) for pod in _tracked_pods(pods) if pod.status.phase == "Succeeded"
-    }
-    lost = parse_indexes(status.failed_indexes) | _failed_indexes(job, pods)
-    if spec.max_failed_indexes is not None and len(lost) > spec.max_failed_indexes:
-        yield (
-            "MaxFailedIndexesExceeded",
-            (
-                f"it has {format_count(len(lost), 'failed index', 'failed indexes')} and "
-                f"maxFailedIndexes={spec.max_failed_indexes}"
-            ),
-        )
-    for rule in () if spec.success_policy is None else spec.success_policy.rules:
-        indexes = parse_indexes(rule.succeeded_indexes) if rule.succeeded_indexes else set(done)
-        enough = len(indexes) if rule.succeeded_count is None else rule.succeeded_count
-        if len(done & indexes) >= enough:
-            yield "SuccessPolicy", f"indexes {sorted(done & indexes)} have succeeded"
-
-
-def _completion_index(pod: Pod) -> int:
-    annotation = pod.metadata.annotations.get(COMPLETION_INDEX_ANNOTATION, "")
-    return int(annotation) if annotation.isdecimal() else -1
-
-
-def _failed_indexes(job: Job, pods: list[Pod]) -> set[int]:
-    """Return the indexes that have reached backoffLimitPerIndex or matched a FailIndex rule."""
-    limit = job.spec.backoff_limit_per_index
-    if limit is None:
-        return set()
-    lost = set()
-    for pod in (each for each in _tracked_pods(pods) if _has_failed(job, each)):
-        action = failure_action(job, pod)
-        before = pod.metadata.annotations.get("batch.kubernetes.io/job-index-failure-count", "0")
-        if action == "FailIndex" or (action != "Ignore" and int(before) >= limit):
-            lost.add(_completion_index(pod))
-    return lost
-
-
-BackoffPods = FrozenMap[str, frozenset[str]]
-"""The UIDs of the failed pods from which a Job's backoff is measured, by Job UID."""
-
-
-def _update_backoff_pods(known: BackoffPods, seen: ReconcileBegan) -> BackoffPods:
-    """Replace the recorded failures with those that this sync sees first, however old they are.
-
-    This follows ``newBackoffRecord``. A restart clears the record.
-    """
-    known = known if seen.memory else BackoffPods()
-    job = seen.view.get(Job, str(seen.key))
-    if job is None:
-        return known
-    uncounted = job.status.uncounted_terminated_pods or UncountedTerminatedPods()
-    finalized = getattr(seen.memory.get(job.metadata.uid), "let_go", ())
-    pods = [
-        p
-        for p in _tracked_pods(selected_dependents(seen.view, job, Pod))
-        if p.metadata.uid not in finalized
-    ]
-    success_times = [
-        _finish_time(pod)
-        for pod in pods
-        if pod.status.phase == "Succeeded" and pod.metadata.uid not in uncounted.succeeded
-    ]
-    failed = [p for p in pods if _has_failed(job, p) and p.metadata.uid not in uncounted.failed]
-    if not success_times and not failed:
-        return known
-    since = (
-        p.metadata.uid
-        for p in _failed_pods(failed)
-        if _finish_time(p) > max(success_times, default=-1)
-    )
-    return known.set(job.metadata.uid, frozenset(since))
+    outcomes = _outcomes(sync)
+    reported = [c for type in TERMINAL_TYPES if (c := true_condition(sync.status, type))]
+    for each in reported:
+        prefix = f"{sync.name} gets the condition {each.type} with reason {each.reason}"
+        if (each.type, each.reason) not in outcomes:
+            yield f"{prefix}, but that reason does not apply"
+        elif not sync.concludes and interim_condition(sync.job.status) is None:
+            yield f"{prefix} while it may have pods that it has not deleted"
+    for (type, reason), why in outcomes.items() if sync.concludes and not reported else ():
+        yield f"{sync.name} keeps running, but should get {type} with reason {reason}: {why}"
+    left = sync.seconds_to_deadline
+    if not outcomes and left is not None and not is_requeued_within(seen, left):
+        yield f"{sync.name} reaches its deadline in {left} s, but {describe_requeue(seen)}"
 
 
 @history(
     "kube",
-    source=f"{JOB_DOCS}, pod backoff failure policy, backoff limit per index",
-    start=BackoffPods(),
-    sees=(ReconcileBegan, Asked, Answered),
+    source=f"{JOB_DOCS}, terminal Job conditions",
+    sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
+    ghosts=(batch_syncs,),
+)
+def a_job_finishes_when_its_pods_have(
+    nothing: None, seen: ReconcileRan, syncs: Syncs
+) -> Iterator[str]:
+    """A Job becomes Complete or Failed exactly when all its pods have terminated and are counted.
+
+    That condition has the reason of the SuccessCriteriaMet or FailureTarget condition before it.
+    """
+    sync = job_sync(syncs, seen)
+    if sync is None or len(sync.tracked) > MAX_PODS_PER_SYNC:
+        return
+    status, uncounted = sync.status, uncounted_pods(sync.status)
+    interim, terminal = interim_condition(status), terminal_condition(status)
+    is_open = sync.active or sync.terminating or uncounted.succeeded or uncounted.failed
+    is_due = sync.concludes and not is_open and not sync.errors - {UpdateStatus}
+    if terminal is None:
+        if is_due and not sync.errors:
+            yield f"{sync.name} is not marked finished, although all its pods are counted"
+    elif not is_due:
+        yield f"{sync.name} is marked {terminal.type} before all its pods are stopped and counted"
+    elif interim is None or (
+        (TERMINAL_TYPES[interim.type], interim.reason) != (terminal.type, terminal.reason)
+    ):
+        yield f"{sync.name} is marked {terminal.type} without the matching interim condition"
+    elif terminal.type == "Complete" and status.completion_time != sync.now:
+        yield f"{sync.name} has completionTime={status.completion_time}; expected {sync.now}"
+
+
+@history(
+    "kube",
+    source=f"{JOB_DOCS}, suspending a Job; JobStatus: startTime",
+    sees=(ReconcileRan,),
+    by=(JOB_CONTROLLER,),
+    ghosts=(batch_syncs,),
+)
+def a_job_starts_its_clock_when_resumed(
+    nothing: None, seen: ReconcileRan, syncs: Syncs
+) -> Iterator[str]:
+    """The Suspended condition follows the spec, and startTime is the last start or resumption.
+
+    The condition changes only in a sync that also deletes or creates the pods.
+    """
+    sync = job_sync(syncs, seen)
+    if sync is None:
+        return
+    job, status = sync.job, sync.status
+    was, is_suspended = (true_condition(s, "Suspended") is not None for s in (job.status, status))
+    expected = job.spec.suspend if sync.may_resize and not sync.concludes else was
+    if is_suspended != expected:
+        yield f"the sync of {sync.name} leaves Suspended={is_suspended}; expected {expected}"
+    start = job.status.start_time
+    if (was and not is_suspended) or (start is None and not job.spec.suspend):
+        start = sync.now
+    if status.start_time != start:
+        yield f"the sync of {sync.name} leaves startTime={status.start_time}; expected {start}"
+    types = [each.type for each in status.conditions]
+    if len(set(types)) != len(types):
+        yield f"{sync.name} has two conditions of one type: {', '.join(types)}"
+
+
+Streak = tuple[int, int]
+"""The number of pod failures since a Job's last success, and the time of the latest."""
+
+Streaks = FrozenMap[tuple[str, str], Streak]
+"""The streaks that the controllers know, by process and Job UID."""
+
+
+def _extended(streak: Streak, sync: JobSync) -> Streak:
+    """Return the streak after the pods that this sync sees finished for the first time."""
+    times = list(map(finish_time, sync.new_failures))
+    if sync.new_successes:
+        success = max(map(finish_time, sync.new_successes))
+        streak, times = (0, 0), [each for each in times if each > success]
+    return (streak[0] + len(times), max(times)) if times else streak
+
+
+def _has_recorded_failures(sync: JobSync) -> bool:
+    """Return whether the sync wrote the status before it released a finished pod."""
+    finished = {key_of(pod) for pod in sync.tracked if not is_active(pod)}
+    for request, response in sync.calls:
+        if isinstance(request, UpdateStatus):
+            return response.ok
+        is_release = isinstance(request, Update) and not has_tracking_finalizer(request.obj)
+        if is_release and key_of(request.obj) in finished:
+            return False
+    return False
+
+
+def _backoffs(streaks: Streaks, seen: ReconcileRan, syncs: Syncs) -> tuple[dict[int, int], Streaks]:
+    """Return the seconds of backoff left for each vacancy of the sync, and the updated streaks.
+
+    A controller keeps the streaks in memory, and adds to one when it has written the status.
+    """
+    record = syncs.get(seen.process)
+    job = None if record is None else record.view.get(Job, record.key)
+    if record is None or job is None:
+        return {}, streaks
+    entry, known = (seen.process, job.metadata.uid), record.memory.get(job.metadata.uid)
+    if known is None or terminal_condition(job.status):
+        streaks = streaks.discard(entry)
+    sync = job_sync(syncs, seen)
+    if sync is None:
+        return {}, streaks
+    # the failures during the warm-up were not observed
+    initial = getattr(known, "failures", 0), getattr(known, "last_failure", None) or 0
+    before = streaks.get(entry, initial)
+    streak, waits = _extended(before, sync), {}
+    for index in set(sync.vacancies):
+        failures, last = streak if job.spec.backoff_limit_per_index is None else (0, 0)
+        if pod := sync.last_failure_of(index):
+            failures, last = sum(earlier_failures(pod)) + 1, finish_time(pod)
+        waits[index] = max(0, last + backoff_seconds(failures) - sync.now) if failures else 0
+    return waits, streaks.set(entry, streak if _has_recorded_failures(sync) else before)
+
+
+def _describe_pod(index: int) -> str:
+    return "a pod" if index < 0 else f"a pod for index {index}"
+
+
+BACKOFF_DOCS = f"{JOB_DOCS}, pod backoff failure policy, backoff limit per index"
+
+
+@history(
+    "kube",
+    source=BACKOFF_DOCS,
+    start=Streaks(),
+    sees=(ReconcileRan,),
+    by=(JOB_CONTROLLER,),
+    ghosts=(batch_syncs,),
 )
 def a_failed_pod_is_made_again_later(
-    known: BackoffPods, seen: ReconcileBegan | Asked | Answered
-) -> Generator[str, None, BackoffPods]:
-    """A Job backs off before it replaces a failed pod, and never retries a failed index."""
-    if isinstance(seen, ReconcileBegan):
-        return _update_backoff_pods(known, seen)
-    # failures are recorded only after the status update has succeeded
-    if isinstance(seen, Answered):
-        is_about_a_pod = isinstance(seen.request, Create | Delete)
-        return known if seen.response.ok or is_about_a_pod else BackoffPods()
-    yield from _check_backoff(known, seen)
-    return known
+    streaks: Streaks, seen: ReconcileRan, syncs: Syncs
+) -> Generator[str, None, Streaks]:
+    """A Job waits 10 s before it replaces a failed pod, and twice as long after each next failure.
+
+    A success or a restart of the controller resets the delay. With backoffLimitPerIndex, each index
+    has its own.
+    """
+    waits, streaks = _backoffs(streaks, seen, syncs)
+    if sync := job_sync(syncs, seen):
+        for index in sorted(set(map(completion_index, sync.created))):
+            if left := waits.get(index):
+                yield f"{sync.name} creates {_describe_pod(index)} with {left} s of backoff left"
+    return streaks
 
 
-def _check_backoff(known: BackoffPods, seen: Asked) -> Iterator[str]:
-    request = seen.request
-    if not isinstance(request, Create) or not isinstance(request.obj, Pod):
-        return
-    job = seen.view.get(Job, str(seen.key))
-    if job is None:
-        return
-    pods, now, prefix = selected_dependents(seen.view, job, Pod), seen.view.now, seen.sentence()
-    index = _completion_index(request.obj)
-    if index in parse_indexes(job.status.failed_indexes) | _failed_indexes(job, pods):
-        yield f"{prefix} for index {index}, which has permanently failed and must not be retried"
-    if job.spec.backoff_limit_per_index is None:
-        failed = [pod for pod in pods if pod.metadata.uid in known.get(job.metadata.uid, ())]
-    else:
-        failed = [
-            pod for pod in _failed_pods(_tracked_pods(pods)) if _completion_index(pod) == index
-        ]
-    last = max((_finish_time(pod) for pod in failed), default=None)
-    if last is not None and 0 <= now - last < INITIAL_BACKOFF:
+@history(
+    "kube",
+    source=BACKOFF_DOCS,
+    start=Streaks(),
+    sees=(ReconcileRan,),
+    by=(JOB_CONTROLLER,),
+    ghosts=(batch_syncs,),
+)
+def a_job_creates_missing_pods_in_time(
+    streaks: Streaks, seen: ReconcileRan, syncs: Syncs
+) -> Generator[str, None, Streaks]:
+    """A Job creates every missing pod whose backoff is over, or is requeued until one is."""
+    waits, streaks = _backoffs(streaks, seen, syncs)
+    sync = job_sync(syncs, seen)
+    if sync is None or not waits or Create in sync.errors:
+        return streaks
+    due = Counter(index for index in sync.vacancies if not waits[index])
+    for index in due - Counter(map(completion_index, sync.created)):
         yield (
-            f"{prefix} only {now - last} s after a pod failed; the backoff is at least "
-            f"{INITIAL_BACKOFF} s"
+            f"{sync.name} does not create {_describe_pod(index)}, although no backoff is left and "
+            f"only {len(sync.active) + len(sync.created)} of {sync.wanted} are active"
         )
+    if not due and not is_requeued_within(seen, left := min(waits.values())):
+        yield f"the backoff of {sync.name} ends in {left} s, but {describe_requeue(seen)}"
+    return streaks
 
 
-def _finish_time(pod: Pod) -> int:
-    """Return when the pod's last container finished, or 0 if none reports a time."""
-    ends = (each.state.terminated for each in pod.status.container_statuses)
-    times: list[int] = [each.finished_at or 0 for each in ends if each is not None]
-    return max(times, default=0)
+MAX_CHECKED_FAILURES = 6
+"""A Job that tolerates more failures may back off for longer than the calm phase lasts."""
 
 
 def _rounds_to_fail(plane: ControlPlane) -> int:
     """Return the rounds needed for the backoff between all the failures that the Jobs allow."""
     limits = [
-        min(job.spec.backoff_limit_per_index or job.spec.backoff_limit, 6)
+        min(job.spec.backoff_limit_per_index or job.spec.backoff_limit, MAX_CHECKED_FAILURES)
         for job in plane.objects(Job.kind)
     ]
     rounds: int = 150 + 2 ** (1 + max(limits, default=0))
@@ -320,24 +288,29 @@ def _rounds_to_fail(plane: ControlPlane) -> int:
 
 @eventually("kube", source=f"{JOB_DOCS}, backoff limit, deadline", within=_rounds_to_fail)
 def a_job_that_cannot_end_well_fails(plane: ControlPlane) -> Iterator[str]:
-    """A Job eventually fails if its pods always fail or it exceeds activeDeadlineSeconds."""
+    """A Job eventually fails if its pods always fail or it exceeds activeDeadlineSeconds.
+
+    A Job whose pod failure policy ignores some failures may retry forever. The Jobs of a CronJob
+    are exempt, because it may always have one that has only just started.
+    """
     if JOB_CONTROLLER not in plane.processes:
         return
     pods = plane.objects(Pod.kind)
     for job in plane.objects(Job.kind):
-        spec, status = job.spec, job.status
-        if spec.suspend or is_deleting(job) or spec.parallelism == 0 or _is_finished(status):
+        spec, policy = job.spec, job.spec.pod_failure_policy
+        if spec.suspend or is_deleting(job) or spec.parallelism == 0:
             continue
-        owned = [pod for pod in pods if is_controlled_by(pod, job)]
+        if terminal_condition(job.status) or is_managed_externally(job) or is_scheduled(job):
+            continue
         code = spec.template.annotations.get(EXIT_CODES, "")
-        never_restarts = spec.template.spec.restart_policy == "Never"
-        all_scheduled = all(pod.spec.node_name for pod in owned)
         if (
             code.isdecimal()
             and int(code)
-            and never_restarts
-            and all_scheduled
-            and spec.backoff_limit <= 6
+            and spec.template.spec.restart_policy == "Never"
+            and spec.backoff_limit <= MAX_CHECKED_FAILURES
+            and not (policy and any(rule.action == "Ignore" for rule in policy.rules))
+            and all(pod.spec.node_name for pod in pods if is_controlled_by(pod, job))
+            and is_admissible(plane, spec.template.spec, job.metadata.namespace)
         ):
             yield (
                 f"Job {key_of(job)} has not failed, although its pods always exit with code "
@@ -349,10 +322,3 @@ def a_job_that_cannot_end_well_fails(plane: ControlPlane) -> Iterator[str]:
                 f"Job {key_of(job)} has not failed, although its pods hang and "
                 f"activeDeadlineSeconds={deadline}"
             )
-
-
-def _is_finished(status: JobStatus) -> bool:
-    return (
-        true_condition(status, "Complete") is not None
-        or true_condition(status, "Failed") is not None
-    )

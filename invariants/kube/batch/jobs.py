@@ -14,7 +14,17 @@ from attrs import frozen
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.jobs import JOB_DOCS, parse_indexes, true_condition
+from wavetank.invariants.kube.oracle.job_syncs import EXPECTATIONS_TIMEOUT
+from wavetank.invariants.kube.oracle.jobs import (
+    JOB_DOCS,
+    expiry_time,
+    interim_condition,
+    is_managed_externally,
+    is_scheduled,
+    parse_indexes,
+    terminal_condition,
+    true_condition,
+)
 from wavetank.invariants.kube.oracle.names import (
     COMPLETION_INDEX_ANNOTATION,
     JOB_CONTROLLER,
@@ -99,6 +109,8 @@ def ended_pods(
     if owner is None or owner.kind != Job.kind:
         return known
     metadata, phase = seen.obj.metadata, seen.obj.status.phase
+    if seen.verb == "updated" and controller_of(seen.before) != owner:
+        known = _record_adopted_pod(known, owner.uid, seen)
     if phase == "Succeeded":
         entry = (owner.uid, metadata.annotations.get(COMPLETION_INDEX_ANNOTATION, metadata.uid))
         known = known if entry in known.well else evolve(known, well=known.well | {entry})
@@ -109,6 +121,15 @@ def ended_pods(
     if not has_failed or entry in known.badly:
         return known
     return evolve(known, badly=known.badly | {entry})
+
+
+def _record_adopted_pod(known: FinishedPods, job_uid: str, seen: ApiEvent) -> FinishedPods:
+    """Allow a Job to count a finished pod again if it adopts it again (``getPodsForJob``)."""
+    again = {(job_uid, f"{seen.uid} adopted at {seen.resource_version}")}
+    succeeded, failed = (
+        each | again if (job_uid, seen.uid) in each else each for each in (known.well, known.badly)
+    )
+    return FinishedPods(succeeded, failed)
 
 
 def _record_deleted_pod(known: FinishedPods, seen: Asked) -> FinishedPods:
@@ -202,14 +223,16 @@ def what_a_job_has_counted_stays_counted(
 ) -> Iterator[str]:
     """A Job's succeeded and failed counts never decrease.
 
-    Its Complete and Failed conditions are final and mutually exclusive.
+    Its Complete and Failed conditions are final and mutually exclusive. An Indexed Job that is
+    scaled down forgets the successes of the indexes that it drops.
     """
     for name, job, was in _updated_jobs(observed):
-        now = job.status
+        now, last = job.status, max(parse_indexes(was.completed_indexes), default=-1)
+        was_scaled_down = job.spec.is_indexed and last >= (job.spec.completions or 0)
         for what, old, new in zip(
             ("succeeded", "failed"), _reported_counts(was), _reported_counts(now), strict=True
         ):
-            if new < old:
+            if new < old and not (what == "succeeded" and was_scaled_down):
                 yield f"the {what} count of {name} decreased from {old} to {new}"
         ends = [type for type in ("Complete", "Failed") if _has_condition(now, type)]
         if len(ends) > 1:
@@ -235,13 +258,19 @@ def a_job_ends_for_a_reason(
 ) -> Iterator[str]:
     """A Job completes only with enough succeeded pods, and fails only for a limit that applies.
 
-    A Job that completes by its success policy is exempt.
+    The spec counts as it is when the outcome is first reported. A Job that completes by its success
+    policy is exempt.
     """
     for name, job, was in _updated_jobs(observed):
         spec, uid = job.spec, job.metadata.uid
+        if interim_condition(was) or terminal_condition(was):
+            continue
         complete, failed = (
-            true_condition(job.status, type) if not _has_condition(was, type) else None
-            for type in ("Complete", "Failed")
+            true_condition(job.status, interim) or true_condition(job.status, terminal)
+            for interim, terminal in (
+                ("SuccessCriteriaMet", "Complete"),
+                ("FailureTarget", "Failed"),
+            )
         )
         if complete is not None and complete.reason != "SuccessPolicy":
             wanted = 1 if spec.completions is None else spec.completions
@@ -260,10 +289,6 @@ def a_job_ends_for_a_reason(
                 )
         if failed.reason == "DeadlineExceeded" and spec.active_deadline_seconds is None:
             yield f"{name} failed with reason DeadlineExceeded, but has no activeDeadlineSeconds"
-
-
-EXPECTATIONS_TIMEOUT = 300
-"""Seconds after which the controller stops waiting to observe the pods that it has created."""
 
 
 @history(
@@ -433,7 +458,7 @@ def a_job_tells_what_runs(
             f"terminating={status.terminating}; expected active={expected[0]}, "
             f"ready={expected[1]}, terminating={expected[2]}"
         )
-    if _finish_time(job) is not None and any(expected):
+    if terminal_condition(status) and any(expected):
         yield (
             f"{seen.sentence()}: the Job is marked finished while it still has active or "
             "terminating pods"
@@ -445,14 +470,9 @@ def a_job_tells_what_runs(
     return syncs
 
 
-def _finish_time(job: Job) -> int | None:
-    ended = true_condition(job.status, "Complete") or true_condition(job.status, "Failed")
-    return None if ended is None else ended.last_transition_time or 0
-
-
 def _is_expired(job: Job, now: int) -> bool:
-    ended, ttl = _finish_time(job), job.spec.ttl_seconds_after_finished
-    return ended is not None and ttl is not None and now >= ended + ttl
+    expiry = expiry_time(job)
+    return expiry is not None and now >= expiry
 
 
 @transition(
@@ -510,9 +530,10 @@ def a_job_leaves_nothing_behind(plane: ControlPlane) -> Iterator[str]:
                 f"ttlSecondsAfterFinished={job.spec.ttl_seconds_after_finished} has expired"
             )
         is_suspended = true_condition(job.status, "Suspended") is not None
-        if _finish_time(job) is None and (
-            is_suspended != job.spec.suspend or (is_suspended and job.status.active)
-        ):
+        is_open = not is_managed_externally(job) and not (
+            terminal_condition(job.status) or interim_condition(job.status)
+        )
+        if is_open and (is_suspended != job.spec.suspend or (is_suspended and job.status.active)):
             yield (
                 f"Job {key_of(job)} has suspend={str(job.spec.suspend).lower()}, but its status "
                 f"has Suspended={is_suspended} and active={job.status.active}"
@@ -532,11 +553,13 @@ def _rounds_to_complete(plane: ControlPlane) -> int:
 def a_job_comes_to_its_end(plane: ControlPlane) -> Iterator[str]:
     """A Job whose containers succeed eventually finishes, and its pods lose the tracking
     finalizer.
+
+    A CronJob may always have a Job that has only just started, so those need not finish.
     """
     if JOB_CONTROLLER not in plane.processes:
         return
     pods = plane.objects(Pod.kind)
-    for job in plane.objects(Job.kind):
+    for job in (each for each in plane.objects(Job.kind) if not is_managed_externally(each)):
         owned = [pod for pod in pods if is_controlled_by(pod, job)]
         if any(_has_condition(job.status, type) for type in ("Complete", "Failed")):
             for pod in owned:
@@ -553,7 +576,7 @@ def _can_complete(plane: ControlPlane, job: Job) -> bool:
     """Return whether only the controller could keep the Job from completing."""
     spec, template = job.spec, job.spec.template
     is_unhealthy = not stays_healthy(plane, template.spec, job.metadata.namespace)
-    is_stopped = spec.suspend or is_deleting(job) or spec.parallelism == 0
+    is_stopped = spec.suspend or is_deleting(job) or spec.parallelism == 0 or is_scheduled(job)
     return not is_stopped and not is_unhealthy and EXIT_CODES not in template.annotations
 
 

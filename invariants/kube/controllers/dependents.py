@@ -213,6 +213,7 @@ def who_takes_in_orphans_is_there(
     if (
         before is not None
         and controller_of(before) is None
+        and request.resource_version in (None, seen.view.resource_version(before))
         and owner.uid not in found.get(name, ())
     ):
         yield (

@@ -3,17 +3,31 @@
 Sources: Kubernetes documentation (CronJob: schedule syntax, time zones) and crontab(5). Minutes are
 tested one by one, so that no arithmetic is shared with the controller.
 
-The supported time zones are UTC and those of central Europe. The latter are at UTC+1, and at UTC+2
-from the last Sunday of March to the last Sunday of October, changing at 01:00 UTC.
+The supported time zones are UTC, India, central Europe, New York and Sydney, with today's rules for
+daylight saving time.
 """
 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from functools import lru_cache
 
 from wavetank.model.api.times import format_time, parse_time
 
+HOUR = 3600
+
+MACROS = {
+    "@yearly": "0 0 1 1 *",
+    "@annually": "0 0 1 1 *",
+    "@monthly": "0 0 1 * *",
+    "@weekly": "0 0 * * 0",
+    "@daily": "0 0 * * *",
+    "@midnight": "0 0 * * *",
+    "@hourly": "0 * * * *",
+}
+
+FIXED_OFFSETS = {None: 0, "UTC": 0, "Etc/UTC": 0, "Asia/Kolkata": 5 * HOUR + 1800}
 CENTRAL_EUROPE = ("Europe/Berlin", "Europe/Paris", "Europe/Vienna")
 MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
@@ -21,8 +35,17 @@ DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 LOOKBACK_MINUTES = 24 * 60
 """How far back to search for a scheduled time, in minutes."""
 
-_EVERY = re.compile(r"@every (\d+)s\Z")
+_EVERY = re.compile(r"@every (?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?\Z")
 _MINUTES = re.compile(r"\*/(\d+) \* \* \* \*\Z")
+
+
+def every_interval(schedule: str) -> int | None:
+    """Return the period in seconds of a schedule such as ``@every 1m30s``, or None for others."""
+    every = _EVERY.match(schedule)
+    if every is None:
+        return None
+    hours, minutes, seconds = map(int, every.groups("0"))
+    return max(1, hours * HOUR + minutes * 60 + seconds)
 
 
 def fixed_interval(schedule: str) -> int | None:
@@ -30,9 +53,9 @@ def fixed_interval(schedule: str) -> int | None:
 
     Return None for a schedule whose times are not evenly spaced.
     """
-    every, minutes = _EVERY.match(schedule), _MINUTES.match(schedule)
+    every, minutes = every_interval(schedule), _MINUTES.match(schedule)
     if every is not None:
-        return int(every[1])
+        return every
     if schedule == "* * * * *":
         return 60
     if minutes is not None and 60 % int(minutes[1]) == 0:
@@ -40,13 +63,13 @@ def fixed_interval(schedule: str) -> int | None:
     return None
 
 
-def _last_sunday(year: str, month: str) -> int:
-    """Return the Unix time of the daylight saving change in this month."""
-    for day in range(31, 24, -1):
-        at = parse_time(f"{year}-{month}-{day}T01:00:00Z") or 0
-        if _weekday(at) == 0:
-            return at
-    return 0
+@lru_cache(maxsize=64)
+def _sunday(year: str, month: str, earliest_day: int) -> int:
+    """Return the Unix time of 00:00 UTC on the first Sunday that is no earlier than this day."""
+    at = parse_time(f"{year}-{month}-{earliest_day:02}T00:00:00Z") or 0
+    while _weekday(at):
+        at += 86400
+    return at
 
 
 def _weekday(at: int) -> int:
@@ -56,13 +79,19 @@ def _weekday(at: int) -> int:
 
 def _local_time(at: int, zone: str | None) -> int | None:
     """Return the local time in the zone, or None for an unsupported zone."""
-    if zone in (None, "UTC", "Etc/UTC"):
-        return at
-    if zone not in CENTRAL_EUROPE:
-        return None
+    if zone in FIXED_OFFSETS:
+        return at + FIXED_OFFSETS[zone]
     year = format_time(at)[:4]
-    is_summer = _last_sunday(year, "03") <= at < _last_sunday(year, "10")
-    return at + (7200 if is_summer else 3600)
+    if zone in CENTRAL_EUROPE:
+        is_summer = _sunday(year, "03", 25) + HOUR <= at < _sunday(year, "10", 25) + HOUR
+        return at + (1 + is_summer) * HOUR
+    if zone == "America/New_York":
+        is_summer = _sunday(year, "03", 8) + 7 * HOUR <= at < _sunday(year, "11", 1) + 6 * HOUR
+        return at + (is_summer - 5) * HOUR
+    if zone == "Australia/Sydney":
+        is_winter = _sunday(year, "04", 1) - 8 * HOUR <= at < _sunday(year, "10", 1) - 8 * HOUR
+        return at + (11 - is_winter) * HOUR
+    return None
 
 
 def _field_matches(field: str, number: int, least: int, words: tuple[str, ...]) -> bool:
@@ -87,7 +116,7 @@ def _field_matches(field: str, number: int, least: int, words: tuple[str, ...]) 
 @lru_cache(maxsize=4096)
 def is_scheduled_at(schedule: str, zone: str | None, at: int) -> bool | None:
     """Return whether the schedule matches this minute, or None if it is unsupported."""
-    wall, fields = _local_time(at, zone), schedule.split()
+    wall, fields = _local_time(at, zone), MACROS.get(schedule, schedule).split()
     if wall is None or len(fields) != 5 or at % 60:
         return None if wall is None or len(fields) != 5 else False
     date = format_time(wall)
@@ -112,3 +141,15 @@ def latest_scheduled_time(schedule: str, zone: str | None, after: int, until: in
         if is_scheduled_at(schedule, zone, at):
             return at
     return None
+
+
+@lru_cache(maxsize=1024)
+def _times_in_hour(schedule: str, zone: str | None, hour: int) -> tuple[int, ...]:
+    minutes = range(hour * HOUR, (hour + 1) * HOUR, 60)
+    return tuple(at for at in minutes if is_scheduled_at(schedule, zone, at))
+
+
+def scheduled_times(schedule: str, zone: str | None, after: int, until: int) -> Iterator[int]:
+    """Yield the scheduled times in (``after``, ``until``]; none if the schedule is unsupported."""
+    for hour in range(after // HOUR, until // HOUR + 1):
+        yield from (at for at in _times_in_hour(schedule, zone, hour) if after < at <= until)

@@ -25,7 +25,7 @@ from wavetank.invariants.kube.batch.jobs import (
 )
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.model.api.batch import CronJob, CronJobSpec, CronJobStatus, Job, JobSpec, JobStatus
-from wavetank.model.api.kinds import owner_of, store_key_of
+from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import Condition, ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.selectors import LabelSelector
@@ -36,7 +36,6 @@ from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Asked
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import batch_job
-from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Uid
 
@@ -126,10 +125,9 @@ def test_a_time_has_one_job_and_none_beside_another_where_that_is_forbidden() ->
     notes = FrozenMap({SCHEDULED_TIME_ANNOTATION: "now"})
     job = Job(ObjectMeta("tick-1", annotations=notes, owner_references=(owner_of(cron),)))
     made = (event("created", None, job, Create(job)),)
-    there = changed(PLANE, store=PLANE.store.put(store_key_of(cron), cron))
-    for count, plane, complaints in ((1, there, 0), (2, there, 1), (2, PLANE, 0)):
+    for count, complaints in ((1, 0), (2, 1)):
         started = FrozenMap({"cron now": count})
-        found = list(a_time_has_one_job(PLANE, STEP, plane, made, started))
+        found = list(a_time_has_one_job(PLANE, STEP, PLANE, made, started))
         assert len(found) == complaints
     named = CronJobStatus((ObjectReference(Job.kind, "default", "tick-1"),))
     for told, count in ((cron, 0), (evolve(cron, status=named), 1)):

@@ -1,4 +1,4 @@
-"""The invariants of cron schedules and Job policies, on valid and invalid input."""
+"""The invariants of cron schedules and history limits, on valid and invalid input."""
 
 from __future__ import annotations
 
@@ -8,11 +8,8 @@ import pytest
 from attrs import evolve
 
 from tests.invariants.kube.monitor_inputs import (
-    JOB,
     NOW,
-    WORKER,
     cron,
-    running,
     said_of,
     telling,
 )
@@ -23,10 +20,6 @@ from wavetank.invariants.kube.batch.cron_jobs import (
     jobs_that_run_are_kept,
     who_is_replaced_goes_first,
 )
-from wavetank.invariants.kube.batch.job_policies import (
-    a_failed_pod_is_made_again_later,
-    a_job_is_over_by_its_policies,
-)
 from wavetank.invariants.kube.oracle.cron import latest_scheduled_time
 from wavetank.model.api.batch import (
     CronJob,
@@ -34,12 +27,9 @@ from wavetank.model.api.batch import (
     Job,
     JobSpec,
     JobStatus,
-    SuccessPolicy,
-    SuccessPolicyRule,
 )
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import Condition, ObjectMeta, key_of
-from wavetank.model.api.pod import PodStatus
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.requests import Create, Delete
@@ -103,34 +93,6 @@ def test_a_cron_job_knows_and_keeps_its_jobs() -> None:
         "without first deleting the running Job tick-2"
         in said_of(monitor, Create(new), other, begun)[0]
     )
-
-
-def test_a_job_is_over_when_its_policies_say_so() -> None:
-    monitor: Any = a_job_is_over_by_its_policies
-    since = JobStatus(start_time=NOW - 100)
-    late = evolve(JOB, spec=evolve(JOB.spec, active_deadline_seconds=90), status=since)
-    told = evolve(since, conditions=(Condition("FailureTarget", reason="DeadlineExceeded"),))
-    assert said_of(monitor, telling(late, told), late) == []
-    assert (
-        "it has run for 100 s and activeDeadlineSeconds=90"
-        in said_of(monitor, telling(late, since), late)[0]
-    )
-    early = evolve(late, status=JobStatus(start_time=NOW))
-    assert (
-        "DeadlineExceeded, but that reason does not apply"
-        in said_of(monitor, telling(early, told), early)[0]
-    )
-    policy = SuccessPolicy((SuccessPolicyRule("0-1", 1),))
-    some = evolve(JOB, spec=evolve(JOB.spec, success_policy=policy))
-    well = evolve(running(WORKER, JOB, "a"), status=PodStatus("Succeeded"))
-    assert "[1] have succeeded" in said_of(monitor, telling(some, JobStatus()), some, well)[0]
-
-
-def test_a_number_that_has_failed_for_good_is_left_alone() -> None:
-    monitor = a_failed_pod_is_made_again_later
-    assert said_of(monitor, Create(WORKER), JOB) == []
-    lost = evolve(JOB, status=JobStatus(failed_indexes="0-1"))
-    assert "index 1, which has permanently failed" in said_of(monitor, Create(WORKER), lost)[0]
 
 
 def test_times_are_told_as_the_api_writes_them() -> None:

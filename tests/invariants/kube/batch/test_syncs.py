@@ -1,0 +1,130 @@
+"""Faults planted in the Job, CronJob and TTL controllers, and races that they must survive."""
+
+import pytest
+
+from tests.invariants.kube.controllers.planted_faults import edit
+from wavetank.defects.source_edit import apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.generation.clusters import build_cluster
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+from wavetank.scenarios.player import Player
+
+RUNNING = "hold finish_container; settle"
+FAILS = f"{RUNNING}; container_crashes; settle"
+SUSPENDED = f"{RUNNING}; patch_object suspend=true; settle"
+
+JOB = {"subject": "job", "work.backoffLimit": 3}
+PER_INDEX = {"subject": "indexed_job", "work.limitPerIndex": 2}
+CRON = {"subject": "cron_job_history"}
+
+
+def play(name, recipe, script):
+    cluster = build_cluster(recipe)
+    run = Run(KUBE, cluster.config, Checker.of(KUBE, [invariant_named(KUBE, name)]))
+    player = Player(run, cluster)
+    for command in script.split("; "):
+        player.play(command)
+    return run
+
+
+FAULTS = {
+    "a_job_pod_is_recorded_and_then_released": (
+        (PER_INDEX, FAILS),
+        ("job.controller", "_may_leave", " and pod not in pod_tally.replaced.values()", ""),
+    ),
+    "job_counters_follow_uncounted_pods": (
+        (JOB, FAILS),
+        ("job.controller", "_counted", "status.failed + len(uncounted.failed)", "len(failed)"),
+    ),
+    "a_job_creates_only_the_pods_that_it_needs": (
+        (JOB | {"work.parallelism": 2}, "settle"),
+        ("job.pods", "wanted_active", "job.spec.completions - of.succeeded", "parallelism"),
+    ),
+    "a_job_deletes_exactly_its_surplus_pods": (
+        (JOB, SUSPENDED),
+        ("job.pods", "delete_surplus", ", first=first", ""),
+    ),
+    "a_job_pod_has_its_index_and_metadata": (
+        (PER_INDEX, f"{FAILS}; wait 1"),
+        ("job.pods", "new_pod", "counted + counts(job, before)", "counted"),
+    ),
+    "a_job_is_over_by_its_policies": (
+        (JOB | {"work.backoffLimit": 1}, FAILS),
+        ("job.verdict", "past_backoff_limit", "of.failed >", "of.failed >="),
+    ),
+    "a_job_finishes_when_its_pods_have": (
+        (JOB | {"work.deadline": 20}, f"{RUNNING}; wait 2"),
+        ("job.controller", "_track", " and not managed.terminating", ""),
+    ),
+    "a_job_starts_its_clock_when_resumed": (
+        (JOB, f"{SUSPENDED}; wait 1; patch_object suspend=false; settle"),
+        ("job.controller", "_with_counts", "suspended), start_time=now)", "suspended))"),
+    ),
+    "a_failed_pod_is_made_again_later": (
+        (JOB, f"{FAILS}; wait 1; container_crashes; settle; wait 1"),
+        ("job.memory", "with_ends", "known.failures + len(failures)", "1"),
+    ),
+    "a_job_creates_missing_pods_in_time": (
+        (JOB, FAILS),
+        ("job.controller", "_resize", "wait=wait)", "wait=2 * wait)"),
+    ),
+    "an_expired_job_is_deleted_in_time": (
+        ({"subject": "finished_job"}, "settle"),
+        ("job.time_to_live", "seconds_to_live", "ttl - now", "ttl - now + 5"),
+    ),
+    "a_cron_job_starts_each_job_when_it_is_due": (
+        (CRON, "settle"),
+        ("cron_job.controller", "reconcile", "next_time - now", "next_time - now + 5"),
+    ),
+    "a_cron_job_sync_leaves_an_exact_status": (
+        (CRON, "wait 1; delete_matching; settle"),
+        (
+            "cron_job.controller",
+            "_noted",
+            "continue\n            if not live.ok:",
+            "pass\n            elif not live.ok:",
+        ),
+    ),
+    "a_cron_job_deletes_its_old_jobs": (
+        (CRON | {"tick.completes": True, "tick.successes": 0}, "wait 1"),
+        ("cron_job.controller", "too_old", "len(group) - limit", "len(group) - limit - 1"),
+    ),
+}
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_a_planted_fault_is_detected(name):
+    scenario, fault = FAULTS[name]
+    assert not play(name, *scenario).findings
+    with apply_edits([edit(*fault)]):
+        assert [each.invariant.name for each in play(name, *scenario).findings] == [name]
+
+
+def test_a_pod_event_during_a_sync_does_not_cause_a_second_pod():
+    script = (
+        f"{RUNNING}; hold batch-garbage-collector; hold job-controller/Pod; delete_object Job; "
+        "apply Job; at job-controller:Create:Pod; send; at job-controller:Update:Pod; delay; "
+        "release job-controller/Pod; settle; release; settle"
+    )
+    run = play(
+        "a_job_creates_only_the_pods_that_it_needs", JOB | {"plane.staleReads": True}, script
+    )
+    assert not run.findings
+    assert len(run.world.objects("Pod")) == 1
+
+
+def test_pods_are_released_when_an_externally_managed_job_takes_the_name():
+    recipe = {"subject": "job_adoption", "edit1": "work.managedBy=example.com/queue"}
+    script = f"{RUNNING}; hold job-controller; delete_object Job; settle; edit 1; release; settle"
+    assert not play("a_job_sync_keeps_to_its_own_job", recipe, script).world.objects("Pod")
+
+
+def test_a_success_policy_for_dropped_indexes_is_not_met():
+    recipe = {"subject": "indexed_job", "work.successPolicy": "some"}
+    run = play(
+        "a_job_is_over_by_its_policies", recipe, f"{RUNNING}; patch_object completions=1; settle"
+    )
+    (job,) = run.world.objects("Job")
+    assert (job.spec.completions, job.status.conditions) == (1, ())
