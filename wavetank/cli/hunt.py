@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import gc
 import json
+import sys
 from collections import Counter
 from math import inf
 from pathlib import Path
@@ -253,12 +254,15 @@ def run(options: argparse.Namespace) -> int:
             result = order.carry_out(findings, on_progress)
         else:
             from wavetank.hunts.dask_pool import DaskPool
-            from wavetank.hunts.parallel import ParallelHunt, run_parallel_hunt
+            from wavetank.hunts.parallel import ParallelHunt, TaskPool, run_parallel_hunt
             from wavetank.hunts.process_pool import ProcessPool, usable_cores
 
             job = ParallelHunt(order, arguments, tuple(options.extensions), findings)
-            jobs = options.jobs or usable_cores()
-            workers = DaskPool(options.dask) if options.dask else ProcessPool(jobs)
+            workers: TaskPool | None = None
+            if options.dask:
+                workers = DaskPool(options.dask)
+            elif options.jobs or (usable_cores() > 1 and _is_own_process()):
+                workers = ProcessPool(options.jobs or usable_cores())
             result = run_parallel_hunt(workers, job, on_progress, starts_here=is_default)
     early_saves.give_way_to(result.traces)
     coverage = result.conditions and report_coverage(order.layer, result.conditions, components)
@@ -275,6 +279,15 @@ def _is_worth_workers(order: HuntRequest) -> bool:
     is_short = (seconds or inf) <= SHORT_HUNT_SECONDS or (steps or inf) <= SHORT_HUNT_STEPS
     is_divisible = order.driver == WALK and not order.own and "-" not in order.manifests
     return is_divisible and not is_short
+
+
+def _is_own_process() -> bool:
+    """Return whether wavetank is the program that was started, and not called by another one.
+
+    Workers would run that program again, and would lack whatever it has registered or patched.
+    """
+    program = Path(getattr(sys.modules["__main__"], "__file__", None) or "")
+    return program.name == "wavetank" or program.parts[-2:] == ("wavetank", "__main__.py")
 
 
 def _check_combinations(options: argparse.Namespace) -> None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import closing
+from contextlib import closing, nullcontext
 from functools import cache
 from random import Random
 from typing import Any, Protocol
@@ -173,7 +173,7 @@ class ParallelHunt:
 
 
 def run_parallel_hunt(
-    crew: TaskPool,
+    crew: TaskPool | None,
     whole: ParallelHunt,
     on_progress: Callable[[HuntProgress], None] = lambda progress: None,
     *,
@@ -182,12 +182,13 @@ def run_parallel_hunt(
     """Run a hunt on a task pool, until the finding limit is reached or the budget is spent.
 
     With ``starts_here``, this process runs the first task before the pool gets any. The result is
-    the same, and a hunt that ends within that task does not wait for workers to start.
+    the same, and a hunt that ends within that task does not wait for workers to start. Without a
+    pool, it runs them all.
     """
     merged = _ResultMerger(whole, on_progress)
     seconds = whole.order.budget.seconds
     until = None if seconds is None else time.time() + seconds
-    with closing(crew):
+    with nullcontext() if crew is None else closing(crew):
         try:
             first = 0
             while not merged.is_over:
@@ -196,12 +197,15 @@ def run_parallel_hunt(
                     break
                 first += len(tasks)
                 tasks = [evolve(task, ways=merged.ways, until=until) for task in tasks]
-                if starts_here and not merged.parts:
-                    part = _run_request(whole.order, tasks.pop(0), on_progress)
+                while tasks and not merged.is_over and (crew is None or starts_here):
+                    part = _run_request(whole.order, tasks.pop(0), merged.relay)
+                    starts_here = False
                     merged.take(part)
                     merged.merge(part.number)
                     if part.result.interrupted:
                         raise KeyboardInterrupt
+                if crew is None or merged.is_over:
+                    continue
                 for task in tasks:
                     crew.give(task)
                 for task in tasks:
@@ -211,7 +215,7 @@ def run_parallel_hunt(
         except KeyboardInterrupt:
             merged.interrupted = True
         if merged.interrupted or merged.is_late:
-            for part in crew.stop():
+            for part in () if crew is None else crew.stop():
                 merged.take(part)
             for number in sorted(merged.waiting):
                 merged.merge(number)
@@ -269,6 +273,13 @@ class _ResultMerger:
             self.waiting[news.number] = news
             self.early = [each for each in self.early if each.number != news.number]
         self._tell()
+
+    def relay(self, now: HuntProgress) -> None:
+        """Report the progress of a task that runs in this process, as part of the whole hunt."""
+        runs = now.episodes + sum(part.episodes for part in self.parts)
+        self.on_progress(
+            evolve(now, episodes=runs, steps=self.steps + now.steps, seconds=self.seconds)
+        )
 
     def _tell(self, **updates: Any) -> None:
         results = (*self.parts, *(each.result for each in self.waiting.values()))

@@ -67,6 +67,13 @@ from wavetank.runs.step_failures import STEP_ERRORS, running_step
 MAX_WORK_STEPS = 500
 """Number of small steps after which a command stops waiting for the cluster to become idle."""
 
+MAX_FUTILE_PASSES = 3
+"""Number of successive turns for everyone without an effect, after which the cluster counts as
+idle.
+
+The model retries a failed reconcile at once, where a real controller would back off.
+"""
+
 MAX_AT_ROUNDS = 7
 """Number of ten-second rounds that ``at`` waits for its request."""
 
@@ -157,17 +164,19 @@ class Player:
         self._work(str(MAX_WORK_STEPS))
 
     def _work(self, steps: str) -> None:
-        self._steps_left = int(steps)
+        self._steps_left, futile = int(steps), 0
         while not self._is_over:
-            before = self._steps_left
+            before, plane = self._steps_left, self.run.world
             self._repair()
             for name in self._processes():
                 self._give_turn(name)
-            if self._steps_left == before:
+            futile = futile + 1 if _only_retried(plane, self.run.world) else 0
+            if self._steps_left == before or futile >= MAX_FUTILE_PASSES:
+                before, futile = self._steps_left, 0
                 for action in happenings(self.run.world):
                     self._try(action)
-            if self._steps_left == before:
-                return
+                if self._steps_left == before:
+                    return
 
     def _wait(self, rounds: str = "1") -> None:
         for _ in range(int(rounds)):
@@ -366,6 +375,15 @@ class Player:
         if not site.startswith(("kubelet:Update:Lease", KUBECTL)):
             self.sites[site] += 1
         return False
+
+
+def _only_retried(before: ControlPlane, after: ControlPlane) -> bool:
+    """Return whether nothing was written, received or changed on a node."""
+    return (
+        before.store.revision == after.store.revision
+        and before.informers is after.informers
+        and before.machines is after.machines
+    )
 
 
 def _has_words(action: Action, words: list[str]) -> bool:
