@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from hypothesis.errors import InvalidArgument
 
 from wavetank.generation.choices import Choices, Scalar
-from wavetank.generation.clusters import Cluster, build_with
+from wavetank.generation.clusters import Cluster, build_cluster, build_with
 from wavetank.generation.draft import CONTROLLERS_BY_KIND, Draft, to_object
 from wavetank.generation.nodes import NODE_TRAITS, add_varied_nodes
 from wavetank.generation.pods import pod_template
@@ -158,6 +158,9 @@ def generated_clusters(*subjects: str) -> st.SearchStrategy[Cluster]:
 
     @st.composite
     def cluster(draw: st.DrawFn) -> Cluster:
+        # Hypothesis shrinks to the fewest draws, so the simplest cluster needs a path without any.
+        if not draw(st.integers(0, 31)):
+            return build_cluster({"subject": next(iter(chosen))})
         name = draw(st.sampled_from(list(chosen)))
         choices = _drawn_choices(draw, {"subject": name})
         return build_with(choices.choose("subject", all_subjects()), choices)

@@ -265,7 +265,8 @@ def run(options: argparse.Namespace) -> int:
                 workers = ProcessPool(options.jobs or usable_cores())
             result = run_parallel_hunt(workers, job, on_progress, starts_here=is_default)
     early_saves.give_way_to(result.traces)
-    coverage = result.conditions and report_coverage(order.layer, result.conditions, components)
+    reached = result.conditions
+    coverage = None if reached is None else report_coverage(order.layer, reached, components)
     code = report_hunt(result, folder, as_json=options.format == "json", coverage=coverage)
     if html is not None:
         summary = (*_format_no_findings(result), format_hunt_summary(result, ()))

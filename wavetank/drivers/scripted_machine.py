@@ -290,7 +290,7 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
         def attempt(entries: Iterable[Action | Call]) -> tuple[Action | Call, ...] | None:
             again = repeat(evolve(found.script, entries=tuple(entries)))
-            return again and again.script.entries
+            return None if again is None else again.script.entries
 
         best = found
         if (entries := attempt(found.script.entries)) is not None:

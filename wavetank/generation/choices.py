@@ -16,7 +16,6 @@ Recipe: TypeAlias = Mapping[str, Scalar]
 Source: TypeAlias = Callable[[str, Sequence[Scalar]], Scalar]
 """Returns one of the options of the named choice."""
 
-S = TypeVar("S", bound=Scalar)
 T = TypeVar("T")
 
 
@@ -48,7 +47,7 @@ class Choices:
         view.taken, view.options, view._prefix = self.taken, self.options, f"{self._prefix}{scope}."
         return view
 
-    def pick(self, name: str, *options: S) -> S:
+    def pick(self, name: str, *options: Scalar) -> Any:
         """Return one of the options, simplest first. Repeat an option to make it more likely.
 
         A recipe may give a value that is not listed.
@@ -58,8 +57,7 @@ class Choices:
             self.options[name] = options
             given = self._given
             self.taken[name] = given[name] if name in given else self._source(name, options)
-        value: Any = self.taken[name]
-        return value  # type: ignore[no-any-return]
+        return self.taken[name]
 
     def flag(self, name: str, one_in: int = 2) -> bool:
         """Return True with a probability of 1 / ``one_in``."""

@@ -299,7 +299,7 @@ class _Hunt:
             learned=self.learned,
             refinement=take_tally(),
             small_steps=small_steps_checked() - small_steps,
-            conditions=self.probes and ReachedConditions.of(self.probes),
+            conditions=None if self.probes is None else ReachedConditions.of(self.probes),
         )
 
     def _runs(

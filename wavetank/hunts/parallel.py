@@ -215,8 +215,8 @@ def run_parallel_hunt(
         except KeyboardInterrupt:
             merged.interrupted = True
         if merged.interrupted or merged.is_late:
-            for part in () if crew is None else crew.stop():
-                merged.take(part)
+            for news in () if crew is None else crew.stop():
+                merged.take(news)
             for number in sorted(merged.waiting):
                 merged.merge(number)
             for found in merged.early:

@@ -60,6 +60,7 @@ from wavetank.model.cluster.work import (
     Restart,
     Send,
 )
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Row
 from wavetank.runs.run import Run, why_not_enabled
 from wavetank.runs.step_failures import STEP_ERRORS, running_step
@@ -267,7 +268,7 @@ class Player:
         self._force(action)
         self._settle()
 
-    def _processes(self) -> Iterable[str]:
+    def _processes(self) -> Iterable[ProcessName]:
         """Return the processes in turn. Kubelets are first, so that heartbeats are on time."""
         names = self.run.world.names
         others = [name for name in names if not name.startswith(KUBELET)]
@@ -287,7 +288,7 @@ class Player:
         for action in repairs:
             self._try(action)
 
-    def _give_turn(self, name: str) -> None:
+    def _give_turn(self, name: ProcessName) -> None:
         """Let a process catch up, step by step if something of it is held."""
         action, run = CatchUp(name), self.run
         row: Any = self._rows["catch_up"]
@@ -313,7 +314,7 @@ class Player:
             world = run.world
         self._work_around_holds(name)
 
-    def _work_around_holds(self, name: str) -> None:
+    def _work_around_holds(self, name: ProcessName) -> None:
         for informer in self.run.world.streams:
             while informer.startswith(f"{name}/") and self._try(Receive(informer)):
                 pass

@@ -101,7 +101,7 @@ class ScenarioSearch:
     def play(self, scenario: Scenario) -> Outcome | None:
         """Play a scenario to the end of its calm phase. Return None if its cluster is rejected."""
         start = self._start(build_cluster(scenario.recipe))
-        return start and self._finish(start, scenario.script)
+        return None if start is None else self._finish(start, scenario.script)
 
     def offer(self, scenarios: Iterable[Scenario]) -> None:
         """Keep scenarios for mutation without playing them."""

@@ -125,14 +125,14 @@ class GeneratedStarts:
     def _setup_of(self, cluster: KubeConfig) -> Setup | None:
         config = self._adapt(cluster)
         try:
-            return config and starting_with(self._base, config)  # type: ignore[no-any-return]
+            return None if config is None else starting_with(self._base, config)
         except ValueError:  # the API server rejects one of the objects
             return None
 
     def _opened(self, cluster: Cluster, play: Callable[[Player], None]) -> Start | None:
         setup = self._setup_of(cluster.config)
         if setup is None or not self._has_scripts:
-            return setup and Start(setup, cluster.recipe)
+            return None if setup is None else Start(setup, cluster.recipe)
         player = Player(Run(self._layer, setup.start.config, setup.unchecked), cluster)
         play(player)
         return Start(setup, cluster.recipe, tuple(player.run.actions))
