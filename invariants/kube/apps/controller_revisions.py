@@ -50,7 +50,7 @@ def a_revision_records_the_template(nothing: None, seen: Asked, syncs: Syncs) ->
     sync, request = syncs.get(seen.process), seen.request
     if sync is None or not isinstance(request, Create | Update) or request.obj.kind != REVISION:
         return
-    revision: ControllerRevision = request.obj  # type: ignore[assignment]
+    revision: ControllerRevision = request.obj
     owner, metadata = sync.owner, revision.metadata
     if object_created_by(seen, REVISION):
         if existing := update_revision(sync):
