@@ -338,5 +338,8 @@ OTHER_COLLECTORS = (
 )
 """Collectors that run only in configurations that contain their kinds."""
 
+CONFIG_COLLECTOR = collector("config-garbage-collector", ("ConfigMap", "ClusterRole"))
+"""Optional collector for a namespaced and a cluster-scoped kind that no controller manages."""
+
 COLLECTOR_OF_ALL = collector(GARBAGE_COLLECTOR.name, (EVERYTHING,))
 """Collector for clusters whose clients define custom kinds, where any kind can own any other."""

@@ -24,6 +24,7 @@ from wavetank.model.controllers.attach_detach import ATTACH_DETACH
 from wavetank.model.controllers.autoscaling.controller import AUTOSCALER
 from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS
 from wavetank.model.controllers.cron_job.controller import CRON_JOB
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
 from wavetank.model.controllers.databases import DATABASES
@@ -32,6 +33,7 @@ from wavetank.model.controllers.descheduler import DESCHEDULER
 from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.controllers.endpoints import ENDPOINTS
 from wavetank.model.controllers.garbage_collector import (
+    CONFIG_COLLECTOR,
     GARBAGE_COLLECTOR,
     OTHER_COLLECTORS,
     collector,
@@ -87,6 +89,8 @@ ON_REQUEST: tuple[Controller, ...] = (
     CORDON_TAINT,
     CLAIM_PROTECTION,
     VOLUME_PROTECTION,
+    CORE_ENDPOINTS,
+    CONFIG_COLLECTOR,
 )
 """Optional controllers, which run only if the configuration names them or needs them."""
 

@@ -44,6 +44,7 @@ REACTIVE_CONTROLLERS = frozenset(
         "daemonset-controller",
         "deployment-controller",
         "disruption-controller",
+        "endpoint-controller",
         "endpointslice-controller",
         "job-controller",
         "namespace-controller",

@@ -29,12 +29,14 @@ CHECKED_CONTROLLERS = (
     "address-repair",
     "attachdetach-controller",
     "batch-garbage-collector",
+    "config-garbage-collector",
     "cordon-taint-controller",
     "cronjob-controller",
     "daemonset-controller",
     "database-operator",
     "deployment-controller",
     "disruption-controller",
+    "endpoint-controller",
     "endpointslice-controller",
     "garbage-collector",
     "horizontal-pod-autoscaler",
@@ -162,6 +164,7 @@ def who_looks_regularly_keeps_the_period(nothing: None, seen: ReconcileRan) -> I
 
 
 POD_SELECTING_KINDS = {
+    "endpoint-controller": "Service",
     "endpointslice-controller": "Service",
     "disruption-controller": "PodDisruptionBudget",
 }

@@ -16,6 +16,7 @@ REPLICA_SET_CONTROLLER = ProcessName("replicaset-controller")
 STATEFUL_SET_CONTROLLER = ProcessName("statefulset-controller")
 SERVICE_ACCOUNT_CONTROLLER = ProcessName("serviceaccount-controller")
 ENDPOINT_SLICE_CONTROLLER = ProcessName("endpointslice-controller")
+ENDPOINTS_CONTROLLER = ProcessName("endpoint-controller")
 BINDER_CONTROLLER = ProcessName("persistentvolume-binder-controller")
 ATTACH_CONTROLLER = ProcessName("attachdetach-controller")
 JOB_CONTROLLER = ProcessName("job-controller")
@@ -24,7 +25,7 @@ HPA_CONTROLLER = ProcessName("horizontal-pod-autoscaler")
 GARBAGE_COLLECTOR = ProcessName("garbage-collector")
 GARBAGE_COLLECTORS = (
     GARBAGE_COLLECTOR,
-    *map(ProcessName, ("batch-garbage-collector", "sets-garbage-collector")),
+    *(ProcessName(f"{each}-garbage-collector") for each in ("batch", "sets", "config")),
 )
 ZONE_LABEL = "topology.kubernetes.io/zone"
 REVISION_HASH_LABEL = "controller-revision-hash"
