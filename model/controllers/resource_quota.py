@@ -2,8 +2,8 @@
 
 Models ``pkg/controller/resourcequota``. Admission charges a quota for each creation. This
 controller releases the charges for objects that are gone or were never persisted. It recalculates
-when a quota is created or its spec changes, when a counted object ends, and every five minutes. It
-does not recalculate on creations, which its informers may not have seen yet.
+when a quota is created or its spec changes, when a counted object ends or changes scope, and every
+five minutes. It does not recalculate on creations, which its informers may not have seen yet.
 
 Not modelled: object counts for kinds that it does not watch are charged but never released.
 """
@@ -26,6 +26,7 @@ from wavetank.model.apiserver.admission.usage import (
     Usage,
     amounts_in_quota,
     counts,
+    has_deadline,
     is_about,
     said_in_quota,
     usage_of,
@@ -91,6 +92,11 @@ def reconcile(view: View, key: str) -> Reconciling:
     return Reconciled(requeue_after=RESYNC_SECONDS)
 
 
+def _changes_scope(event: WatchEvent) -> bool:
+    """Return whether a pod has gained a deadline, which moves it to the Terminating scope."""
+    return isinstance(event.old, Pod) and has_deadline(event.old) != has_deadline(event.obj)
+
+
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the quotas whose usage may have dropped, or whose spec changed."""
     if event.kind == ResourceQuota.kind:
@@ -98,7 +104,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         return (event.key,) if is_new else ()
     ended = isinstance(event.obj, Pod) and is_terminal(event.obj)
     service_changed = event.kind == Service.kind and event.old is not None
-    if event.type != "DELETED" and not ended and not service_changed:
+    if event.type != "DELETED" and not ended and not service_changed and not _changes_scope(event):
         return ()
     return tuple(key_of(each) for each in view.list(ResourceQuota, event.obj.metadata.namespace))
 

@@ -77,6 +77,7 @@ class PhraseWriter:
             self._slow_containers: 2,
             self._recreate: 1.5,
             self._disturbed_request: 5,
+            self._racing_users: emphasis.get("racing_users", 0.3),
             self._walk: 0.7,
         }
         (phrase,) = self._random.choices(list(phrases), list(phrases.values()))
@@ -247,6 +248,19 @@ class PhraseWriter:
                 yield from self._change()
             yield from self._sometimes_wait(0.2)
             yield "release"
+
+    def _racing_users(self) -> Phrase:
+        """A user's request stops inside the API server, while another event overtakes it."""
+        yield f"hold {KUBECTL}"
+        yield self._event()
+        yield f"{self._random.choice(('suspend_handler', 'send'))} {KUBECTL}"
+        yield self._event()
+        for _ in range(self._random.choice((0, 1, 2, 3))):
+            yield f"send {KUBECTL} @1"
+        yield from self._pause()
+        yield from self._sometimes_wait(0.2)
+        yield f"release {KUBECTL}"
+        yield "settle"
 
     def _walk(self) -> Phrase:
         yield f"walk {self._random.getrandbits(12)} {self._random.choice((10, 30, 60))}"

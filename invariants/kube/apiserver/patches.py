@@ -98,8 +98,9 @@ def a_patch_changes_only_its_fields(
 ) -> Iterator[str]:
     """A patch changes only the fields that it names, so it never undoes a concurrent update.
 
-    The API server may also add defaults, and adjust a Service to a new type or policy. A cluster
-    with a mutating admission webhook is exempt.
+    The API server may also add defaults, and adjust a Service to a new type or policy. A strategic
+    patch replaces a PodDisruptionBudget's selector as a whole. A cluster with a mutating admission
+    webhook is exempt.
     """
     for event in observed:
         request = event.request
@@ -110,6 +111,8 @@ def a_patch_changes_only_its_fields(
         named = [*_named_paths(request, event.before), *_SET_BY_SERVER]
         if event.kind == "Service" and any(("spec", each) in named for each in _SERVICE_SWITCHES):
             named.append(("spec",))
+        if (event.kind, request.type) == ("PodDisruptionBudget", "strategic"):
+            named = [each[:2] if each[:2] == ("spec", "selector") else each for each in named]
         for path, old, new in _changes(encode_object(event.before), encode_object(event.obj)):
             is_named = any(path[: len(each)] == each[: len(path)] for each in named)
             if not is_named and not _is_defaulted(event.kind, path, old, new):

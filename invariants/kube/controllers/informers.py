@@ -13,11 +13,11 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_ready
-from wavetank.invariants.kube.oracle.state import informers, no_state
+from wavetank.invariants.kube.oracle.state import informers, no_state, was_fault_injected
 from wavetank.invariants.plurals import format_count
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.client.observed import Notified
+from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.work import Relist
@@ -88,9 +88,35 @@ def _find_event_mismatch(event: WatchEvent, old: object, new: object) -> str:
     expected_type = "ADDED" if old is None else "DELETED" if new is None else "MODIFIED"
     if expected_type != event.type:
         return f"the event type should be {expected_type}"
+    if event.old != old:
+        return "the event's old object differs from the one that was cached"
     return (
         "" if new is None or event.obj == new else "the event's object differs from the cached one"
     )
+
+
+@transition(
+    "kube",
+    source="client-go: WaitForCacheSync; workqueue: a key is not processed concurrently",
+    sees=(ReconcileBegan,),
+)
+def workers_wait_for_their_turn(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
+) -> Iterator[str]:
+    """A reconcile starts only in the leader, once every informer has listed, and once per key."""
+    seen = observed[0]
+    process = before.processes[seen.process]
+    if process.candidacy is not None and process.candidacy.until is None:
+        yield f"{seen.sentence()}, although it is not the leader"
+    for each in process.running.values() if process.running else ():
+        if each.key == seen.key and not each.beside:
+            yield f"{seen.sentence()}, although another worker is still reconciling that key"
+    for stream, watchers in (
+        before.informers.items() if was_fault_injected(before, "crash api server") else ()
+    ):
+        informer = watchers.get(seen.process)
+        if informer is not None and not informer.position:
+            yield f"{seen.sentence()} before its {stream} informer has synced"
 
 
 @eventually("kube", source="client-go reflector: the store catches up", within=rounds_to_converge)

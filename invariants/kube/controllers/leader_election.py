@@ -15,6 +15,7 @@ from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.invariants.kube.oracle.state import processes
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.coordination import Lease, LeaseSpec
+from wavetank.model.apiserver.requests import Get
 from wavetank.model.client.candidacy import (
     ELECTION,
     LEADER_LEASES,
@@ -23,6 +24,7 @@ from wavetank.model.client.candidacy import (
     RETRY_PERIOD,
     Candidacy,
 )
+from wavetank.model.client.observed import Answered, Asked, OfElection
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.leadership import MISS_DEADLINE, candidates, elects, leaders
@@ -116,6 +118,56 @@ def lease_transitions_count_the_holders(
                 f"leaseTransitions from {was.lease_transitions} to {now.lease_transitions}; "
                 f"expected leaseTransitions={was.lease_transitions + is_taken}"
             )
+
+
+LastChanges = FrozenMap[str, tuple[LeaseSpec, int]]
+"""The record of each leader Lease, and when it was written."""
+
+
+@history(
+    "kube",
+    source="client-go leaderelection: tryAcquireOrRenew, release",
+    start=LastChanges(),
+    sees=(ApiEvent,),
+    of=(Lease.kind,),
+)
+def a_held_lease_is_respected(
+    last: LastChanges, seen: ApiEvent
+) -> Generator[str, None, LastChanges]:
+    """A candidate takes over a Lease only after its duration has passed without a renewal.
+
+    This holds whatever the candidates' clocks show. Only the holder releases a Lease.
+    """
+    if not seen.key.startswith(f"{LEADER_LEASES}/"):
+        return last
+    now, (was, since) = seen.obj.spec, last.get(seen.key, (None, 0))
+    if now == was:
+        return last
+    is_candidate = seen.key == f"{LEADER_LEASES}/{component_of(ProcessName(seen.by))}"
+    if is_candidate and was and seen.before and seen.before.spec == was and was.holder_identity:
+        if not now.holder_identity:
+            if was.holder_identity.rpartition("_")[0] != seen.by:
+                yield f"{seen.sentence()}: it released the Lease of {was.holder_identity}"
+        elif now.holder_identity != was.holder_identity:
+            silence, duration = seen.at - since, was.lease_duration_seconds or 0
+            if silence < duration:
+                yield (
+                    f"{seen.sentence()}: it took over from {was.holder_identity} {silence} s after "
+                    f"the last renewal, although leaseDurationSeconds={duration}"
+                )
+    return last.set(seen.key, (now, seen.at))
+
+
+@transition("kube", source="client-go leaderelection: ReleaseOnCancel", sees=(OfElection,))
+def a_released_lease_is_claimed_at_once(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[OfElection, ...]
+) -> Iterator[str]:
+    """A candidate that reads a Lease without a holder tries to acquire it in the same attempt."""
+    first = observed[0].seen
+    if isinstance(first, Answered) and isinstance(first.request, Get) and first.response.ok:
+        is_free = not first.response.obj.spec.holder_identity
+        if is_free and not any(isinstance(each.seen, Asked) for each in observed):
+            yield f"{first.sentence()}, but does not claim the Lease, which has no holder"
 
 
 @frozen

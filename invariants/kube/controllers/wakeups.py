@@ -60,6 +60,7 @@ KEYED_BY = {
     "daemonset-controller": ("DaemonSet",),
     "deployment-controller": ("Deployment",),
     "disruption-controller": ("PodDisruptionBudget",),
+    "endpoint-controller": ("Service", "Endpoints"),
     "endpointslice-controller": ("Service",),
     "job-controller": ("Job",),
     "namespace-controller": ("Namespace",),

@@ -16,6 +16,13 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
+from wavetank.invariants.kube.oracle.owner_references import (
+    COLLECTOR_FINALIZERS,
+    FOREGROUND_FINALIZER,
+    ORPHAN_FINALIZER,
+    is_out_of_scope,
+    waits_for_dependents,
+)
 from wavetank.invariants.kube.oracle.state import all_objects, no_state, processes, stored_keys
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference, is_deleting, key_of
@@ -30,10 +37,6 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Observation
-
-FOREGROUND_FINALIZER = "foregroundDeletion"
-ORPHAN_FINALIZER = "orphan"
-COLLECTOR_FINALIZERS = ("foregroundDeletion", "orphan")
 
 
 def _find_owner(plane: ControlPlane, obj: KubeObject, owner: OwnerReference) -> Any:
@@ -454,7 +457,7 @@ def an_owner_stays_until_its_orphans_are_free(
     within=rounds_to_converge,
 )
 def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
-    """An object that has only garbage collector finalizers is eventually removed after deletion.
+    """The garbage collector eventually removes its finalizer from an object that is deleted.
 
     In a foreground deletion, its blocking dependents must be removed first.
     """
@@ -471,9 +474,8 @@ def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
         held = any(each in COLLECTOR_FINALIZERS for each in finalizers)
         if not held or not is_deleting(obj) or obj.kind not in watched:
             continue
-        if any(each not in COLLECTOR_FINALIZERS for each in finalizers):
-            continue
-        if not any(_blocks_deletion(each, obj, objects) for each in objects):
+        is_waiting = waits_for_dependents(obj)
+        if not is_waiting or not any(_blocks_deletion(each, obj, objects) for each in objects):
             yield (
                 f"the deletion of {obj.kind} {key_of(obj)} is stuck: it still has finalizer "
                 f"{', '.join(finalizers)}, although no dependent has a reason to remain"
@@ -482,10 +484,10 @@ def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
 
 def _blocks_deletion(obj: Any, owner: Any, objects: tuple[Any, ...]) -> bool:
     """Return whether the owner waits for this dependent, which itself waits for something else."""
-    is_blocking = any(
-        each.uid == owner.metadata.uid and each.block_owner_deletion
-        for each in obj.metadata.owner_references
-    )
+    references = [each for each in obj.metadata.owner_references if each.uid == owner.metadata.uid]
+    is_blocking = any(each.block_owner_deletion for each in references)
+    if is_blocking and any(is_out_of_scope(obj, each) for each in references):
+        return True  # it is never collected
     others = [each for each in obj.metadata.finalizers if each not in COLLECTOR_FINALIZERS]
     if is_blocking and is_deleting(obj):
         rest = tuple(each for each in objects if each is not obj)

@@ -7,17 +7,21 @@ NamespaceLifecycle admission plugin. A namespace's contents are found among all 
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
+from typing import Any
 
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import SERVICE_ACCOUNT_CONTROLLER
-from wavetank.invariants.kube.oracle.state import all_objects
+from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
+from wavetank.invariants.kube.oracle.state import all_objects, runs_controllers
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.apiserver.requests import List
+from wavetank.model.api.rows import KINDS
+from wavetank.model.apiserver.requests import Finalize, List
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -26,6 +30,10 @@ from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 NAMESPACE_CONTROLLER = ProcessName("namespace-controller")
+FINALIZER = "kubernetes"
+
+BOOKKEEPING_KINDS = ("RangeAllocation", "IPAddress")
+"""Kinds that the API server writes when it deletes a Service."""
 
 
 @eventually("kube", source="Kubernetes documentation: Namespaces", within=rounds_to_converge)
@@ -41,7 +49,7 @@ def a_deleted_namespace_goes(plane: ControlPlane) -> Iterator[str]:
             continue
         name = namespace.metadata.name
         inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
-        others = [each for each in namespace.spec.finalizers if each != "kubernetes"]
+        others = [each for each in namespace.spec.finalizers if each != FINALIZER]
         if not others and not any(obj.metadata.finalizers for obj in inside):
             yield (
                 f"namespace {name} is stuck in Terminating with "
@@ -49,23 +57,111 @@ def a_deleted_namespace_goes(plane: ControlPlane) -> Iterator[str]:
             )
 
 
+MAX_POLL_DELAY = 60
+"""A namespace is not checked while the controller waits longer than this for a grace period."""
+
+
+def _find_unfinished_work(namespace: Namespace, inside: list[Any]) -> Iterator[str]:
+    pods = [obj for obj in inside if obj.kind == "Pod"]
+    built_in = [obj for obj in inside if obj.kind in KINDS]
+    if not inside:
+        yield "it is empty, but still has the kubernetes finalizer"
+    for obj in (each for each in pods or built_in if not is_deleting(each)):
+        yield f"{obj.kind} {key_of(obj)} has not been deleted"
+    true = {each.type for each in namespace.status.conditions if each.status == "True"}
+    expected = {"NamespaceContentRemaining"}
+    if any(obj.metadata.finalizers for obj in built_in):
+        expected.add("NamespaceFinalizersRemaining")
+    if built_in and not pods and not expected <= true:
+        yield f"condition {min(expected - true)} is not True"
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Namespaces; NamespaceConditionType",
+    within=rounds_to_converge,
+    needs=runs_controllers(NAMESPACE_CONTROLLER),
+)
+def a_terminating_namespace_is_emptied(plane: ControlPlane) -> Iterator[str]:
+    """Even if a finalizer blocks a terminating namespace, the controller does the rest of its work.
+
+    It deletes the pods and then all other objects, reports what remains in the conditions, and
+    removes its own finalizer once nothing does.
+    """
+    process = plane.processes[NAMESPACE_CONTROLLER]
+    postponed = {key for due, key in process.later if due - plane.now(process) > MAX_POLL_DELAY}
+    for namespace in plane.objects(Namespace.kind):
+        name = namespace.metadata.name
+        if is_deleting(namespace) and FINALIZER in namespace.spec.finalizers:
+            inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
+            for why in () if name in postponed else _find_unfinished_work(namespace, inside):
+                yield f"namespace {name} is terminating: {why}"
+
+
+@transition(
+    "kube",
+    source="namespaced_resources_deleter.go: Delete, finalizeNamespace",
+    sees=(ApiEvent,),
+)
+def only_terminating_namespaces_are_emptied(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """The namespace controller writes only to a terminating namespace and its contents.
+
+    It removes no finalizer but its own. The rule is not checked where a namespace can be finalized
+    and recreated during a sync: with external clients, leader election or a replicated etcd.
+    """
+    for seen in observed:
+        if seen.by != NAMESPACE_CONTROLLER or not seen.before or seen.kind in BOOKKEEPING_KINDS:
+            continue
+        if CLIENTS in before.processes or before.etcd or before.config.controller_replicas > 1:
+            return
+        name = seen.obj.metadata.namespace or seen.key
+        namespace = before.object(Namespace.kind, name)
+        if namespace is None or not is_deleting(namespace):
+            yield f"{seen.sentence()}, although namespace {name} is not terminating"
+        elif isinstance(seen.request, Finalize):
+            for each in set(namespace.spec.finalizers) - {FINALIZER, *seen.request.finalizers}:
+                yield f"{seen.sentence()}: it removed the finalizer {each} of another controller"
+
+
+@trigger("kube", sees=(ApiEvent,))
+def admitted_before_termination_was_known(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """An object is created in a terminating namespace, by a lagging server or a slow handler."""
+    name = seen.obj.metadata.namespace
+    namespace = before.object(Namespace.kind, name) if seen.verb == "created" and name else None
+    return namespace is not None and is_deleting(namespace) and (name,)
+
+
 @transition(
     "kube",
     source="namespace/deletion: all content is deleted first",
+    unless=admitted_before_termination_was_known,
     sees=(ApiEvent,),
     of=("Namespace",),
 )
 def a_namespace_goes_last(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A namespace is removed only when it is empty."""
+    """A namespace is finalized and removed only when it is empty.
+
+    Admission reads the namespace from a cache, so an object can still be created after the
+    controller's last list. Upstream narrows this race with a delay of five seconds
+    (``namespaceDeletionGracePeriod`` in ``namespace_controller.go``), but does not close it.
+    """
     for seen in observed:
-        if seen.kind != Namespace.kind or seen.verb != "deleted":
+        is_finalized = seen.by == NAMESPACE_CONTROLLER and isinstance(seen.request, Finalize)
+        if seen.kind != Namespace.kind or not (seen.verb == "deleted" or is_finalized):
             continue
         inside = [obj for obj in all_objects(after) if obj.metadata.namespace == seen.key]
         if inside:
             first = f"{inside[0].kind} {key_of(inside[0])}"
-            yield f"namespace {seen.key} was removed while it still contains {first}"
+            verb = "removed" if seen.verb == "deleted" else "finalized"
+            yield about(
+                seen.key, f"namespace {seen.key} was {verb} while it still contains {first}"
+            )
 
 
 @transition("kube", source="admission plugin NamespaceLifecycle", sees=(ApiEvent,))
@@ -74,13 +170,13 @@ def nothing_new_in_a_terminating_namespace(
 ) -> Iterator[str]:
     """No object is created in a namespace that the API server knows to be terminating.
 
-    This is checked only with the atomic store, where admission and the write happen in one step.
+    This is checked only where admission and the write happen in one step.
     """
     if after.etcd is not None:
         return
     for seen in observed:
         namespace = seen.obj.metadata.namespace
-        if seen.verb != "created" or not namespace:
+        if seen.verb != "created" or not namespace or is_in_flight(before, seen.request):
             continue
         server = before.connections.get(ProcessName(seen.by), before.connections.get(CLIENTS))
         cache = None if server is None else before.servers[server].cache
@@ -93,6 +189,7 @@ def nothing_new_in_a_terminating_namespace(
     "kube",
     source="namespaced_resources_deleter.go: OrderedNamespaceDeletion",
     sees=(ApiEvent,),
+    unless=admitted_before_termination_was_known,
 )
 def what_guards_pods_outlives_them(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
@@ -103,10 +200,11 @@ def what_guards_pods_outlives_them(
             continue
         namespace = seen.obj.metadata.namespace
         for pod in before.objects("Pod"):
-            if pod.metadata.namespace == namespace and is_deleting(pod):
-                yield (
+            if pod.metadata.namespace == namespace:
+                yield about(
+                    namespace,
                     f"{seen.sentence()} while pod {key_of(pod)} is still terminating; pods must "
-                    "be removed before other resources"
+                    "be removed before other resources",
                 )
                 break
 

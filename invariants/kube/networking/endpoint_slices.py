@@ -14,7 +14,10 @@ from wavetank.invariants.kube.oracle.endpoints import (
     EndpointConditions,
     backend_pods,
     endpoint_conditions,
+    is_managed_for,
+    managed_services,
 )
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, SERVER_ERROR
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored, was_fault_injected
@@ -47,20 +50,17 @@ def _count_endpoints(endpoints: Iterable[Endpoint]) -> EndpointCounts:
     source="EndpointSlice documentation",
     within=rounds_to_converge,
     needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
+    ghosts=(unwoken,),
 )
-def endpoints_converge(plane: ControlPlane) -> Iterator[str]:
+def endpoints_converge(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """A Service's endpoints eventually are exactly its pods, once each, with matching conditions.
 
     They may be distributed over the slices in any way. Slices of a deleted Service of the same name
     do not count.
     """
     pods, slices = plane.objects(Pod.kind), plane.objects(EndpointSlice.kind)
-    for service in plane.objects(Service.kind):
-        if is_deleting(service) or not service.spec.selector:
-            continue
-        if service.spec.type == "ExternalName":
-            continue
-        owned = [each for each in slices if is_controlled_by(each, service)]
+    for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep):
+        owned = [s for s in slices if is_controlled_by(s, service) and is_managed_for(s, service)]
         expected = Counter(
             (pod.metadata.uid, pod.status.pod_ip, endpoint_conditions(service, pod))
             for pod in backend_pods(service, pods)
@@ -122,7 +122,6 @@ def an_endpoint_is_what_its_pod_is(nothing: None, seen: Asked) -> Generator[str,
             "name"
         )
     pods = backend_pods(service, seen.view.list(Pod, service.metadata.namespace))
-    yield from (f"{seen.sentence()}: {why}" for why in _find_target_mismatches(service, each, pods))
     shown: dict[tuple[str, str], EndpointConditions] = {
         (pod.metadata.uid, pod.status.pod_ip): endpoint_conditions(service, pod) for pod in pods
     }
@@ -132,33 +131,6 @@ def an_endpoint_is_what_its_pod_is(nothing: None, seen: Asked) -> Generator[str,
                 f"{seen.sentence()} with endpoint {address}, but no pod in its cache has that "
                 "address and those conditions"
             )
-
-
-def _find_target_mismatches(
-    service: Service, each: EndpointSlice, pods: Iterable[Pod]
-) -> Iterator[str]:
-    """Yield evidence where a slice has other ports, another node or another hostname than a pod."""
-    by_pod = {endpoint.pod: endpoint for endpoint in each.endpoints}
-    for pod in (pod for pod in pods if pod.metadata.name in by_pod):
-        sidecars = [container for container in pod.spec.init_containers if container.restart_policy]
-        listed = [
-            port
-            for container in reversed((*pod.spec.containers, *sidecars))
-            for port in container.ports
-        ]
-        numbers = {(port.name, port.protocol): port.container_port for port in listed}
-        ports = {
-            port.name: to if isinstance(to, int) else numbers[to, port.protocol]
-            for port in service.spec.ports
-            if isinstance(to := port.target_port or port.port, int)
-            or (to, port.protocol) in numbers
-        }
-        if ports != {port.name: port.port for port in each.ports}:
-            yield f"the ports do not match those of pod {pod.metadata.name}; expected {ports}"
-        extra, endpoint = pod.spec.rest, by_pod[pod.metadata.name]
-        name = extra.get("hostname") if extra.get("subdomain") == service.metadata.name else None
-        if (endpoint.node_name, endpoint.rest.get("hostname")) != (pod.spec.node_name, name):
-            yield f"the endpoint's nodeName or hostname does not match pod {pod.metadata.name}"
 
 
 def _service_key(each: EndpointSlice) -> str:

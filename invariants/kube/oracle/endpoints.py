@@ -5,12 +5,16 @@ Sources: Kubernetes documentation (Service; EndpointSlices).
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable, Iterator
 
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
-from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.service import Service
+from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
+from wavetank.model.cluster.cluster import ControlPlane
+
+SLICE_MANAGER = {"endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io"}
+HEADLESS_LABEL = "service.kubernetes.io/headless"
 
 EndpointConditions = tuple[bool, bool, bool]
 """An endpoint's (ready, serving, terminating) conditions."""
@@ -38,3 +42,59 @@ def backend_pods(service: Service, pods: Iterable[Pod]) -> list[Pod]:
         and pod.status.pod_ip
         and not is_terminal(pod)
     ]
+
+
+def resolved_ports(service: Service, pod: Pod) -> set[tuple[str, int, str, str | None]]:
+    """Return (name, number, protocol, appProtocol) for each Service port that the pod serves."""
+    sidecars = [each for each in pod.spec.init_containers if each.restart_policy]
+    listed = [port for each in (*pod.spec.containers, *sidecars) for port in each.ports]
+    numbers = {(port.name, port.protocol): port.container_port for port in reversed(listed)}
+    ports = set()
+    for port in service.spec.ports:
+        target = port.target_port or port.port
+        number = target if isinstance(target, int) else numbers.get((target, port.protocol))
+        if number is not None:
+            ports.add((port.name, number, port.protocol, port.rest.get("appProtocol") or None))
+    return ports
+
+
+def hostname_in(service: Service, pod: Pod) -> str | None:
+    """Return the pod's hostname if its subdomain is this Service."""
+    fields = pod.spec.rest
+    is_member = fields.get("subdomain") == service.metadata.name
+    return (fields.get("hostname") or None) if is_member else None
+
+
+def inherited_labels(service: Service) -> dict[str, str]:
+    """Return the Service's labels, with the headless label exactly if it has no cluster IP."""
+    labels = {key: value for key, value in service.metadata.labels.items() if key != HEADLESS_LABEL}
+    return labels | ({HEADLESS_LABEL: ""} if service.spec.cluster_ip == "None" else {})
+
+
+def managing_service(each: EndpointSlice) -> str | None:
+    """Return the key of the Service for which the built-in controller manages the slice."""
+    labels = each.metadata.labels
+    if any(labels.get(key) != value for key, value in SLICE_MANAGER.items()):
+        return None
+    return f"{each.metadata.namespace}/{labels.get(SERVICE_NAME_LABEL, '')}"
+
+
+def is_managed_for(each: EndpointSlice, service: Service) -> bool:
+    """Return whether the slice is labelled as this Service's, and is not being deleted."""
+    return not is_deleting(each) and managing_service(each) == key_of(service)
+
+
+def managed_services(
+    plane: ControlPlane, controller: str, asleep: Container[tuple[str, str]]
+) -> Iterator[Service]:
+    """Yield the Services whose endpoints a controller must, and can, keep up to date.
+
+    ``asleep`` holds the pairs of a controller and a key for which it may have missed an event.
+    """
+    for service in plane.objects(Service.kind):
+        if is_deleting(service) or not service.spec.selector or service.spec.type == "ExternalName":
+            continue
+        namespace = plane.object("Namespace", service.metadata.namespace)
+        is_closed = namespace is not None and is_deleting(namespace)
+        if not is_closed and (controller, key_of(service)) not in asleep:
+            yield service

@@ -13,8 +13,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.kube.oracle.endpoints import managing_service
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
+    ENDPOINT_SLICE_CONTROLLER,
+    ENDPOINTS_CONTROLLER,
     REPLICA_SET_CONTROLLER,
     SERVICE_ACCOUNT_CONTROLLER,
     STATEFUL_SET_CONTROLLER,
@@ -27,6 +30,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
 
 MissedKeys = frozenset[tuple[str, str]]
 """Pairs of (controller, work queue key)."""
@@ -43,6 +47,8 @@ def unwoken(
     if isinstance(seen, ReconcileBegan):
         return keys - {(seen.process, str(seen.key))} if keys else keys
     if isinstance(seen, ApiEvent):
+        if seen.kind == "EndpointSlice":
+            return keys.union(_slice_lost_before_observed(after, seen))
         return keys.union(_deleted_before_observed(after, seen)) if seen.verb == "deleted" else keys
     if seen.process == DEPLOYMENT_CONTROLLER and seen.stream == "Pod":
         return keys.union(_unblocked_recreates(after, seen))
@@ -59,6 +65,8 @@ def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tu
     owner, namespace = controller_of(seen.obj), seen.obj.metadata.namespace
     if seen.kind == "ServiceAccount":
         controller, key = SERVICE_ACCOUNT_CONTROLLER, namespace
+    elif seen.kind == "Endpoints":
+        controller, key = ENDPOINTS_CONTROLLER, seen.key
     elif seen.kind == "Pod" and owner is not None and owner.kind == "StatefulSet":
         controller, key = STATEFUL_SET_CONTROLLER, f"{namespace}/{owner.name}"
     elif seen.kind == "ReplicaSet" and owner is not None and owner.kind == "Deployment":
@@ -71,6 +79,17 @@ def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tu
     shown = informer.objects.get(seen.key)
     if shown is None or shown.obj.metadata.uid != seen.uid:
         yield controller, key
+
+
+def _slice_lost_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+    """Yield the Service of a slice that is deleted or relabelled before its controller saw it."""
+    service = seen.before and managing_service(seen.before)
+    informer = plane.informers.get(seen.kind, FrozenMap()).get(ENDPOINT_SLICE_CONTROLLER)
+    is_lost = seen.verb == "deleted" or managing_service(seen.obj) != service
+    if service and is_lost and informer is not None:
+        shown = informer.objects.get(seen.key)
+        if shown is None or managing_service(shown.obj) != service:
+            yield ENDPOINT_SLICE_CONTROLLER, service
 
 
 def _unblocked_recreates(plane: ControlPlane, seen: Notified) -> Iterator[tuple[str, str]]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Mapping
 
-from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.disruption_budgets import (
@@ -19,8 +18,8 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
     pods_covered_by,
 )
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
-from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
 from wavetank.invariants.kube.oracle.state import stored_keys
+from wavetank.invariants.kube.policy.evictions import paid_for
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -29,9 +28,9 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.apiserver.requests import Evict, Get, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.work import ReceiveAnswer
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -92,93 +91,138 @@ def a_budget_tells_what_can_be_spared(nothing: None, seen: Asked) -> Generator[s
             "the older cached version"
         )
         return
-    if cached is None or not budget.status.observed_generation:
+    if cached is None:
         return
-    pods = pods_covered_by(budget, view.list(Pod, budget.metadata.namespace))
-    for pod in pods:
-        name = pod.metadata.name
-        at = cached.status.disrupted_pods.get(name)
-        is_awaited = at is not None and view.now - at < DELETION_TIMEOUT and not is_deleting(pod)
-        if is_awaited and name not in budget.status.disrupted_pods:
-            yield (
-                f"{seen.sentence()} and drops pod {name} from disruptedPods, although its "
-                "eviction is still pending"
-            )
-    if budget.status == evolve(cached.status, disruptions_allowed=0):
-        return  # fail-safe: if the expected number of pods is unknown, no disruption is allowed
-    wrong = _find_status_error(budget, pods, view.now, cached.status.disrupted_pods)
-    if wrong:
+    is_fail_safe = budget.status == evolve(cached.status, disruptions_allowed=0)
+    if is_fail_safe and not isinstance(budget.spec.min_available, int):
+        return  # if the expected number of pods is unknown, no disruption is allowed
+    if wrong := _find_sync_error(budget, cached, view):
         yield f"{seen.sentence()}: {wrong}"
+
+
+def _find_sync_error(budget: PodDisruptionBudget, cached: PodDisruptionBudget, view: View) -> str:
+    """Return what is wrong with a status that was computed from ``cached``, or ""."""
+    status, evicted = budget.status, cached.status.disrupted_pods
+    pods = pods_covered_by(budget, view.list(Pod, budget.metadata.namespace))
+    remaining = {pod.metadata.name for pod in pods if not is_deleting(pod)}
+    pending = {
+        name: at
+        for name, at in evicted.items()
+        if name in remaining and view.now - at < DELETION_TIMEOUT
+    }
+    if dict(status.disrupted_pods) != pending:
+        return (
+            f"disruptedPods={dict(status.disrupted_pods)}, but the pending evictions are {pending}"
+        )
+    if status.observed_generation != cached.metadata.generation:
+        return (
+            f"observedGeneration={status.observed_generation}, but "
+            f"generation={cached.metadata.generation}"
+        )
+    if isinstance(budget.spec.min_available, int) and status.expected_pods != len(pods):
+        return (
+            f"expectedPods={status.expected_pods}, but it covers {format_count(len(pods), 'pod')}"
+        )
+    return _find_status_error(budget, pods, view.now, evicted)
 
 
 ScaleReads = tuple[tuple[str, int, str, int | None], ...]
 """The scale reads of the current sync: (kind and key, status code, UID, replicas)."""
 
 
-@history(
-    "kube",
-    source="disruption.go: getExpectedScale",
-    start=(),
-    sees=(
-        ReconcileBegan,
-        Asked,
-        Answered,
-    ),
-    by=(DISRUPTION_CONTROLLER,),
-)
-def a_budget_expects_what_workloads_ask_for(
-    read: ScaleReads, seen: ReconcileBegan | Asked | Answered
-) -> Generator[str, None, ScaleReads]:
-    """A budget's expectedPods is the sum of its workloads' desired replicas, not of existing pods.
+Syncs = FrozenMap[str, tuple[View, ScaleReads]]
+"""The view and the reads of each process's current sync, until it writes or a read fails."""
 
-    If that sum is unknown, the budget allows no disruption.
-    """
-    if isinstance(seen, ReconcileBegan):
-        return ()
-    if isinstance(seen, Answered):
-        request, response = seen.request, seen.response
-        if not isinstance(request, Get):
-            return read
-        found = response.obj if response.ok else None
-        size = getattr(getattr(found, "spec", None), "replicas", None)
-        uid = "" if found is None else found.metadata.uid
-        return (*read, (f"{request.kind} {request.key}", response.code, uid, size))
-    budget, view = getattr(seen.request, "obj", None), seen.view
-    if not isinstance(budget, PodDisruptionBudget) or isinstance(budget.spec.min_available, int):
-        return read
-    sets = {rs.metadata.uid: rs for rs in view.list(ReplicaSet, budget.metadata.namespace)}
+
+def _workload_sizes(
+    budget: PodDisruptionBudget, view: View, read: ScaleReads
+) -> dict[str, int | None] | None:
+    """Return each workload's replica count (None if unknown), or None if two reads disagreed."""
+    namespace = budget.metadata.namespace
+    sets = {rs.metadata.uid: rs for rs in view.list(ReplicaSet, namespace)}
     sizes: dict[str, int | None] = {}
-    for owner in filter(None, map(controller_of, pods_covered_by(budget, view.list(Pod)))):
+    for owner in filter(
+        None, map(controller_of, pods_covered_by(budget, view.list(Pod, namespace)))
+    ):
         rs = sets.get(owner.uid)
         top_owner = owner if rs is None else controller_of(rs)
         if rs is not None and (top_owner is None or top_owner.kind != "Deployment"):
             sizes[owner.uid] = rs.spec.replicas
         elif top_owner is not None:
-            name = f"{top_owner.kind} {budget.metadata.namespace}/{top_owner.name}"
+            name = f"{top_owner.kind} {namespace}/{top_owner.name}"
             answers = {each[1:] for each in read if each[0] == name}
             if len(answers) > 1:
-                return read  # two reads of the same workload disagreed
+                return None
             code, uid, size = answers.pop() if answers else (0, "", None)
             if rs is not None and code in (200, 404) and uid != top_owner.uid:
                 sizes[owner.uid] = rs.spec.replicas
             else:
                 sizes[top_owner.uid] = size if uid == top_owner.uid else None
-    wanted, status = sum(size or 0 for size in sizes.values()), budget.status
+    return sizes
+
+
+def _find_scale_error(budget: PodDisruptionBudget, view: View, read: ScaleReads) -> str:
+    """Return what is wrong with the status that a sync leaves, given what it read, or ""."""
+    spec, status = budget.spec, budget.status
+    is_scaled = isinstance(spec.min_available, str) or spec.max_unavailable is not None
+    sizes = _workload_sizes(budget, view, read) if is_scaled else {}
+    cached = view.get(PodDisruptionBudget, key_of(budget))
+    if sizes is None or cached is None:
+        return ""
     if None in sizes.values():
-        if status.disruptions_allowed:
-            yield (
-                f"{seen.sentence()} with disruptionsAllowed={status.disruptions_allowed}; "
-                "expected 0, because the replica count of a workload is unknown"
-            )
-    elif status.expected_pods != wanted and (
-        budget.spec.min_available,
-        budget.spec.max_unavailable,
-    ) != (None, None):
-        yield (
-            f"{seen.sentence()} with expectedPods={status.expected_pods}, but its workloads "
-            f"specify {format_count(wanted, 'replica')}"
+        allowed = status.disruptions_allowed
+        why = "expected 0, because the replica count of a workload is unknown"
+        return f"disruptionsAllowed={allowed}; {why}" if allowed else ""
+    wanted = sum(size or 0 for size in sizes.values())
+    if not isinstance(spec.min_available, int) and status.expected_pods != wanted:
+        return (
+            f"expectedPods={status.expected_pods}, but its workloads specify "
+            f"{format_count(wanted, 'replica')}"
         )
-    return read
+    return _find_sync_error(budget, cached, view)
+
+
+@history(
+    "kube",
+    source="disruption.go: getExpectedScale, failSafe",
+    start=Syncs(),
+    sees=(ReconcileBegan, Asked, Answered, ReconcileRan),
+    by=(DISRUPTION_CONTROLLER,),
+)
+def a_budget_expects_what_workloads_ask_for(
+    syncs: Syncs, seen: ReconcileBegan | Asked | Answered | ReconcileRan
+) -> Generator[str, None, Syncs]:
+    """A budget's expectedPods is the sum of its workloads' desired replicas, not of existing pods.
+
+    If that sum is unknown, the budget allows no disruption. A sync omits its write only if the
+    status is correct already.
+    """
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        return syncs.set(name, (seen.view, ()))
+    if name not in syncs:
+        return syncs
+    view, read = syncs[name]
+    if isinstance(seen, Answered):
+        request, response = seen.request, seen.response
+        if not isinstance(request, Get):
+            return syncs
+        found = response.obj if response.ok else None
+        size = getattr(getattr(found, "spec", None), "replicas", None)
+        uid = "" if found is None else found.metadata.uid
+        answer = f"{request.kind} {request.key}", response.code, uid, size
+        return syncs.set(name, (view, (*read, answer)))
+    if isinstance(seen, Asked):
+        budget, verb = getattr(seen.request, "obj", None), " with"
+        if not isinstance(budget, PodDisruptionBudget):
+            return syncs
+    else:
+        has_failed = any(each[1] not in (200, 404) for each in read)
+        budget = None if has_failed else view.get(PodDisruptionBudget, str(seen.key))
+        verb = ", and leaves"
+    if budget is not None and (wrong := _find_scale_error(budget, view, read)):
+        yield f"{seen.sentence()}{verb} {wrong}"
+    return syncs.discard(name)
 
 
 def _have_replica_sets(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
@@ -208,81 +252,6 @@ def budgets_are_counted(plane: ControlPlane) -> Iterator[str]:
         wrong = _find_status_error(budget, pods, plane.clock, status.disrupted_pods)
         if wrong:
             yield f"{name}: {wrong}"
-
-
-def _no_pods(plane: ControlPlane) -> frozenset[str]:
-    return frozenset()
-
-
-@ghost("kube", start=_no_pods, sees=(ApiEvent,))
-def paid_for(
-    pods: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> frozenset[str]:
-    """The keys of the pods whose eviction was charged to a budget, until they are removed."""
-    if seen.kind == PodDisruptionBudget.kind and isinstance(seen.request, Evict):
-        return pods | {seen.request.key}
-    is_gone = seen.kind == Pod.kind and seen.verb == "deleted" and seen.key in pods
-    return pods - {seen.key} if is_gone else pods
-
-
-@transition(
-    "kube",
-    source="Kubernetes documentation: API-initiated Eviction",
-    sees=(ApiEvent, Answered),
-    ghosts=(paid_for,),
-)
-def an_eviction_is_paid_for(
-    before: ControlPlane,
-    action: Action,
-    after: ControlPlane,
-    observed: tuple[ApiEvent | Answered, ...],
-    paid: frozenset[str],
-) -> Iterator[str]:
-    """Evicting a ready pod decrements its budget's disruptionsAllowed, which must be positive.
-
-    Evicting an unready pod is free if enough others are healthy or the policy is AlwaysAllow. This
-    is checked only with the atomic store, where nothing happens between the read and the response.
-    """
-    if after.etcd is not None or isinstance(action, ReceiveAnswer):
-        return
-    for seen in observed:
-        if not isinstance(seen.request, Evict):
-            continue
-        if isinstance(seen, ApiEvent) and seen.kind == PodDisruptionBudget.kind:
-            allowed_before, allowed_now = (
-                each.status.disruptions_allowed for each in (seen.before, seen.obj)
-            )
-            if allowed_before < 1 or allowed_now != allowed_before - 1:
-                yield (
-                    f"{seen.sentence()}: an eviction changed disruptionsAllowed from "
-                    f"{allowed_before} to {allowed_now}; it must be positive and drop by exactly 1"
-                )
-            continue
-        if is_in_flight(before, seen.request):  # its handler read the pod in an earlier step
-            continue
-        pod = before.object(Pod.kind, seen.request.key)
-        if pod is None or is_deleting(pod) or pod.status.phase != "Running":
-            continue
-        covering = [
-            b for b in before.objects(PodDisruptionBudget.kind) if pods_covered_by(b, (pod,))
-        ]
-        if len(covering) != 1 or not covering[0].status.observed_generation:
-            continue
-        status = covering[0].status
-        always_allows = covering[0].spec.rest.get("unhealthyPodEvictionPolicy") == "AlwaysAllow"
-        has_enough = status.current_healthy >= status.desired_healthy > 0
-        is_free = not is_ready(pod) and (always_allows or has_enough)
-        if isinstance(seen, Answered):
-            if is_free and seen.response.code == 429:
-                yield (
-                    f"{seen.sentence()}, but the eviction should be allowed: the pod is not "
-                    "ready, and unhealthyPodEvictionPolicy permits evicting it"
-                )
-        elif not is_free and seen.request.key not in paid and seen.verb == "updated":
-            yield (
-                f"{seen.sentence()}: the pod was evicted without decrementing disruptionsAllowed "
-                f"of PodDisruptionBudget {key_of(covering[0])}"
-            )
 
 
 @transition(

@@ -5,25 +5,35 @@ Source: Kubernetes documentation (Resource Quotas).
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.quotas import (
+    QUOTA_CONTROLLER,
+    amounts_of,
+    is_in_scope,
+    limited_kinds,
+    usage_increase,
+    usage_under,
+)
 from wavetank.invariants.kube.oracle.requests_in_flight import requests_in_flight
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.requests import Create
+from wavetank.model.apiserver.requests import Create, UpdateStatus
+from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.observed import Asked, Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 
@@ -167,50 +177,85 @@ def every_admitted_object_is_charged(
                 )
 
 
-QUOTA_CONTROLLER = ProcessName("resourcequota-controller")
+def _find_status_errors(quota: ResourceQuota, list_kind: Callable[[str], Any]) -> Iterator[str]:
+    """Yield where the status differs from the spec, or from the usage of the listed objects."""
+    name = f"ResourceQuota {key_of(quota)}"
+    if dict(quota.status.rest.get("hard") or {}) != dict(quota.spec.rest.get("hard") or {}):
+        yield f"status.hard of {name} does not match its spec.hard"
+    used = amounts_of(quota, "used")
+    for entry in sorted(used.keys() - amounts_of(quota, "hard").keys()):
+        yield f"{name} reports a usage for {entry}, which it does not limit"
+    objects = (obj for kind in limited_kinds(quota) for obj in list_kind(kind))
+    for entry, actual in usage_under(quota, objects).items():
+        if used.get(entry) != actual:
+            unit = "m" if entry.endswith("cpu") else ""
+            reported = (quota.status.rest.get("used") or {}).get(entry)
+            yield f"{name} reports {entry}={reported} as used, but the actual usage is {actual}{unit}"
 
 
-def _parse_milli(quantity: Any) -> int:
-    """Parse a quantity such as ``500m`` or ``2`` into thousandths."""
-    return parse_quantity(str(quantity), 1000)
-
-
-CHECKED_SCOPES = frozenset({"Terminating", "NotTerminating"})
-"""The quota scopes for which usage is checked."""
-
-
-def _pod_scopes(pod: Pod) -> set[str]:
-    return {"Terminating" if pod.spec.rest.get("activeDeadlineSeconds") else "NotTerminating"}
-
-
-@eventually("kube", source="Resource Quotas documentation", within=rounds_to_converge)
+@eventually(
+    "kube",
+    source="Resource Quotas documentation",
+    within=rounds_to_converge,
+    needs=runs_controllers(QUOTA_CONTROLLER),
+)
 def a_quota_tells_what_is_used(plane: ControlPlane) -> Iterator[str]:
     """A ResourceQuota's status eventually shows its hard limits and the actual usage."""
-    if QUOTA_CONTROLLER not in plane.processes:
-        return
     for quota in plane.objects(ResourceQuota.kind):
-        namespace, scopes = quota.metadata.namespace, set(quota.spec.rest.get("scopes") or ())
-        pods = [
-            pod
-            for pod in plane.objects(Pod.kind)
-            if pod.metadata.namespace == namespace
-            and not is_terminal(pod)
-            and scopes <= _pod_scopes(pod)
-        ]
-        services = [s for s in plane.objects(Service.kind) if s.metadata.namespace == namespace]
-        cpu = sum(each.requests.get("cpu", 0) for pod in pods for each in pod.spec.containers)
-        actual = {"pods": 1000 * len(pods), "services": 1000 * len(services), "requests.cpu": cpu}
-        if any(pod.spec.init_containers or pod.spec.overhead or pod.spec.resources for pod in pods):
-            del actual["requests.cpu"]  # the request is not a simple sum over the containers
-        if not scopes <= CHECKED_SCOPES or quota.spec.rest.get("scopeSelector"):
-            actual = {}
-        hard, used = (quota.status.rest.get(name) or {} for name in ("hard", "used"))
-        if hard != (quota.spec.rest.get("hard") or {}):
-            yield f"status.hard of ResourceQuota {key_of(quota)} does not match its spec.hard"
-        for name in hard:
-            if name in actual and (name not in used or _parse_milli(used[name]) != actual[name]):
-                expected = actual[name] / 1000
-                yield (
-                    f"ResourceQuota {key_of(quota)} reports {name}={used.get(name)} as used, but "
-                    f"the actual usage is {expected:g}"
-                )
+        yield from _find_status_errors(quota, plane.objects)
+
+
+@history(
+    "kube",
+    source="resource_quota_controller.go: syncResourceQuota",
+    sees=(Asked,),
+    by=(QUOTA_CONTROLLER,),
+)
+def the_quota_controller_counts_its_cache(nothing: None, seen: Asked) -> Iterator[str]:
+    """The quota controller writes the usage of the objects in its cache.
+
+    The write carries the cached resourceVersion. Without it, it could undo a concurrent charge.
+    """
+    request, view = seen.request, seen.view
+    if isinstance(request, UpdateStatus) and isinstance(request.obj, ResourceQuota):
+        if request.resource_version != view.resource_version(request.obj):
+            yield f"{seen.sentence()} without the resourceVersion that its counts are based on"
+        namespace = request.obj.metadata.namespace
+        errors = _find_status_errors(request.obj, lambda kind: view.list(kind, namespace))
+        yield from (f"{seen.sentence()}: {why}" for why in errors)
+
+
+def _needs_recalculation(quota: ResourceQuota, event: WatchEvent) -> bool:
+    """Return whether the event changes the quota's spec, or frees some of it in a watched way."""
+    old, obj = event.old, event.obj
+    if event.kind == ResourceQuota.kind:
+        return event.key == key_of(quota) and (old is None or old.spec != obj.spec)
+    if event.type == "DELETED":
+        return bool(usage_increase(quota, None, old))
+    if old is None or old.metadata.uid != obj.metadata.uid:
+        return False
+    if event.kind == Pod.kind:
+        is_watched = is_terminal(obj) or is_in_scope(quota, old) != is_in_scope(quota, obj)
+    else:
+        is_watched = event.kind == Service.kind and old.spec.type != obj.spec.type
+    return is_watched and bool(usage_increase(quota, obj, old))
+
+
+@transition(
+    "kube",
+    source="resource_quota_controller.go: replenishQuota; quota/v1/install/update_filter.go",
+    sees=(Notified,),
+    by=(QUOTA_CONTROLLER,),
+)
+def freed_quota_is_recalculated_at_once(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """A quota is enqueued when its spec changes or some of it is freed, not at the next resync.
+
+    It is freed by a deletion, by a pod that ends or leaves its scope, and by a Service's new type.
+    """
+    for seen in observed:
+        queue = after.processes[seen.process].queue
+        for key, each in after.informers[ResourceQuota.kind][seen.process].objects.items():
+            if key not in queue and any(_needs_recalculation(each.obj, e) for e in seen.events):
+                yield f"{seen.sentence()}, but does not enqueue ResourceQuota {key}"

@@ -35,7 +35,7 @@ def _add_budget(
         spec[field] = int(count) if count.isdecimal() else count
     draft.add("PodDisruptionBudget", name, metadata={"namespace": namespace}, spec=spec)
     draft.extend("deletions", ObjectDeletion("Pod", "default/*", evict=True))
-    draft.emphasis |= {"delete_matching": 5, "lose_readiness": 2, "drain": 2}
+    draft.emphasis |= {"delete_matching": 5, "lose_readiness": 2, "drain": 2, "racing_users": 4}
 
 
 def pod_eviction(choices: Choices, draft: Draft) -> None:

@@ -72,7 +72,7 @@ def namespace_deletion(choices: Choices, draft: Draft) -> None:
         "delete_matching",
     )
     run_only(draft, *controllers)
-    draft.emphasis |= {"delete_matching": 6, "apply": 2}
+    draft.emphasis |= {"delete_matching": 6, "apply": 2, "racing_users": 2}
 
 
 SUBJECTS = (namespace_deletion,)

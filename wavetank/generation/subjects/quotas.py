@@ -111,7 +111,7 @@ def pod_quota(choices: Choices, draft: Draft) -> None:
     draft.extend("patches", ObjectPatch("Pod", "default/*", deadline))
     allow_release(draft, "Pod", "default/*")
     run_only(draft, CONTROLLER)
-    draft.emphasis |= {"apply": 4}
+    draft.emphasis |= {"apply": 4, "racing_users": 4}
 
 
 _FAST = "fast.storageclass.storage.k8s.io"
@@ -175,7 +175,7 @@ def object_quota(choices: Choices, draft: Draft) -> None:
         controllers += ("deployment-controller", "replicaset-controller", "garbage-collector")
     run_only(draft, *controllers)
     draft.settings["user_operations"] = ("apply", "delete_object", "patch_object")
-    draft.emphasis |= {"apply": 4, "edit": 2, "delete_object": 3}
+    draft.emphasis |= {"apply": 4, "edit": 2, "delete_object": 3, "racing_users": 4}
 
 
 def workload_quota(choices: Choices, draft: Draft) -> None:

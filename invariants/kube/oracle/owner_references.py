@@ -1,0 +1,37 @@
+"""Owner references: where an owner can be, and whether it waits for its dependents.
+
+Source: Kubernetes documentation (Garbage Collection; Owners and Dependents).
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.meta import OwnerReference, is_deleting
+from wavetank.model.api.rows import KINDS
+
+FOREGROUND_FINALIZER = "foregroundDeletion"
+ORPHAN_FINALIZER = "orphan"
+COLLECTOR_FINALIZERS = (FOREGROUND_FINALIZER, ORPHAN_FINALIZER)
+
+
+def waits_for_dependents(obj: Any) -> bool:
+    """Return whether the object is being deleted in the foreground."""
+    return is_deleting(obj) and FOREGROUND_FINALIZER in obj.metadata.finalizers
+
+
+def owner_keys(obj: Any, owner: OwnerReference) -> tuple[str, ...]:
+    """Return the keys that the owner can have: in the object's namespace, or cluster-scoped."""
+    namespace = obj.metadata.namespace
+    return (f"{namespace}/{owner.name}", owner.name) if namespace else (owner.name,)
+
+
+def is_out_of_scope(obj: Any, owner: OwnerReference) -> bool:
+    """Return whether a cluster-scoped object names a namespaced owner, which is never resolved."""
+    return not obj.metadata.namespace and owner.kind in KINDS and KINDS[owner.kind].namespaced
+
+
+def is_resolvable(obj: Any, owner: OwnerReference) -> bool:
+    """Return whether the reference names a built-in kind that can own the object."""
+    is_built_in = owner.kind in KINDS and KINDS[owner.kind].api_version == owner.api_version
+    return is_built_in and not is_out_of_scope(obj, owner)

@@ -1,0 +1,164 @@
+"""The Eviction API: which evictions are allowed, charged to a budget or denied.
+
+Sources: Kubernetes documentation (API-initiated Eviction; Specifying a Disruption Budget) and
+``pkg/registry/core/pod/storage/eviction.go``. These rules are checked with the atomic store.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
+from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight, requests_in_flight
+from wavetank.invariants.triggers import Excused, Fired, trigger
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.apiserver.requests import Evict
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.work import ReceiveAnswer
+from wavetank.model.world import Action
+
+FREE, CHARGED, DENIED = "allowed without a charge", "charged to its budget", "denied"
+
+
+def _budgets_of(plane: ControlPlane, pod: Pod) -> list[PodDisruptionBudget]:
+    return [b for b in plane.objects(PodDisruptionBudget.kind) if pods_covered_by(b, (pod,))]
+
+
+def _verdict(plane: ControlPlane, pod: Pod) -> tuple[str, str]:
+    """Return what must happen to an eviction of the pod now, and why."""
+    if is_deleting(pod) or is_terminal(pod) or pod.status.phase == "Pending":
+        return FREE, "the pod is pending, finished or terminating"
+    budgets = _budgets_of(plane, pod)
+    if len(budgets) != 1:
+        return DENIED if budgets else FREE, f"{len(budgets)} PodDisruptionBudgets select the pod"
+    budget, status = budgets[0], budgets[0].status
+    always_allows = budget.spec.rest.get("unhealthyPodEvictionPolicy") == "AlwaysAllow"
+    if not is_ready(pod) and (
+        always_allows or status.current_healthy >= status.desired_healthy > 0
+    ):
+        return FREE, "the pod is not ready, and unhealthyPodEvictionPolicy permits evicting it"
+    name = f"PodDisruptionBudget {key_of(budget)}"
+    if status.observed_generation < budget.metadata.generation:
+        return DENIED, f"the status of {name} is older than its spec"
+    allowed = status.disruptions_allowed
+    return CHARGED if allowed > 0 else DENIED, f"{name} has disruptionsAllowed={allowed}"
+
+
+def _outcome(seen: ApiEvent | Answered) -> str | None:
+    """Return what the first write or response of an eviction shows, if it shows anything."""
+    if isinstance(seen, ApiEvent):
+        return CHARGED if seen.kind == PodDisruptionBudget.kind else FREE
+    response = seen.response
+    is_about_budgets = "budget" in response.message.lower()
+    return DENIED if response.code == 429 or (response.code == 500 and is_about_budgets) else None
+
+
+@transition(
+    "kube", source="Kubernetes documentation: API-initiated Eviction", sees=(ApiEvent, Answered)
+)
+def evictions_follow_the_budget(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent | Answered, ...],
+) -> Iterator[str]:
+    """An eviction is allowed, charged or denied as the pod's state and its budgets require.
+
+    It is free for a pod that has no budget or is not running, and for an unready pod that the
+    policy permits. It is denied if several budgets select the pod, or if its budget is exhausted
+    or has a stale status.
+    """
+    seen = observed[0]
+    request = seen.request
+    if not isinstance(request, Evict) or after.etcd is not None:
+        return
+    if isinstance(action, ReceiveAnswer) or is_in_flight(before, request):
+        return  # its handler read the pod in an earlier step
+    pod, outcome = before.object(Pod.kind, request.key), _outcome(seen)
+    if pod is not None and outcome is not None:
+        expected, why = _verdict(before, pod)
+        if outcome != expected:
+            yield f"{seen.sentence()}: the eviction was {outcome}, but must be {expected}: {why}"
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+def paid_for(
+    pods: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The keys of the pods whose eviction was charged to a budget, until they are removed."""
+    if seen.kind == PodDisruptionBudget.kind and isinstance(seen.request, Evict):
+        return pods | {seen.request.key}
+    is_gone = seen.kind == Pod.kind and seen.verb == "deleted" and seen.key in pods
+    return pods - {seen.key} if is_gone else pods
+
+
+@trigger("kube", sees=(ApiEvent,))
+def coverage_changed_during_eviction(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """While an eviction is being handled, its pod is replaced or relabelled, or a budget changes."""
+    if seen.kind == Pod.kind:
+        is_changed = seen.before is None or seen.before.metadata.labels != seen.obj.metadata.labels
+    else:
+        is_budget = seen.kind == PodDisruptionBudget.kind
+        is_changed = is_budget and (seen.before is None or seen.before.spec != seen.obj.spec)
+    return is_changed and [
+        each.key
+        for each in requests_in_flight(after)
+        if isinstance(each, Evict) and (seen.kind != Pod.kind or each.key == seen.key)
+    ]
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: API-initiated Eviction",
+    sees=(ApiEvent,),
+    of=(Pod.kind, PodDisruptionBudget.kind),
+    ghosts=(paid_for, coverage_changed_during_eviction),
+)
+def an_eviction_is_paid_for(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    paid: frozenset[str],
+    raced: Excused,
+) -> Iterator[str]:
+    """Evicting a ready pod decrements its budget's disruptionsAllowed, which must be positive.
+
+    The same write adds the pod to disruptedPods. This holds even if the pod becomes ready, or the
+    budget's status changes, while the eviction is being handled.
+    """
+    for seen in observed if after.etcd is None else ():
+        request = seen.request
+        if not isinstance(request, Evict):
+            continue
+        if seen.kind == PodDisruptionBudget.kind:
+            was, now = seen.before.status, seen.obj.status
+            if not 0 <= now.disruptions_allowed == was.disruptions_allowed - 1:
+                yield (
+                    f"{seen.sentence()}: an eviction changed disruptionsAllowed from "
+                    f"{was.disruptions_allowed} to {now.disruptions_allowed}; it must be positive "
+                    "and drop by exactly 1"
+                )
+            if request.key.partition("/")[2] not in now.disrupted_pods:
+                yield f"{seen.sentence()}: the evicted pod {request.key} is not in disruptedPods"
+            continue
+        pod = seen.before
+        if seen.key in paid or seen.verb != "updated":
+            continue
+        if not isinstance(raced, bool) and seen.key in raced:
+            continue
+        if is_ready(pod) and pod.status.phase == "Running" and not is_deleting(pod):
+            for budget in _budgets_of(before, pod)[:1]:
+                yield (
+                    f"{seen.sentence()}: the pod was evicted without decrementing "
+                    f"disruptionsAllowed of PodDisruptionBudget {key_of(budget)}"
+                )
