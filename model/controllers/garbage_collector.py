@@ -291,6 +291,19 @@ def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
         for owner in () if version is None else version.metadata.owner_references:
             if _as_shown(view, version, owner) == WAITS:
                 yield Dependent(*next(places_of(view, version, owner)))
+            elif owner.block_owner_deletion and (is_deleted or version is old):
+                yield from _waiting_elsewhere(view, version, owner)
+
+
+def _waiting_elsewhere(view: View, obj: KubeObject, owner: OwnerReference) -> Iterator[Dependent]:
+    """Yield the owner if it waits in another namespace: an invalid reference blocks it too."""
+    row = kind_of(view, owner)
+    if row is None or (obj.metadata.namespace and _as_shown(view, obj, owner)):
+        return
+    cache = view.cache(EVERYTHING if EVERYTHING in view.kinds else row.name)
+    for each in cache.objects.values():
+        if each.obj.metadata.uid == owner.uid and waits_for_dependents(each.obj):
+            yield Dependent(row.name, key_of(each.obj))
 
 
 def _has_work(view: View, obj: KubeObject) -> bool:

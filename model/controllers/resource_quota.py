@@ -103,8 +103,9 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         is_new = event.old is None or event.old.spec != event.obj.spec
         return (event.key,) if is_new else ()
     ended = isinstance(event.obj, Pod) and is_terminal(event.obj)
+    ended = ended or _changes_scope(event)  # for the quotas of its old scope
     service_changed = event.kind == Service.kind and event.old is not None
-    if event.type != "DELETED" and not ended and not service_changed and not _changes_scope(event):
+    if event.type != "DELETED" and not ended and not service_changed:
         return ()
     return tuple(key_of(each) for each in view.list(ResourceQuota, event.obj.metadata.namespace))
 

@@ -75,7 +75,8 @@ def _written_and_kept(event: ApiEvent) -> tuple[str, str]:
     )
     if isinstance(request, UpdateStatus) or part == "status":
         return "status", "spec"
-    return ("spec", "status") if isinstance(request, Update) or part in ("", "scale") else ("", "")
+    is_update = isinstance(request, Update) and request.obj.kind == event.kind  # not a quota charge
+    return ("spec", "status") if is_update or part in ("", "scale") else ("", "")
 
 
 @transition("kube", source=f"{CONVENTIONS}: spec and status", sees=(ApiEvent,))

@@ -88,7 +88,7 @@ def the_collector_propagates_the_deletion_policy(
     """A foreground deletion continues in the foreground through dependents that have their own.
 
     Any other object is deleted with the policy that its finalizers ask for. The collector clears
-    ``blockOwnerDeletion`` only to break a possible cycle: a dependent is waiting too.
+    ``blockOwnerDeletion`` exactly if there may be a cycle: a dependent is waiting too.
     """
     name = seen.process
     if isinstance(seen, ReconcileRan):
@@ -110,8 +110,12 @@ def the_collector_propagates_the_deletion_policy(
         finalizers = obj.metadata.finalizers
         expected = "Foreground" if FOREGROUND_FINALIZER in finalizers else "Background"
         expected = "Orphan" if ORPHAN_FINALIZER in finalizers else expected
-        if _has_waiting_owner(view, obj, waiting, name) and _cached_dependents(view, obj):
+        is_awaited = _has_waiting_owner(view, obj, waiting, name)
+        if dependents := _cached_dependents(view, obj) if is_awaited else ():
             expected = "Foreground"
+        is_blocking = any(each.block_owner_deletion for each in obj.metadata.owner_references)
+        if is_blocking and any(map(waits_for_dependents, dependents)):
+            yield f"{seen.sentence()} without clearing blockOwnerDeletion, which risks a deadlock"
         if request.propagation != expected:
             yield (
                 f"{seen.sentence()} with propagationPolicy={request.propagation}; expected "
@@ -148,7 +152,8 @@ def the_collector_removes_only_its_own_finalizers(
         removable = COLLECTOR_FINALIZERS if is_deleting(seen.before) else ()
         added = set(new.finalizers) - set(old.finalizers)
         for name in sorted(added | set(old.finalizers).difference(new.finalizers, removable)):
-            yield f"{seen.sentence()}: finalizer {name} was {'added' if name in added else 'removed'}"
+            verb = "added" if name in added else "removed"
+            yield f"{seen.sentence()}: finalizer {name} was {verb}"
         known = {each.uid for each in old.owner_references}
         for each in (each for each in new.owner_references if each.uid not in known):
             yield f"{seen.sentence()}: an ownerReference to {each.kind} {each.name} was added"

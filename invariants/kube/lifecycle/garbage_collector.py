@@ -24,7 +24,6 @@ from wavetank.invariants.kube.oracle.owner_references import (
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.state import all_objects, no_state, processes, stored_keys
-from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete, Get, Update
@@ -149,6 +148,8 @@ def _can_be_looked_up(
     """Return whether the collector knows the owner's kind. It ignores dependents of unknown
     kinds.
     """
+    if is_out_of_scope(obj, owner):
+        return False
     group = owner.api_version.rpartition("/")[0]
     is_custom = "." in group and not group.endswith(".k8s.io")
     if EVERYTHING not in watched:
@@ -157,7 +158,7 @@ def _can_be_looked_up(
         defined = (each.spec for each in plane.objects("CustomResourceDefinition"))
         served = any((each.group, each.names.kind) == (group, owner.kind) for each in defined)
         return served and bool(obj.metadata.namespace)
-    return bool(obj.metadata.namespace) or not kind_named(owner.kind).namespaced
+    return True
 
 
 DeletionAttempts = FrozenMap[str, tuple[str, ObjectMeta]]
@@ -459,7 +460,9 @@ def an_owner_stays_until_its_orphans_are_free(
 def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
     """The garbage collector eventually removes its finalizer from an object that is deleted.
 
-    In a foreground deletion, its blocking dependents must be removed first.
+    In a foreground deletion, its blocking dependents must be removed first. They never are if
+    they form a cycle in which all wait already: ``attemptToDeleteItem`` breaks a cycle only at an
+    object that is not yet being deleted.
     """
     watched = {
         kind
@@ -474,26 +477,29 @@ def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
         held = any(each in COLLECTOR_FINALIZERS for each in finalizers)
         if not held or not is_deleting(obj) or obj.kind not in watched:
             continue
-        is_waiting = waits_for_dependents(obj)
-        if not is_waiting or not any(_blocks_deletion(each, obj, objects) for each in objects):
+        if not _is_blocked(obj, objects):
             yield (
                 f"the deletion of {obj.kind} {key_of(obj)} is stuck: it still has finalizer "
                 f"{', '.join(finalizers)}, although no dependent has a reason to remain"
             )
 
 
-def _blocks_deletion(obj: Any, owner: Any, objects: tuple[Any, ...]) -> bool:
-    """Return whether the owner waits for this dependent, which itself waits for something else."""
-    references = [each for each in obj.metadata.owner_references if each.uid == owner.metadata.uid]
-    is_blocking = any(each.block_owner_deletion for each in references)
-    if is_blocking and any(is_out_of_scope(obj, each) for each in references):
-        return True  # it is never collected
-    others = [each for each in obj.metadata.finalizers if each not in COLLECTOR_FINALIZERS]
-    if is_blocking and is_deleting(obj):
-        rest = tuple(each for each in objects if each is not obj)
-        if any(_blocks_deletion(each, obj, rest) for each in rest):
-            return True
-    return is_blocking and bool(others or (isinstance(obj, Pod) and is_deleting(obj)))
+def _is_blocked(owner: Any, objects: tuple[Any, ...], above: tuple[Any, ...] = ()) -> bool:
+    """Return whether the owner waits for a dependent that has a reason to remain.
+
+    ``above`` are the objects that wait for this owner.
+    """
+    uid, waiting = owner.metadata.uid, (*above, owner)
+    for obj in objects if waits_for_dependents(owner) else ():
+        for each in obj.metadata.owner_references:
+            if each.uid == uid and each.block_owner_deletion:
+                is_held = not set(obj.metadata.finalizers) <= set(COLLECTOR_FINALIZERS)
+                is_stopping = isinstance(obj, Pod) and is_deleting(obj)
+                if is_held or is_stopping or is_out_of_scope(obj, each) or obj in waiting:
+                    return True
+                if _is_blocked(obj, objects, waiting):
+                    return True
+    return False
 
 
 @sometimes(

@@ -148,7 +148,7 @@ def slice_writes_follow_the_service(nothing: None, seen: Asked) -> Iterator[str]
         if is_deleting(service):
             yield f"{seen.sentence()}, although Service {seen.key} is being deleted"
         elif other := _slice_with_room(view, service, each, pods):
-            yield f"{seen.sentence()}, although EndpointSlice {other} has room for the new endpoints"
+            yield f"{seen.sentence()}, although {other} has room for the new endpoints"
 
 
 @eventually(

@@ -103,7 +103,7 @@ def paid_for(
 def coverage_changed_during_eviction(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Fired:
-    """While an eviction is being handled, its pod is replaced or relabelled, or a budget changes."""
+    """During an eviction, its pod is replaced or relabelled, or a budget changes."""
     if seen.kind == Pod.kind:
         is_changed = seen.before is None or seen.before.metadata.labels != seen.obj.metadata.labels
     else:

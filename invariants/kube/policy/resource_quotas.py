@@ -190,7 +190,7 @@ def _find_status_errors(quota: ResourceQuota, list_kind: Callable[[str], Any]) -
         if used.get(entry) != actual:
             unit = "m" if entry.endswith("cpu") else ""
             reported = (quota.status.rest.get("used") or {}).get(entry)
-            yield f"{name} reports {entry}={reported} as used, but the actual usage is {actual}{unit}"
+            yield f"{name} reports {entry}={reported} as used; the actual usage is {actual}{unit}"
 
 
 @eventually(

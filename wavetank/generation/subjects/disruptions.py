@@ -18,6 +18,14 @@ SELECTORS: dict[str, Manifest | None] = {
     "none": None,
 }
 
+CUSTOM_OWNER = {
+    "apiVersion": "example.com/v1",
+    "kind": "Rollout",
+    "name": "web",
+    "uid": "uid-of-rollout",
+    "controller": True,
+}
+
 
 def _add_budget(
     choices: Choices, draft: Draft, name: str, *bounds: str, namespace: str = "default"
@@ -64,7 +72,10 @@ def _add_workload(choices: Choices, draft: Draft, name: str, *kinds: str) -> Non
     if kind == "Pod":
         draft.add(kind, name, metadata={"labels": labels}, spec=plain_pod_spec())
     elif kind:
-        draft.add(kind, name, spec=spec | {"template": pod_template(choices, draft, labels)})
+        is_custom = kind == "ReplicaSet" and choices.flag("customOwner", 5)
+        metadata = {"ownerReferences": [CUSTOM_OWNER] if is_custom else None}
+        spec["template"] = pod_template(choices, draft, labels)
+        draft.add(kind, name, metadata=metadata, spec=spec)
 
 
 def workload_budget(choices: Choices, draft: Draft) -> None:

@@ -21,6 +21,7 @@ POD_LIMITS: dict[str, Manifest] = {
     "memory": {"memory": "256Mi", "cpu": "1"},
     "limits": {"limits.cpu": "400m", "limits.memory": "1Gi"},
     "storage": {"requests.ephemeral-storage": "1Gi", "pods": "3"},
+    "devices": {"requests.example.com/gpu": "1", "hugepages-2Mi": "4Mi"},
     "many": {"pods": "9", "cpu": "2", "requests.memory": "2Gi", "limits.cpu": "2", "secrets": "1"},
 }
 
@@ -33,6 +34,7 @@ RESOURCES: dict[str, Manifest] = {
     },
     "limits": {"limits": {"cpu": "100m", "memory": "128Mi"}},
     "storage": {"requests": {"cpu": "100m", "ephemeral-storage": "1Gi"}},
+    "devices": {"limits": {"cpu": "100m", "example.com/gpu": "1", "hugepages-2Mi": "2Mi"}},
 }
 
 
@@ -76,6 +78,8 @@ def _add_counted_pod(choices: Choices, draft: Draft, name: str, *presence: str) 
             extra | policy
         )
     spec["activeDeadlineSeconds"] = choices.pick("deadline", None, None, None, 86_400)
+    if choices.flag("podLevel", 10):
+        spec["resources"] = {"requests": {"cpu": "500m"}, "limits": {"cpu": "1"}}
     if priority := choices.pick("priority", None, None, None, "high", "low"):
         spec["priorityClassName"] = priority
     term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "none"}}}
@@ -95,7 +99,11 @@ def _add_counted_pod(choices: Choices, draft: Draft, name: str, *presence: str) 
 def pod_quota(choices: Choices, draft: Draft) -> None:
     """Bare pods that users create under one or two quotas, with scopes and compute resources."""
     draft.nodes.append(node("n1"))
-    draft.nodes[0]["status"]["allocatable"]["ephemeral-storage"] = "100Gi"
+    draft.nodes[0]["status"]["allocatable"] |= {
+        "ephemeral-storage": "100Gi",
+        "example.com/gpu": "4",
+        "hugepages-2Mi": "1Gi",
+    }
     for value, name in enumerate(("low", "high"), 1):
         draft.add("PriorityClass", name, value=value)
     _add_pod_quota(choices.within("quota"), draft, "quota")
@@ -123,6 +131,7 @@ OBJECT_LIMITS: dict[str, Manifest] = {
     "class": {f"{_FAST}/persistentvolumeclaims": "1", f"{_FAST}/requests.storage": "2Gi"},
     "config": {"configmaps": "1", "count/secrets": "1", "secrets": "2"},
     "workloads": {"count/deployments.apps": "1", "count/replicasets.apps": "3"},
+    "sets": {"count/statefulsets.apps": "1"},
 }
 
 _TWO_PORTS = [{"name": "http", "port": 80}, {"name": "metrics", "port": 9090}]
@@ -147,10 +156,10 @@ def _counted_objects(choices: Choices, limits: str) -> dict[str, Manifest]:
         return {"PersistentVolumeClaim": {"spec": spec}}
     if limits == "config":
         return {"ConfigMap": {}, "Secret": {}}
-    if limits == "workloads":
+    if limits in ("workloads", "sets"):
         template = {"metadata": {"labels": LABELS}, "spec": plain_pod_spec()}
         spec = {"replicas": 0, "selector": {"matchLabels": LABELS}, "template": template}
-        return {"Deployment": {"spec": spec}}
+        return {"StatefulSet" if limits == "sets" else "Deployment": {"spec": spec}}
     return {"Service": {"spec": {"ports": _TWO_PORTS[:1]} | choices.choose("type", SERVICE_SPECS)}}
 
 
@@ -173,6 +182,8 @@ def object_quota(choices: Choices, draft: Draft) -> None:
             allow_release(draft, kind, "default/*")
     if limits == "workloads":
         controllers += ("deployment-controller", "replicaset-controller", "garbage-collector")
+    elif limits == "sets":
+        controllers += ("statefulset-controller", "sets-garbage-collector")
     run_only(draft, *controllers)
     draft.settings["user_operations"] = ("apply", "delete_object", "patch_object")
     draft.emphasis |= {"apply": 4, "edit": 2, "delete_object": 3, "racing_users": 4}

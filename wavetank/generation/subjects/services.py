@@ -73,7 +73,8 @@ def _add_backend(choices: Choices, draft: Draft, name: str, *presence: str) -> N
         case "same":
             spec["containers"][0]["ports"] = [port]
         case "other":
-            spec["containers"][0]["ports"] = [port | {"containerPort": 8081}]
+            admin = {"name": "admin", "containerPort": 9000}
+            spec["containers"][0]["ports"] = [admin, port | {"containerPort": 8081}]
         case "udp":
             spec["containers"][0]["ports"] = [port | {"protocol": "UDP"}]
         case "sidecar" | "init" as role:
@@ -81,7 +82,7 @@ def _add_backend(choices: Choices, draft: Draft, name: str, *presence: str) -> N
             proxy = {"name": "proxy", "image": "proxy:1", "ports": [port], "restartPolicy": policy}
             spec["initContainers"] = [proxy]
     if subdomain := choices.pick("subdomain", None, None, None, "web", "db"):
-        spec |= {"hostname": name, "subdomain": subdomain}
+        spec |= {"hostname": None if name == "c" else name, "subdomain": subdomain}
     if choices.flag("front", 4):
         pod["metadata"]["labels"]["tier"] = "front"
     if name == "b":
