@@ -24,6 +24,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.state import all_objects, no_state, processes, stored_keys
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete, Get, Update
@@ -452,9 +453,23 @@ def an_owner_stays_until_its_orphans_are_free(
     return refused
 
 
+CYCLE = "cycle"
+"""The subject of a deletion that a cycle of waiting objects blocks."""
+
+
+@trigger("kube", sees=(ApiEvent,))
+def owners_wait_for_each_other(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """Objects that are being deleted in the foreground block each other in a cycle."""
+    if not seen.obj.metadata.owner_references or not waits_for_dependents(seen.obj):
+        return False
+    return {CYCLE} & set(_blockers(seen.obj, tuple(all_objects(after))))
+
+
 @eventually(
     "kube",
     source="Kubernetes documentation: Garbage Collection, finalizers",
+    anomaly="I4",
+    unless=owners_wait_for_each_other,
     within=rounds_to_converge,
 )
 def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
@@ -477,29 +492,32 @@ def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
         held = any(each in COLLECTOR_FINALIZERS for each in finalizers)
         if not held or not is_deleting(obj) or obj.kind not in watched:
             continue
-        if not _is_blocked(obj, objects):
-            yield (
+        blockers = set(_blockers(obj, objects))
+        if blockers <= {CYCLE}:
+            yield about(
+                CYCLE if blockers else obj.metadata.uid,
                 f"the deletion of {obj.kind} {key_of(obj)} is stuck: it still has finalizer "
-                f"{', '.join(finalizers)}, although no dependent has a reason to remain"
+                f"{', '.join(finalizers)}, although no dependent has a reason to remain",
             )
 
 
-def _is_blocked(owner: Any, objects: tuple[Any, ...], above: tuple[Any, ...] = ()) -> bool:
-    """Return whether the owner waits for a dependent that has a reason to remain.
+def _blockers(owner: Any, objects: tuple[Any, ...], above: tuple[str, ...] = ()) -> Iterator[str]:
+    """Yield the UID of each awaited dependent that has a reason to remain, or ``CYCLE``.
 
-    ``above`` are the objects that wait for this owner.
+    ``above`` has the UIDs of the objects that wait for this owner.
     """
-    uid, waiting = owner.metadata.uid, (*above, owner)
+    uid = owner.metadata.uid
     for obj in objects if waits_for_dependents(owner) else ():
         for each in obj.metadata.owner_references:
             if each.uid == uid and each.block_owner_deletion:
                 is_held = not set(obj.metadata.finalizers) <= set(COLLECTOR_FINALIZERS)
                 is_stopping = isinstance(obj, Pod) and is_deleting(obj)
-                if is_held or is_stopping or is_out_of_scope(obj, each) or obj in waiting:
-                    return True
-                if _is_blocked(obj, objects, waiting):
-                    return True
-    return False
+                if is_held or is_stopping or is_out_of_scope(obj, each):
+                    yield obj.metadata.uid
+                if obj.metadata.uid in (*above, uid):
+                    yield CYCLE
+                else:
+                    yield from _blockers(obj, objects, (*above, uid))
 
 
 @sometimes(

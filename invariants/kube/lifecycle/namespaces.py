@@ -138,6 +138,7 @@ def admitted_before_termination_was_known(
 @transition(
     "kube",
     source="namespace/deletion: all content is deleted first",
+    anomaly="I5",
     unless=admitted_before_termination_was_known,
     sees=(ApiEvent,),
     of=("Namespace",),

@@ -52,7 +52,7 @@ def _count_endpoints(endpoints: Iterable[Endpoint]) -> EndpointCounts:
     needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
     ghosts=(unwoken,),
 )
-def endpoints_converge(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+def endpoints_converge(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
     """A Service's endpoints eventually are exactly its pods, once each, with matching conditions.
 
     They may be distributed over the slices in any way. Slices of a deleted Service of the same name

@@ -36,6 +36,8 @@ OBJECT_COUNTS = {
 }
 """The kinds whose usage is checked, each with the entries that count every object of it."""
 
+DEADLINE_SCOPES = frozenset({"Terminating", "NotTerminating"})
+
 _COMPUTE = ("cpu", "memory", "ephemeral-storage")
 _OF_CLASS = ".storageclass.storage.k8s.io/"
 
@@ -112,7 +114,7 @@ def _is_best_effort(spec: PodSpec) -> bool:
 
 def _matches_scope(pod: Pod, expression: Mapping[str, Any]) -> bool:
     spec, scope = pod.spec, expression.get("scopeName")
-    if scope in ("Terminating", "NotTerminating"):
+    if scope in DEADLINE_SCOPES:
         return ("activeDeadlineSeconds" in spec.rest) == (scope == "Terminating")
     if scope in ("BestEffort", "NotBestEffort"):
         return _is_best_effort(spec) == (scope == "BestEffort")

@@ -78,12 +78,8 @@ def has_current_template(rs: ReplicaSet, deployment: Deployment) -> bool:
     template = rs.spec.template
     labels = {name: value for name, value in template.labels.items() if name != TEMPLATE_HASH_LABEL}
     wanted = deployment.spec.template
-    same = evolve(template, metadata=wanted.metadata) == wanted
-    return (
-        same
-        and labels == dict(wanted.labels.items())
-        and template.annotations == wanted.annotations
-    )
+    metadata = evolve(template.metadata, labels=wanted.labels)
+    return labels == dict(wanted.labels.items()) and evolve(template, metadata=metadata) == wanted
 
 
 def is_fully_rolled_out(deployment: Deployment) -> bool:

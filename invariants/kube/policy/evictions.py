@@ -129,7 +129,7 @@ def an_eviction_is_paid_for(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     paid: frozenset[str],
-    raced: Excused,
+    raced: Excused = False,
 ) -> Iterator[str]:
     """Evicting a ready pod decrements its budget's disruptionsAllowed, which must be positive.
 

@@ -7,9 +7,12 @@ from attrs import evolve
 from tests.invariants.kube.running_pod import KEY, POD, STEP, event
 from tests.invariants.kube.test_convergence import PLANE, with_object
 from wavetank.invariants.kube.policy.disruption_budgets import (
-    an_eviction_is_paid_for,
     budgets_are_counted,
     evictions_are_not_forgotten,
+)
+from wavetank.invariants.kube.policy.evictions import (
+    an_eviction_is_paid_for,
+    evictions_follow_the_budget,
     paid_for,
 )
 from wavetank.model.api.meta import ObjectMeta
@@ -64,7 +67,8 @@ def test_an_eviction_takes_one_disruption() -> None:
     (said,) = check(GUARDED, STEP, GUARDED, (deleted,), frozenset())
     assert "without decrementing disruptionsAllowed of PodDisruptionBudget default/web" in said
     for left, is_right in ((0, True), (1, False)):
-        charged = event("updated", BUDGET, status(disruptions_allowed=left), KUBECTL, Evict(KEY))
+        after = status(disruptions_allowed=left, disrupted_pods=FrozenMap({POD.metadata.name: 90}))
+        charged = event("updated", BUDGET, after, KUBECTL, Evict(KEY))
         assert (not list(check(GUARDED, STEP, GUARDED, (charged,), frozenset()))) == is_right
         assert KEY in paid_for(frozenset(), GUARDED, charged, GUARDED)
 
@@ -73,5 +77,5 @@ def test_a_pod_that_serves_nobody_goes_for_nothing() -> None:
     unready = evolve(POD, status=evolve(POD.status, conditions=()))
     plane = with_object(with_object(PLANE, status(current_healthy=2)), unready)
     refused = Answered(KUBECTL, Evict(KEY), Response(429, "TooManyRequests"))
-    (said,) = an_eviction_is_paid_for(plane, STEP, plane, (refused,), frozenset())
+    (said,) = evictions_follow_the_budget(plane, STEP, plane, (refused,))
     assert said.endswith("the pod is not ready, and unhealthyPodEvictionPolicy permits evicting it")
