@@ -209,8 +209,9 @@ def test_a_deletion_that_nothing_holds_up_ends() -> None:
     plane = plane_with(gone, held)
     streams = {"ConfigMap": FrozenMap({GARBAGE_COLLECTORS[0]: None})}
     plane = changed(plane, informers=plane.informers.update(streams))
-    (sentence,) = deletions_come_to_their_end(plane)
-    assert "the deletion of ConfigMap default/gone is stuck" in sentence
+    first, second = deletions_come_to_their_end(plane)
+    assert "the deletion of ConfigMap default/gone is stuck" in first
+    assert "the deletion of ConfigMap default/held is stuck" in second
 
 
 def test_a_volume_stays_with_its_claim() -> None:
