@@ -162,6 +162,14 @@ def a_deployment_sync_reports_its_progress(
     expected = "unset" if reason is None else f"{_STATUS_BY_REASON.get(reason, 'True')} ({reason})"
     if _describe(found) != expected:
         yield f"{seen.sentence()}, with Progressing={_describe(found)}; expected {expected}"
+    elif sync.creates and sync.answers[0].response.ok and found and status.updated_replicas:
+        yield f"{seen.sentence()}, but still counts the previous template's pods as updated"
+    elif found is not None and reason == UPDATED and has_progressed(sync.owner.status, status):
+        if (
+            _deadline_of(sync.owner, found) - sync.view.now
+            != sync.owner.spec.progress_deadline_seconds
+        ):
+            yield f"{seen.sentence()}, but its progress does not restart the progress deadline"
     elif found is not None and not sync.answers and reason not in (COMPLETE, TIMED_OUT, PAUSED):
         wait = _deadline_of(sync.owner, found) + 1 - sync.view.now
         if seen.requeue_after is None or seen.requeue_after > wait:

@@ -118,10 +118,12 @@ def _sizes_after_rolling(sync: DeploymentSync, new: ReplicaSet, sizes: Sizes) ->
     """
     if (grown := _surged(sync, new.spec.replicas)) != new.spec.replicas:
         return sizes | {new.metadata.name: grown}
+    spare = sum(rs.spec.replicas for rs in sync.old) + new.status.available_replicas
+    spare -= rollout_bounds(sync.owner).least
+    if spare <= 0:
+        return sizes
     if any(rs.status.available_replicas > rs.spec.replicas for rs in sync.sets):
         return None
-    spare = sum(rs.spec.replicas for rs in sync.old) + new.status.available_replicas
-    spare = max(0, spare - rollout_bounds(sync.owner).least)
     result = dict(sizes)
     for keeps_available in (True, False):
         for rs in sync.old:
@@ -191,6 +193,13 @@ def a_deployment_sync_takes_the_next_step(
         did = f"creating a ReplicaSet with replicas={created[0]}" if created else "creating nothing"
         due = "no new ReplicaSet yet" if initial is None else f"one with replicas={initial}"
         yield f"{seen.sentence()}, after {did}; {step} requires {due}"
+    for rs in () if sync.has_failed else sync.requested.values():
+        desired = annotated_number(rs, DESIRED_REPLICAS_ANNOTATION)
+        if rs.spec.replicas and desired not in (None, sync.owner.spec.replicas):
+            yield (
+                f"{seen.sentence()}, but leaves desired-replicas={desired} on ReplicaSet "
+                f"{key_of(rs)}; every later sync will scale instead of rolling out"
+            )
     requested = {name: rs.spec.replicas for name, rs in sync.requested.items()}
     for name, size in () if expected is None else expected.items():
         if requested[name] != size and not (sync.has_failed and requested[name] == sizes[name]):
@@ -357,9 +366,14 @@ def a_deployment_is_edited_only_for_its_revision(
         sources = [
             owner if has_current_template(rs, owner) else rs for rs in _rollback_target(sync)
         ]
-        if ROLLBACK_ANNOTATION in sent.metadata.annotations or not any(
-            (sent.spec == owner.spec if source is owner else has_current_template(source, sent))
-            and _shared_annotations(sent) == _shared_annotations(source)
-            for source in sources or (owner,)
+        is_pending = ROLLBACK_ANNOTATION in sent.metadata.annotations
+        if (
+            is_pending
+            or _revision(sent) != _revision(owner)
+            or not any(
+                (sent.spec == owner.spec if source is owner else has_current_template(source, sent))
+                and _shared_annotations(sent) == _shared_annotations(source)
+                for source in sources or (owner,)
+            )
         ):
             yield f"{each.sentence()}, but that is not the requested rollback"

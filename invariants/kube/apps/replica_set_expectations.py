@@ -404,3 +404,24 @@ def expectations_date_from_their_sync(nothing: None, seen: Asked) -> Iterator[st
     due = min(max(0, gap), BURST_REPLICAS), min(max(0, -gap), BURST_REPLICAS), seen.view.now
     if found != due:
         yield f"{seen.sentence()}; its expected (creations, deletions, time) are {found}, not {due}"
+
+
+@transition(
+    "kube",
+    source="replica_set.go: deleteRS, updateRS",
+    sees=(Notified, ReconcileRan),
+    by=(REPLICA_SET_CONTROLLER,),
+)
+def expectations_last_as_long_as_their_owner(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
+) -> Iterator[str]:
+    """Unfulfilled expectations are dropped only when their ReplicaSet is deleted or replaced."""
+    name = observed[0].process
+    was, now = before.processes[name].memory, after.processes[name].memory
+    if was is now or not after.processes[name].up:
+        return
+    for uid in was.keys() - now.keys():
+        cached = after.informers[ReplicaSet.kind][name].objects.values()
+        is_pending = was[uid].creations > 0 or was[uid].deletions
+        if is_pending and any(each.obj.metadata.uid == uid for each in cached):
+            yield f"{observed[0].sentence()}, and drops the expectations of ReplicaSet {uid}"

@@ -38,7 +38,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
-from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.apiserver.requests import Create, Delete, Get
 from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.observed import Asked, ReconcileRan
@@ -91,6 +91,8 @@ def a_sync_first_claims_its_dependents(
             yield f"{seen.sentence()}, after changing the controller of {kind} {key} for no reason"
         elif _without_reference(sent, claim.owner) != _without_reference(cached, claim.owner):
             yield f"{seen.sentence()}, after changing more of {kind} {key} than its controller"
+    if "adopt" not in due.values() and requests_of_type(sync.answers, Get, claim.owner.kind):
+        yield f"{seen.sentence()}, after a live read of the owner although it can adopt nothing"
     if claim.failure is None:
         for key in sorted(due.keys() - claim.updates.keys()):
             yield f"{seen.sentence()}, but did not {due[key]} {kind} {key}"

@@ -9,17 +9,21 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.status_updates import find_stale_fields
 from wavetank.invariants.kube.oracle.workload_syncs import Syncs, final_status, workload_syncs
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
-from wavetank.model.api.meta import condition
+from wavetank.model.api.meta import condition, key_of
 from wavetank.model.apiserver.requests import Get, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
+
+SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
 SYNC_PERIOD = 15
 """The default of --horizontal-pod-autoscaler-sync-period, in seconds."""
@@ -57,6 +61,8 @@ def an_autoscaler_reports_what_it_did(
         yield f"{prefix}, but is not requeued within the sync period of {SYNC_PERIOD} s"
     read = next((each for each in sync.answers if isinstance(each.request, Get)), None)
     write = next((each for each in sync.answers if isinstance(each.request, Update)), None)
+    if read is None and scaler.spec.scale_target_ref.kind in SCALABLE_KINDS:
+        yield f"{prefix}, without reading its target's replica count"
     target = read.response.obj if read is not None and read.response.ok else None
     current = getattr(getattr(target, "spec", None), "replicas", None)
     fields = {"current_replicas": current, "last_scale_time": before.last_scale_time}
@@ -121,3 +127,16 @@ def an_autoscaler_is_tracked_while_it_exists(
             able = condition(scaler.status.conditions, "AbleToScale")
             if able and able.status == "True" and scaler.metadata.uid not in now.memory:
                 yield f"{answer.sentence()}, but records no scaling history"
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Horizontal Pod Autoscaling, status conditions",
+    within=rounds_to_converge,
+    needs=runs_controllers(HPA_CONTROLLER),
+)
+def every_autoscaler_is_synced(plane: ControlPlane) -> Iterator[str]:
+    """Every autoscaler eventually reports whether it is able to scale."""
+    for scaler in plane.objects(HorizontalPodAutoscaler.kind):
+        if condition(scaler.status.conditions, "AbleToScale") is None:
+            yield f"HorizontalPodAutoscaler {key_of(scaler)} has no AbleToScale condition"

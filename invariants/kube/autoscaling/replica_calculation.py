@@ -50,6 +50,10 @@ DEFAULT_BEHAVIOR = {
 """The default stabilization window and policies of each scaling direction."""
 
 
+Reading = tuple[int, int | None] | None
+"""A metric's current value in milli-units and its utilization, if any; None if unavailable."""
+
+
 @frozen
 class Recommendation:
     """The result of one sync.
@@ -79,6 +83,7 @@ class ScalingHistory:
     - ``conditions``: the (type, status, reason) of conditions that it must report; a reason of ""
       stands for any.
     - ``is_shared``: whether another autoscaler has the same target.
+    - ``readings``: the metric values that it must report.
     """
 
     entries: FrozenMap[str, tuple[Recommendation, ...] | None] = FrozenMap()
@@ -90,6 +95,7 @@ class ScalingHistory:
     entry: Recommendation | None = None
     conditions: tuple[tuple[str, str, str], ...] = ()
     is_shared: bool = False
+    readings: tuple[Reading, ...] = ()
 
 
 def _parse_milli(quantity: Any) -> int | None:
@@ -122,12 +128,20 @@ def _is_within_tolerance(ratio: Fraction) -> bool:
     return abs(ratio - 1) <= Fraction(1, 10)
 
 
-def _replicas_for_pod_metric(
-    state: ScalingHistory, target: Any, source: Any, nudge: Fraction
-) -> int | None:
-    """Return the replicas that a per-pod metric requires, or None if it is unavailable."""
-    name, goal = source.get("name") or source["metric"]["name"], source["target"]
-    percent, average = goal.get("averageUtilization"), _parse_milli(goal.get("averageValue")) or 0
+def _inexact(ratio: Fraction, nudge: Fraction) -> Fraction:
+    """Return the ratio with a rounding error, unless a float represents it exactly."""
+    return ratio if ratio.denominator.bit_count() == 1 else ratio * nudge
+
+
+def _sample_pods(
+    state: ScalingHistory, target: Any, source: Any
+) -> tuple[list[tuple[int, int]], list[int], list[int]] | None:
+    """Return each measured pod's (usage, request), and the requests of unmeasured and unready pods.
+
+    Return None if the metric is unavailable.
+    """
+    name = source.get("name") or source["metric"]["name"]
+    percent = source["target"].get("averageUtilization")
     pods = [pod for pod in state.pods if not is_deleting(pod) and pod.status.phase != "Failed"]
     requests = {
         pod.metadata.name: [
@@ -155,23 +169,34 @@ def _replicas_for_pod_metric(
         else:
             measured.append((use, requested))
 
+    if not measured or (percent and not any(requested for _, requested in measured)):
+        return None
+    return measured, missing, unready
+
+
+def _replicas_for_pod_metric(
+    state: ScalingHistory, target: Any, source: Any, nudge: Fraction
+) -> int | None:
+    """Return the replicas that a per-pod metric requires, or None if it is unavailable."""
+    goal, sample = source["target"], _sample_pods(state, target, source)
+    percent, average = goal.get("averageUtilization"), _parse_milli(goal.get("averageValue")) or 0
+    if sample is None or not (percent or average):
+        return None
+    measured, missing, unready = sample
+
     def ratio() -> Fraction:
         used, total_requested = map(sum, zip(*measured, strict=True))
         if percent:
             return Fraction(100 * used // total_requested, percent)
         return Fraction(used // len(measured), average)
 
-    if not measured or not (percent or average):
-        return None
-    if percent and not any(requested for _, requested in measured):
-        return None
     first, known = ratio(), len(measured)
     if first > 1:
         measured += [(0, requested) for requested in (*missing, *unready)]
     elif first < 1:
         measured += [(a * max(100, percent) // 100 if percent else average, a) for a in missing]
-    second = ratio() * nudge
-    wanted = ceil(second * len(measured))
+    second = ratio()
+    wanted = ceil(_inexact(second, nudge) * len(measured))
     changes_direction = (first - 1) * (second - 1) < 0 or (second - 1) * (wanted - state.had) < 0
     return (
         state.had
@@ -180,27 +205,52 @@ def _replicas_for_pod_metric(
     )
 
 
-def _replicas_for_metric(
-    state: ScalingHistory, target: Any, metric: Any, nudge: Fraction
-) -> int | None:
+def _source_of(metric: Any) -> Any:
+    """Return the field of a MetricSpec or MetricStatus that its type names."""
     type = metric["type"]
-    source = metric[type[0].lower() + type[1:]]
-    if type not in ("Object", "External"):
-        return _replicas_for_pod_metric(state, target, source, nudge)
+    return metric[type[0].lower() + type[1:]]
+
+
+def _total_load(state: ScalingHistory, target: Any, source: Any) -> int | None:
+    """Return the value of an object or external metric, or None if it is unavailable."""
     described = source.get("describedObject")
     if described and (described["kind"], described["name"]) != (target.kind, target.metadata.name):
         return None
     annotations = (target if described else state.scaler).metadata.annotations
-    load = _parse_milli(annotations.get(LOAD_PREFIX + source["metric"]["name"]))
+    return _parse_milli(annotations.get(LOAD_PREFIX + source["metric"]["name"]))
+
+
+def _replicas_for_metric(
+    state: ScalingHistory, target: Any, metric: Any, nudge: Fraction
+) -> int | None:
+    source = _source_of(metric)
+    if metric["type"] not in ("Object", "External"):
+        return _replicas_for_pod_metric(state, target, source, nudge)
+    load = _total_load(state, target, source)
     each, whole = (_parse_milli(source["target"].get(key)) for key in ("averageValue", "value"))
     replicas = (each and target.status.replicas) or state.had
     if load is None or not (goal := each * replicas if each else whole):
         return None
-    ratio = nudge * load / goal
+    ratio = Fraction(load, goal)
     if _is_within_tolerance(ratio):
         return int(replicas)
-    pods = replicas if each else sum(map(is_ready, state.pods))
-    return ceil(ratio * pods) if each or state.pods else None
+    if each:
+        return ceil(Fraction(load, each))
+    return ceil(_inexact(ratio, nudge) * sum(map(is_ready, state.pods))) if state.pods else None
+
+
+def _reading(state: ScalingHistory, target: Any, metric: Any) -> Reading:
+    if _replicas_for_metric(state, target, metric, Fraction(1)) is None:
+        return None
+    source = _source_of(metric)
+    if metric["type"] in ("Object", "External"):
+        load, replicas = _total_load(state, target, source) or 0, target.status.replicas
+        is_average = source["target"].get("averageValue") is not None
+        return ceil(Fraction(load, replicas or state.had)) if is_average else load, None
+    measured = (_sample_pods(state, target, source) or ([],))[0]
+    used, requested = map(sum, zip(*measured, strict=True))
+    is_utilization = source["target"].get("averageUtilization")
+    return used // len(measured), 100 * used // requested if is_utilization else None
 
 
 def _recommend_replicas(state: ScalingHistory, target: Any, nudge: Fraction) -> int | None:
@@ -243,7 +293,9 @@ def _apply_behavior(
         steps = []
         for type, value, period in policies:
             period_start = current - sum(e.changed for e in entries if state.now - e.at < period)
-            share = period_start * Fraction(100 + sign * value, 100) * ROUNDING_FACTORS[side]
+            share = period_start * _inexact(
+                Fraction(100 + sign * value, 100), ROUNDING_FACTORS[side]
+            )
             limit = (
                 period_start + sign * value
                 if type == "Pods"
@@ -279,11 +331,10 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     earlier = state.entries.get(uid, (Recommendation(state.now, current, current),)) or ()
     state = evolve(state, entries=state.entries.set(uid, earlier), pods=pods, had=current)
     bounded = current and max(spec.min_replicas, min(spec.max_replicas, current))
-    candidates = (
-        [_recommend_replicas(state, target, each) for each in ROUNDING_FACTORS]
-        if current == bounded > 0 and not (state.is_shared and pods)
-        else [None]
-    )
+    candidates: list[int | None] = [None]
+    if current == bounded > 0 and not (state.is_shared and pods):
+        candidates = [_recommend_replicas(state, target, each) for each in ROUNDING_FACTORS]
+        state = evolve(state, readings=tuple(_reading(state, target, m) for m in spec.metrics))
     counts = [each for each in candidates if each is not None]
     if not counts:
         inactive = ("ScalingActive", "False", "" if current else "ScalingDisabled")
@@ -316,7 +367,7 @@ def an_autoscaler_follows_its_metrics(
 ) -> Generator[str, None, ScalingHistory]:
     """An autoscaler scales to exactly what its metrics require, within its windows and policies.
 
-    Its conditions say whether a metric was available, and what limited the result. Autoscalers that
+    Its status gives the value of each metric, and says what limited the result. Autoscalers that
     share a target ignore their metrics.
     """
     if seen.process != HPA_CONTROLLER:
@@ -324,7 +375,7 @@ def an_autoscaler_follows_its_metrics(
     if isinstance(seen, ReconcileBegan):
         return _start_sync(book, seen)
     if isinstance(seen, ReconcileRan) and book.conditions and seen.process in syncs:
-        yield from _check_conditions(book, seen, syncs[seen.process])
+        yield from _check_status(book, seen, syncs[seen.process])
     if book.scaler is None:
         return book if isinstance(seen, Answered) else ScalingHistory(book.entries)
     wanted, uid = book.had, book.scaler.metadata.uid
@@ -349,17 +400,38 @@ def an_autoscaler_follows_its_metrics(
     longest = max(max(window, *(each[2] for each in policies)) for window, policies, _ in rules)
     kept = (each for each in book.entries[uid] or () if book.now - each.at <= longest)
     entry = evolve(book.entry, changed=wanted - book.had, behavior=book.scaler.spec.behavior)
-    conditions = book.conditions if isinstance(seen, Answered) else ()
-    return ScalingHistory(book.entries.set(uid, (*kept, entry)), conditions=conditions)
+    entries = book.entries.set(uid, (*kept, entry))
+    if isinstance(seen, ReconcileRan):
+        return ScalingHistory(entries)
+    return ScalingHistory(entries, conditions=book.conditions, readings=book.readings)
 
 
-def _check_conditions(book: ScalingHistory, seen: ReconcileRan, sync: Sync) -> Iterator[str]:
-    status = final_status(sync.view.get(HorizontalPodAutoscaler, sync.key), sync.answers)
+def _check_status(book: ScalingHistory, seen: ReconcileRan, sync: Sync) -> Iterator[str]:
+    scaler: Any = sync.view.get(HorizontalPodAutoscaler, sync.key)
+    status = final_status(scaler, sync.answers)
     reported = {each.type: (each.status, each.reason) for each in status.conditions}
     for type, value, reason in book.conditions:
         found = reported.get(type, ("unset", ""))
         if found != (value, reason or found[1]):
             yield f"{seen.sentence()}, with {type}={' '.join(found)}; expected {value} {reason}"
+    readings = tuple(map(_reported_reading, status.current_metrics, scaler.spec.metrics))
+    if book.readings and readings != book.readings:
+        yield (
+            f"{seen.sentence()}, with the (value, utilization) {readings} in currentMetrics; "
+            f"expected {book.readings}"
+        )
+
+
+def _reported_reading(reported: Any, metric: Any) -> Reading:
+    """Return the reading in a MetricStatus, or None unless it identifies this metric."""
+    if reported["type"] != metric["type"]:
+        return None
+    source, wanted = _source_of(reported), _source_of(metric)
+    current = source.get("current") or {}
+    amount = _parse_milli(current.get("value" if wanted["target"].get("value") else "averageValue"))
+    if amount is None or source.discard("current") != wanted.discard("target"):
+        return None
+    return amount, current.get("averageUtilization")
 
 
 def _start_sync(state: ScalingHistory, seen: ReconcileBegan) -> ScalingHistory:

@@ -16,7 +16,7 @@ from wavetank.generation.subjects.replica_sets import BEGINS, LABELS, add_contro
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
 
-LOADS = (50, 100, 150, 300, 10, 55, 90, 0, None)
+LOADS = (50, 100, 150, 300, 10, 55, 90, 105, 0, None)
 
 _METRIC_NAMES = {
     "cpu": "cpu",
@@ -26,6 +26,7 @@ _METRIC_NAMES = {
     "pods": "rps",
     "object": "hits",
     "objectAverage": "hits",
+    "otherObject": "hits",
     "external": "queue",
     "externalAverage": "queue",
 }
@@ -42,7 +43,7 @@ def _metric(type: str, kind: str, goal: int) -> Manifest:
     target: Manifest = {"type": "Utilization", "averageUtilization": goal}
     if type == "pods" or type.endswith("Average"):
         target = {"type": "AverageValue", "averageValue": _quantity(name, goal)}
-    elif type in ("object", "external"):
+    elif type in ("object", "otherObject", "external"):
         target = {"type": "Value", "value": _quantity(name, goal)}
     resource, custom = (
         {"name": name, "target": target},
@@ -50,7 +51,7 @@ def _metric(type: str, kind: str, goal: int) -> Manifest:
     )
     if type == "container":
         return {"type": "ContainerResource", "containerResource": resource | {"container": "web"}}
-    described = {"describedObject": _reference(kind, "web")}
+    described = {"describedObject": _reference(kind, "www" if type == "otherObject" else "web")}
     by_name: dict[str, Manifest] = {
         "rps": {"type": "Pods", "pods": custom},
         "hits": {"type": "Object", "object": custom | described},
@@ -78,7 +79,7 @@ def _add_target(choices: Choices, draft: Draft, kind: str) -> Manifest:
         case "init":
             pod["initContainers"] = [helper]
         case "pod":
-            pod["resources"] = {"requests": {"cpu": "200m", "memory": "200Mi"}}
+            pod["resources"] = {"requests": {"cpu": "200m"}}
     spec = {
         "replicas": choices.pick("replicas", 1, 2, 2, 3, 0),
         "selector": {"matchLabels": LABELS},
@@ -119,6 +120,7 @@ def _add_autoscaled(choices: Choices, draft: Draft, *types: str | None) -> Manif
     _add_loads(choices, draft, target, scaler, dict.fromkeys(_METRIC_NAMES[t] for t in types if t))
     scales = ({"spec": {"replicas": count}} for count in (0, 1, 4))
     draft.extend("patches", *(ObjectPatch(kind, "default/web", each) for each in scales))
+    draft.extend("patches", ObjectPatch("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}}))
     add_controller_settings(choices, draft)
     draft.settings["begins"] = BEGINS
     draft.emphasis |= {"time": 4, "patch_object": 2, "lose_readiness": 2}
@@ -155,6 +157,7 @@ def autoscaler(choices: Choices, draft: Draft) -> None:
         "shared": ("default", kind, "web"),
         "otherName": ("default", kind, "gone"),
         "otherKind": ("default", "StatefulSet", "web"),
+        "unknownKind": ("default", "Rollout", "web"),
         "otherNamespace": ("other", kind, "web"),
     }
     if rival := choices.choose("rival", rivals, first=10):
