@@ -46,10 +46,11 @@ from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.evolve import evolve
 
+LAST_APPLIED_ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration"
 HISTORY_ANNOTATION = "deployment.kubernetes.io/revision-history"
 
 UNSHARED_ANNOTATIONS = (
-    "kubectl.kubernetes.io/last-applied-configuration",
+    LAST_APPLIED_ANNOTATION,
     *(REVISION_ANNOTATION, HISTORY_ANNOTATION, ROLLBACK_ANNOTATION),
     *(DESIRED_REPLICAS_ANNOTATION, MAX_REPLICAS_ANNOTATION),
 )
@@ -248,6 +249,11 @@ def the_new_replica_set_follows_its_deployment(
         earlier = {} if sync.new is None else _shared_annotations(sync.new)
         if _shared_annotations(rs) != earlier | _shared_annotations(owner):
             yield f"{prefix} {key_of(rs)} does not have the Deployment's annotations"
+        for key in (LAST_APPLIED_ANNOTATION, ROLLBACK_ANNOTATION):
+            if key in rs.metadata.annotations and not (
+                sync.new and key in sync.new.metadata.annotations
+            ):
+                yield f"{prefix} {key_of(rs)} has a copy of the Deployment's annotation {key}"
         if rs.spec.min_ready_seconds != owner.spec.min_ready_seconds:
             yield f"{prefix} {key_of(rs)} does not have the Deployment's minReadySeconds"
         if _revision(rs) != (revision := _current_revision(sync)):

@@ -2,7 +2,7 @@
 
 Sources: Kubernetes documentation (Deployments), and ``sync.go`` and ``rolling.go`` of the
 controller. A request is compared with the controller's cache and its earlier requests in the same
-sync. The invariants of anomalies use the stored state and the running containers instead.
+sync.
 
 Old revisions are covered by :mod:`invariants.kube.apps.revision_history`.
 """
@@ -10,11 +10,10 @@ Old revisions are covered by :mod:`invariants.kube.apps.revision_history`.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
-from typing import Any
 
 from attrs import frozen
 
-from wavetank.invariants.invariant import eventually, history, sometimes, transition
+from wavetank.invariants.invariant import eventually, history, sometimes
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit, rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import (
@@ -29,7 +28,6 @@ from wavetank.invariants.kube.oracle.ownership import (
     selected_dependents,
 )
 from wavetank.invariants.kube.oracle.pod_health import can_be_ready
-from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
     has_progressed,
@@ -45,9 +43,8 @@ from wavetank.invariants.kube.oracle.status_updates import (
     status_update_of,
 )
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.kinds import store_prefix
-from wavetank.model.api.meta import Condition, controller_of, is_deleting, key_of
+from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
@@ -55,10 +52,9 @@ from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action, Observation
+from wavetank.model.world import Observation
 
 
 @eventually(
@@ -494,9 +490,13 @@ MAX_PROGRESS_DEADLINE = 300
     source="Deployment documentation: progressDeadlineSeconds",
     within=rounds_to_converge,
     needs=runs_controllers(DEPLOYMENT_CONTROLLER),
+    ghosts=(unwoken,),
 )
-def a_stuck_rollout_is_told(plane: ControlPlane) -> Iterator[str]:
-    """A rollout that is not paused eventually completes or reports ProgressDeadlineExceeded."""
+def a_stuck_rollout_is_told(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
+    """A rollout that is not paused eventually completes or reports ProgressDeadlineExceeded.
+
+    While its ReplicaSet cannot be created, it reports that instead (``getNewReplicaSet``).
+    """
     for deployment in plane.objects(Deployment.kind):
         condition = _progressing_condition(deployment.status)
         deadline = deployment.spec.progress_deadline_seconds
@@ -505,87 +505,17 @@ def a_stuck_rollout_is_told(plane: ControlPlane) -> Iterator[str]:
             or deployment.spec.paused
             or deadline > MAX_PROGRESS_DEADLINE
             or is_fully_rolled_out(deployment)
+            or is_deleting(deployment)
+            or (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep
+        ):
+            continue
+        sets = owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))
+        if condition.reason == CREATE_FAILED and not any(
+            has_current_template(rs, deployment) for rs in sets
         ):
             continue
         if condition.reason not in (DEADLINE_EXCEEDED, COMPLETE):
             yield (
                 f"the rollout of Deployment {key_of(deployment)} is stuck, but its Progressing "
                 f"condition has reason {condition.reason}; expected {DEADLINE_EXCEEDED}"
-            )
-
-
-def _selected_pods(plane: ControlPlane, owner: Any) -> list[Pod]:
-    pods = (pod for pod in plane.objects(Pod.kind) if not is_terminal(pod))
-    return [pod for pod in pods if selector_matches(owner.spec.selector, pod.metadata.labels)]
-
-
-def _ready_after_scaling(plane: ControlPlane, deployment: Deployment) -> int:
-    """Return how many ready pods the Deployment has once its ReplicaSets reach their desired
-    sizes.
-    """
-    ready = {
-        uid
-        for machine in plane.machines.values()
-        for uid, each in machine.pods.items()
-        if each.ready
-    }
-    return sum(
-        min(rs.spec.replicas, sum(pod.metadata.uid in ready for pod in _selected_pods(plane, rs)))
-        for rs in owned_replica_sets(deployment, plane.objects(ReplicaSet.kind))
-    )
-
-
-@transition("kube", source="rolling.go: reconcileOldReplicaSets", sees=(ApiEvent,), anomaly="B8")
-def a_rollout_keeps_enough_pods_ready(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """A rollout removes no ready pod if that leaves fewer ready pods than maxUnavailable allows."""
-    for seen in observed:
-        for each in after.objects(Deployment.kind) if seen.by == "deployment-controller" else ():
-            left, least = _ready_after_scaling(after, each), rollout_bounds(each).least
-            if left < min(least, _ready_after_scaling(before, each)):
-                yield (
-                    f"{seen.sentence()}: this leaves Deployment {key_of(each)} with "
-                    f"{format_count(left, 'ready pod')}, but maxUnavailable requires at least "
-                    f"{least}"
-                )
-
-
-@transition(
-    "kube",
-    source="kubernetes/kubernetes issue 99513; KEP-3973",
-    sees=(ApiEvent,),
-    anomaly="B9",
-)
-def pods_on_their_way_out_count_as_surge(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """A rollout never has more pods than maxSurge allows, including terminating pods."""
-    for seen in observed:
-        for each in after.objects(Deployment.kind) if seen.verb == "created" else ():
-            pods, most = _selected_pods(after, each), rollout_bounds(each).most
-            if len(pods) > most and len(set(map(controller_of, pods))) > 1:
-                yield (
-                    f"{seen.sentence()}: Deployment {key_of(each)} now has {len(pods)} pods "
-                    f"including terminating ones, but replicas + maxSurge allows only {most}"
-                )
-
-
-@eventually(
-    "kube",
-    source="kubernetes/kubernetes issue 56539",
-    within=rounds_to_converge,
-    needs=runs_controllers(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER, SCHEDULER_PROCESS),
-    anomaly="B10",
-)
-def what_fits_can_be_rolled_out(plane: ControlPlane) -> Iterator[str]:
-    """A Deployment whose pods fit on the nodes can roll out pods with the same requests."""
-    for each in plane.objects(Deployment.kind):
-        pods = _selected_pods(plane, each)
-        waiting = [pod for pod in pods if not pod.spec.node_name]
-        if waiting and len(pods) > each.spec.replicas:
-            yield (
-                f"the rollout of Deployment {key_of(each)} is stuck: surge pod "
-                f"{key_of(waiting[0])} cannot be scheduled, and no old pod may be deleted until "
-                "it is ready"
             )

@@ -17,7 +17,11 @@ from wavetank.invariants.kube.apps.replica_set_expectations import (
 )
 from wavetank.invariants.kube.controllers.work_queues import MAX_RETRY_DELAY
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER
+from wavetank.invariants.kube.oracle.names import (
+    DEPLOYMENT_CONTROLLER,
+    HPA_CONTROLLER,
+    REPLICA_SET_CONTROLLER,
+)
 from wavetank.invariants.kube.oracle.ownership import created_dependent, is_controlled_by
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_active, is_ready
 from wavetank.invariants.kube.oracle.state import runs_controllers
@@ -38,7 +42,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
-from wavetank.model.apiserver.requests import Create, Delete, Get
+from wavetank.model.apiserver.requests import Create, Delete, Get, Update, UpdateStatus
 from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.observed import Asked, ReconcileRan
@@ -91,6 +95,8 @@ def a_sync_first_claims_its_dependents(
             yield f"{seen.sentence()}, after changing the controller of {kind} {key} for no reason"
         elif _without_reference(sent, claim.owner) != _without_reference(cached, claim.owner):
             yield f"{seen.sentence()}, after changing more of {kind} {key} than its controller"
+        elif sum(e.uid == claim.owner.metadata.uid for e in sent.metadata.owner_references) > 1:
+            yield f"{seen.sentence()}, after giving {kind} {key} two references to one owner"
     if "adopt" not in due.values() and requests_of_type(sync.answers, Get, claim.owner.kind):
         yield f"{seen.sentence()}, after a live read of the owner although it can adopt nothing"
     if claim.failure is None:
@@ -124,6 +130,21 @@ def a_forbidden_creation_is_retried(
         if each.response.code == 403:
             yield f"{each.sentence()}, but does not retry within {MAX_RETRY_DELAY} s"
             return
+
+
+@history(
+    "kube",
+    source="API conventions: concurrency control and consistency",
+    sees=(Asked,),
+    by=(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER, HPA_CONTROLLER),
+)
+def workload_updates_are_conditional(nothing: None, seen: Asked) -> Iterator[str]:
+    """Updates by the Deployment, ReplicaSet and autoscaler controllers have a resourceVersion.
+
+    Otherwise a stale copy could overwrite a newer object, or another one of the same name.
+    """
+    if isinstance(seen.request, Update | UpdateStatus) and seen.request.resource_version is None:
+        yield f"{seen.sentence()} without a resourceVersion"
 
 
 @history(

@@ -26,6 +26,7 @@ from wavetank.invariants.kube.oracle.pods import (
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
@@ -315,19 +316,29 @@ def a_scale_down_keeps_pods_spread(
                 )
 
 
+@trigger("kube", sees=(ApiEvent,))
+def pod_was_orphaned(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A pod lost its controller, which a stale cache may still show."""
+    if seen.kind != Pod.kind or seen.before is None or controller_of(seen.obj) is not None:
+        return False
+    return controller_of(seen.before) is not None and (seen.uid,)
+
+
 @transition(
     "kube",
     source="kubernetes/kubernetes pull request 138818",
     sees=(ApiEvent,),
     anomaly="B15",
+    unless=pod_was_orphaned,
 )
 def a_replica_set_deletes_only_its_own(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """The ReplicaSet controller does not delete a pod that has been orphaned."""
     for seen in observed:
-        if _is_scale_down_deletion(seen) and controller_of(seen.before) is None:
-            yield (
+        if _is_scale_down_deletion(seen) and controller_of(seen.before or seen.obj) is None:
+            yield about(
+                seen.uid,
                 f"{seen.by} deletes pod {seen.key}, which has been orphaned and no longer belongs "
-                "to the ReplicaSet"
+                "to the ReplicaSet",
             )

@@ -81,6 +81,7 @@ def _add_replica_set(
 ) -> None:
     labels = LABELS | ({"tier": "front"} if choices.flag("tier", 3) else {})
     template = pod_template(choices, draft, labels)
+    template["metadata"]["finalizers"] = [FINALIZER] if choices.flag("heldPods", 6) else None
     spec = {
         "replicas": choices.pick("replicas", *replicas),
         "selector": selector(choices),
@@ -143,6 +144,8 @@ def pod_adoption(choices: Choices, draft: Draft) -> None:
     add_controller_settings(choices, draft)
     _add_scaling(draft, 0, 1, 2)
     add_pod_edits(draft)
+    owned = {"ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}]}
+    draft.extend("patches", ObjectPatch("Pod", "default/*", {"metadata": owned}))
     draft.emphasis |= {"delete_with": 3, "take_labels": 2}
 
 

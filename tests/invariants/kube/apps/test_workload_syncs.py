@@ -1,0 +1,69 @@
+"""The rules about whole syncs hold in each scenario, and detect a fault planted there."""
+
+from random import Random
+
+import pytest
+
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario
+
+UNSCHEDULED = {"nodes.zones": "", "plane.omitted": "both", "plane.fullStatus": True}
+
+ROLLOUT = {"subject": "deployment", "web.replicas": 2}, "roll_out web:2; settle; scale web 3"
+SAME_SIZE = {"subject": "deployment_history", "old1.image": "web:0", "old1.replicas": 1}
+RESIZED = SAME_SIZE | {"old1.desired": 2}, "settle"
+STUCK = {"subject": "deployment", "web.deadline": 20}, "wait 3"
+HISTORY = (
+    {"subject": "deployment_history", "old1.image": "web:0", "old2.image": "web:2"}
+    | {"web.paused": True, "web.revisionHistoryLimit": 0},
+    "settle",
+)
+ORPHANS = {"subject": "pod_adoption", "stray": "orphan", "extra": "orphan"}, "settle"
+SCALED = {"subject": "replica_set", "web.pod.annotated": True}, "wait 1; patch_object replicas=3"
+REFUSED = {"subject": "replica_set"}, "patch_object replicas=2; at *:Create:Pod; refuse_write"
+LOADED = {"subject": "autoscaler", "hpa.metric": "externalAverage", "load.queue": 100}, "wait 2"
+
+FAULTS = [
+    ("a_deployment_sync_takes_the_next_step", ROLLOUT, "scaling._scale_proportionally",
+     "strategy.most if", "strategy.replicas if"),
+    ("a_deployment_sync_takes_the_next_step", RESIZED, "deployment._resize",
+     " or (is_stale and spec.replicas)", ""),
+    ("the_new_replica_set_follows_its_deployment", ROLLOUT, "new_replica_set.next_revision",
+     "1 + max", "max"),
+    ("surplus_revisions_are_deleted", HISTORY, "deployment._step",
+     "deployment.spec.paused or is_over", "is_over"),
+    ("a_deployment_sync_leaves_a_current_status", ROLLOUT, "deployment.report",
+     "status != deployment.status", "status.replicas > deployment.status.replicas"),
+    ("a_deployment_sync_reports_its_progress", STUCK, "progress.seconds_left", "+ 1 -", "+ 9 -"),
+    ("a_sync_first_claims_its_dependents", ORPHANS, "adoption.claim",
+     "in orphans:", "in orphans[:1]:"),
+    ("a_replica_set_sync_closes_the_gap", SCALED, "replica_set._sync",
+     "min(missing, BURST_REPLICAS)", "1"),
+    ("a_replica_is_a_copy_of_the_template", SCALED, "replica_set.new_pod",
+     "rs.spec.template.annotations", "FrozenMap()"),
+    ("a_replica_set_sync_leaves_a_current_status", REFUSED, "replica_set._conditions",
+     "if failed is None:", "if failed is not None:\n        return ()\n    else:"),
+    ("expectations_date_from_their_sync", SCALED, "expectations._expect", ", since=now", ""),
+    ("an_autoscaler_reports_what_it_did", LOADED, "autoscaling.controller._sync",
+     ", last_scale_time=now", ""),
+    ("an_autoscaler_follows_its_metrics", LOADED, "autoscaling.replicas.for_object_per_pod",
+     "ceil(usage / there)", "usage"),
+]  # fmt: skip
+
+
+def violations(name, recipe, script):
+    search = ScenarioSearch(Checker.of(KUBE, [invariant_named(KUBE, name)]), Random(0))
+    scenario = Scenario(recipe | UNSCHEDULED, ("settle", *script.split("; ")))
+    return [each.invariant.name for each in search.play(scenario).run.findings]
+
+
+@pytest.mark.parametrize(("name", "scenario", "function", "old", "new"), FAULTS)
+def test_a_planted_fault_is_detected(name, scenario, function, old, new):
+    module, _, function = f"wavetank.model.controllers.{function}".rpartition(".")
+    assert violations(name, *scenario) == []
+    with apply_edits([SourceEdit(module, function, old, new)]):
+        assert violations(name, *scenario) == [name]
