@@ -9,16 +9,15 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 from typing import Any
 
-from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
     REVISION_HASH_LABEL,
-    STATEFUL_SET_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.ownership import has_orphans, selected_dependents
 from wavetank.invariants.kube.oracle.rollouts import has_current_template, owned_replica_sets
+from wavetank.invariants.kube.oracle.set_syncs import unseen_revisions
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
@@ -27,9 +26,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Delete
-from wavetank.model.client.observed import Asked, ReconcileBegan
+from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 
 REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
 CONTROLLER_REVISION_OWNERS: dict[str, type[Any]] = {
@@ -40,30 +38,6 @@ CONTROLLER_REVISION_OWNERS: dict[str, type[Any]] = {
 
 def _revision_number(rs: ReplicaSet) -> int:
     return int(rs.metadata.annotations.get(REVISION_ANNOTATION, "0"))
-
-
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan, ApiEvent))
-def unseen_revisions(
-    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | ApiEvent, after: ControlPlane
-) -> frozenset[str]:
-    """The UIDs of the StatefulSets whose last sync did not know all changes to the revisions.
-
-    No ControllerRevision event enqueues a StatefulSet (``stateful_set.go``).
-    """
-    kind = ControllerRevision.kind
-    if isinstance(seen, ApiEvent):
-        is_own = seen.by.startswith(STATEFUL_SET_CONTROLLER) and not seen.by.endswith(GIVEN_UP)
-        if seen.kind != kind or is_own:
-            return uids
-        return uids.union(each.metadata.uid for each in after.objects(StatefulSet.kind))
-    if not seen.process.startswith(STATEFUL_SET_CONTROLLER):
-        return uids
-    owner = seen.view.get(StatefulSet, str(seen.key))
-    if owner is None:
-        return uids
-    if seen.view.list(kind) != before.objects(kind):
-        return uids | {owner.metadata.uid}
-    return uids - {owner.metadata.uid} if uids else uids
 
 
 @eventually(

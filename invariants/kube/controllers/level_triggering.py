@@ -18,7 +18,9 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.daemon_sets import may_have_missed_node_update
 from wavetank.invariants.kube.oracle.idleness import is_idle
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
+from wavetank.invariants.kube.oracle.set_syncs import unseen_revisions
 from wavetank.invariants.own.trial_restart import run_trial_restart
+from wavetank.model.api.meta import controller_of
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -78,10 +80,14 @@ def _is_missed_upstream(plane: ControlPlane, name: str, first: ApiEvent) -> bool
     "kube",
     source="Sieve, OSDI 2022, section 4.3",
     when=attrgetter("clock"),
-    ghosts=(unwoken,),
+    ghosts=(unwoken, unseen_revisions),
 )
 def a_restart_finds_nothing_undone(
-    before: ControlPlane, action: Action, after: ControlPlane, asleep: MissedKeys
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    asleep: MissedKeys,
+    unseen: frozenset[str],
 ) -> Iterator[str]:
     """An idle controller would make no write if it restarted.
 
@@ -106,6 +112,10 @@ def a_restart_finds_nothing_undone(
             for seen in changes[:1] if all(c.kind != UNWATCHED_KIND for c in changes) else ():
                 if _is_missed_upstream(before, each.name, seen):
                     continue
+                if each.name == "statefulset-controller" and unseen:
+                    owner = controller_of(seen.obj)
+                    if seen.uid in unseen or (owner is not None and owner.uid in unseen):
+                        continue
                 write = f"{seen.kind} {seen.key} {seen.verb}"
                 yield (
                     f"{each.name} is idle but has unfinished work; after a restart it would make "

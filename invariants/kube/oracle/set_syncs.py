@@ -19,11 +19,13 @@ from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodTemplate
+from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update, target_of
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once, recent
 
@@ -187,3 +189,27 @@ def current_revision(sync: Sync) -> ControllerRevision | None:
     name = sync.owner.status.current_revision
     named = (each for each in revisions_of(sync) if each.metadata.name == name)
     return next(named, update_revision(sync))
+
+
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan, ApiEvent))
+def unseen_revisions(
+    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of the StatefulSets whose last sync did not know all changes to the revisions.
+
+    No ControllerRevision event enqueues a StatefulSet (``stateful_set.go``).
+    """
+    kind = ControllerRevision.kind
+    if isinstance(seen, ApiEvent):
+        is_own = seen.by.startswith(STATEFUL_SET_CONTROLLER) and not seen.by.endswith(GIVEN_UP)
+        if seen.kind != kind or is_own:
+            return uids
+        return uids.union(each.metadata.uid for each in after.objects(StatefulSet.kind))
+    if not seen.process.startswith(STATEFUL_SET_CONTROLLER):
+        return uids
+    owner = seen.view.get(StatefulSet, str(seen.key))
+    if owner is None:
+        return uids
+    if seen.view.list(kind) != before.objects(kind):
+        return uids | {owner.metadata.uid}
+    return uids - {owner.metadata.uid} if uids else uids
