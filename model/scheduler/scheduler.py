@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember
+from wavetank.model.client.asks import Enqueue, Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -41,6 +41,8 @@ def schedule(view: View, key: str) -> Reconciling:
     memory, pod = current(view, (yield Recall()), view.now), view.get(Pod, key)
     profile = None if pod is None else queue.profile_for(memory, pod)
     if profile is None and key in queue.waiting_pods(memory):
+        assert pod is not None
+        yield Enqueue(queue.woken_by_room(forget(memory, key), view, pod, memory.assumed[key].node_name))
         memory = forget(memory, key)
     yield Remember(memory)
     if pod is None or profile is None or queue.is_held_back(profile, pod):

@@ -91,7 +91,9 @@ def add_competing_pods(
         if start in nodes and "schedulingGates" not in spec:
             spec["nodeName"] = start
         namespace = own.pick("namespace", *("default",) * 7, "shop")
-        metadata = {"namespace": namespace, "labels": own.choose("labels", POD_LABELS, 4)}
+        metadata: Manifest = {"namespace": namespace, "labels": own.choose("labels", POD_LABELS, 4)}
+        if own.flag("held", 12):
+            metadata["finalizers"] = ["example.com/hold"]
         draft.add("Pod", f"p{number}", later=start == "later", metadata=metadata, spec=spec)
         pods.append((own, spec))
     draft.extend("patches", *POD_PATCHES)
@@ -103,6 +105,7 @@ def add_competing_pods(
 _POOL = NodeSelectorTerm((Requirement("pool", "In", ("web",)),))
 _HARD_SPREAD = TopologySpreadConstraint(ZONE, 1, "DoNotSchedule")
 _SOFT_SPREAD = TopologySpreadConstraint(HOSTNAME, 1, "ScheduleAnyway")
+_SOFT_ZONE_SPREAD = TopologySpreadConstraint(ZONE, 1, "ScheduleAnyway")
 
 PROFILES: Mapping[str, ProfileConfig] = {
     "default": ProfileConfig(),
@@ -125,6 +128,7 @@ PROFILES: Mapping[str, ProfileConfig] = {
     ),
     "hard spread": ProfileConfig(default_constraints=(_HARD_SPREAD,)),
     "soft spread": ProfileConfig(default_constraints=(_SOFT_SPREAD,)),
+    "soft zone spread": ProfileConfig(default_constraints=(_SOFT_ZONE_SPREAD,)),
     "short bind timeout": ProfileConfig(bind_timeout_seconds=30),
     "1.20": ProfileConfig(release="1.20"),
 }

@@ -161,6 +161,8 @@ def spread_rules(labels: Manifest) -> Rules:
         "spread honors taints": _spread(labels, ZONE, nodeTaintsPolicy="Honor"),
         "spread ignores affinity": _spread(labels, ZONE, nodeAffinityPolicy="Ignore"),
         "spread by version": _spread(labels, ZONE, matchLabelKeys=["version"]),
+        "spread any app": _spread(labels, ZONE, labelSelector=expression("app", "In", "web", "db")),
+        "spread not db": _spread(labels, ZONE, labelSelector=expression("app", "NotIn", "db")),
         "spread all": _spread(labels, ZONE, labelSelector={}),
     }
 

@@ -46,6 +46,7 @@ VOLUME_TRAITS: Mapping[str, Manifest] = {
         "metadata": {"labels": {"failure-domain.beta.kubernetes.io/zone": "zone-b"}}
     },
     "fast": {"metadata": {"labels": {"speed": "fast"}}},
+    "other driver": {"spec": {"csi": {"driver": "other.example.com"}}},
     "reserved": {"spec": {"claimRef": {"namespace": "default", "name": "c1"}}},
     "released": {"spec": {"claimRef": {"namespace": "default", "name": "c1", "uid": "gone"}}},
     "held": {"metadata": {"finalizers": ["example.com/hold"]}},

@@ -79,7 +79,7 @@ def a_pod_preempts_when_it_may(
     """An unschedulable pod preempts if that helps, and otherwise loses its nomination.
 
     It does not preempt if its preemptionPolicy is Never, if its profile disables preemption, or
-    while its earlier victims are terminating. In that last case it keeps its nomination.
+    while its earlier victims are being deleted or terminating. Meanwhile it stays nominated.
     """
     seen, made = observed[0], [each for each in observed if isinstance(each, MakesRoom)]
     if not isinstance(seen, ReconcileBegan) or not is_scheduler(seen.process):
@@ -88,6 +88,8 @@ def a_pod_preempts_when_it_may(
     failed, pod = memory.failed.get(key), seen.view.get(Pod, key)
     if not pod or not failed or failed.is_error or failed is seen.memory.failed.get(key):
         return
+    if seen.memory.preempting.get(key) == pod.metadata.uid:
+        yield f"{seen.sentence()} again, while its preemption has yet to reach the last victim"
     attempt = Attempt(seen.view, seen.memory, pod)
     is_allowed = attempt.is_enabled("post_filter", "DefaultPreemption")
     if not is_allowed or pod.spec.rest.get("preemptionPolicy") == "Never":
@@ -221,10 +223,8 @@ def a_preemption_is_carried_out(
             elif isinstance(request, Delete) and request.key not in work.marked:
                 yield f"{seen.sentence()} without adding the DisruptionTarget condition"
             elif isinstance(request, UpdateStatus) and (other := key_of(request.obj)) != key:
-                pod = seen.view.get(Pod, key)
-                is_lower = pod is not None and request.obj.spec.priority < pod.spec.priority
-                if not is_lower and (key, other) not in work.victims:
-                    yield f"{seen.sentence()} for pod {key}, whose priority is not higher"
+                if (key, other) not in work.victims | work.displaced:
+                    yield f"{seen.sentence()}, which is neither a victim nor displaced by pod {key}"
         elif work.victims and not any(each.key == key for each in process.running.values()):
             for other in sorted(other for owner, other in work.undone if owner == key):
                 what = (
@@ -280,14 +280,23 @@ def nominations_follow_the_pod_status(
     sees=(ApiEvent,),
     of=(Pod.kind,),
 )
-def only_pending_pods_are_nominated(
+def the_scheduler_writes_only_its_own_status(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """The scheduler neither nominates a bound pod nor marks it Unschedulable."""
+    """The scheduler keeps other conditions, and neither nominates nor rejects a bound pod."""
     for seen in observed:
-        if seen.verb != "updated" or not is_scheduler(seen.by) or not seen.before.spec.node_name:
+        if not isinstance(seen.request, UpdateStatus) or not is_scheduler(seen.by):
             continue
         was, now = seen.before.status, seen.obj.status
+        written = {each.type: each for each in now.conditions}
+        for old in was.conditions:
+            new = written.get(old.type)
+            if new is None or (new != old and old.type not in ("PodScheduled", "DisruptionTarget")):
+                yield f"{seen.sentence()}: it overwrites the condition {old.type}"
+            elif new.status == old.status and new.last_transition_time != old.last_transition_time:
+                yield f"{seen.sentence()}: it resets the lastTransitionTime of {old.type}"
+        if not seen.before.spec.node_name:
+            continue
         if now.nominated_node_name not in ("", was.nominated_node_name):
             yield f"{seen.sentence()}: the pod is bound, but gets a nominatedNodeName"
         if any(

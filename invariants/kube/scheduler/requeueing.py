@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
-from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, needs_scheduling
 from wavetank.invariants.kube.oracle.scheduling_cycle import (
     MAX_CHECKED_NODES,
@@ -51,7 +51,7 @@ def _is_unannounced(event: WatchEvent, pod: Pod, plugins: tuple[str, ...], memor
             return True
         if assumed and (by_spread or by_affinity) and was.metadata.labels != now.metadata.labels:
             return True
-        return is_deleting(now) and not is_deleting(was) and (by_spread or bool(assumed))
+        return is_deleting(now) and not is_deleting(was) and by_spread
     if event.kind == Node.kind:
         if not was or not now:
             return not now and "VolumeRestrictions" in plugins
@@ -80,7 +80,7 @@ def waiting_for_the_flush(
 
     As in Kubernetes, these changes requeue nothing:
 
-    - a pod starts terminating, and so leaves a spread count or ceases to be assumed;
+    - a pod starts terminating, and so leaves a spread count;
     - an assumed pod is relabelled, or turns out to be on another node;
     - a nomination ends that the cached status does not show;
     - a namespace is relabelled, or a node label changes that only other pods' anti-affinity uses;
@@ -168,6 +168,45 @@ def a_pod_that_fits_again_is_requeued(
                 break
 
 
+def _changes_nothing(event: WatchEvent) -> bool:
+    """Return whether the event is a status update of a pod or node that no filter depends on."""
+    was, now = event.old, event.obj
+    if event.type != "MODIFIED" or event.kind not in (Pod.kind, Node.kind):
+        return False
+    if (was.metadata, was.spec) != (now.metadata, now.spec):
+        return False
+    if event.kind == Node.kind:
+        return bool(was.status.allocatable == now.status.allocatable)
+    is_same_nomination = was.status.nominated_node_name == now.status.nominated_node_name
+    return is_same_nomination and not is_terminal(now)
+
+
+@transition(
+    "kube",
+    source="scheduling_queue.go: isPodUpdated; framework/events.go",
+    sees=(Notified,),
+    by=(SCHEDULER_PROCESS,),
+)
+def status_updates_requeue_no_pod(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """A heartbeat or a change of conditions does not requeue a pod that a default plugin rejected.
+
+    Otherwise the scheduler's own status writes would retry the pod forever.
+    """
+    seen = observed[0]
+    was, now = (each.processes[seen.process] for each in (before, after))
+    if was.queue is now.queue or not is_scheduler(seen.process) or now.memory.plugins:
+        return
+    if not all(_changes_nothing(event) for each in observed for event in each.events):
+        return
+    for key in now.queue[len(was.queue) :]:
+        failed = now.memory.failed.get(key)
+        is_rejected = failed and not failed.is_error and key not in now.memory.assumed
+        if is_rejected and failed.plugins:
+            yield f"{seen.sentence()}, and requeues pod {key}, although only a status has changed"
+
+
 def _backoff_bounds(memory: Any) -> tuple[int, int]:
     config = memory.config
     return (
@@ -203,6 +242,8 @@ def scheduling_failures_back_off(
         expected = min(2 * old.backoff, most) if old and old.is_error == new.is_error else initial
         if new.until - now != expected:
             yield f"{seen.process} backs pod {key} off for {new.until - now} s, not {expected} s"
+        if was.tells and not any(each.key == key for each in process.running.values()):
+            yield f"{seen.process} does not report the scheduling failure of pod {key}"
     is_tried = key not in was.assumed and (new is not old or key in process.memory.assumed)
     if old and old.is_error and is_tried and old.until - old.backoff <= now < old.until:
         yield f"{seen.process} retries pod {key} {old.until - now} s before its backoff ends"
@@ -244,8 +285,12 @@ def a_pod_is_assumed_until_its_binding_is_decided(
         if not pod or pod.metadata.uid != assumed.uid or pod.spec.node_name or not is_active(pod):
             continue
         failed = now.failed.get(key)
-        has_failed = failed is not None and failed.is_error and failed is not was.failed.get(key)
-        if key not in now.assumed and not has_failed:
+        is_new = failed is not None and failed is not was.failed.get(key)
+        has_failed = is_new and failed.is_error and failed.uid == assumed.uid
+        kept = now.assumed.get(key, assumed)
+        if (kept.node_name, kept.bound_at) != (assumed.node_name, assumed.bound_at):
+            yield f"{name} assumes pod {key} again, although it is assumed on {assumed.node_name}"
+        elif key not in now.assumed and not has_failed:
             yield (
                 f"{name} forgets pod {key}, assumed on node {assumed.node_name}, although its "
                 "cache does not show the binding and no error is recorded"

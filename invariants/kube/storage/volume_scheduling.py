@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.claims import (
     StorageObjects,
     capacity_of,
     claim_reference,
+    violates_volume_affinity,
 )
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, needs_scheduling
@@ -26,11 +27,14 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Update
-from wavetank.model.client.observed import Asked, Notified, ReconcileRan
+from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileRan
+from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Action
 
 SOURCE = "plugins/volumebinding/binder.go"
+
+_ALL_BOUND = "all are bound"
 
 
 @history("kube", source=f"{SOURCE}: BindPodVolumes", sees=(Asked,), by=(SCHEDULER_PROCESS,))
@@ -55,6 +59,8 @@ def the_scheduler_reserves_suitable_volumes(
             claim = storage.claims.get(key)
             if claim is None or claim.status.phase != "Bound" or not storage.volume_of(claim):
                 yield f"{seen.sentence()}, although PersistentVolumeClaim {key} has no volume"
+            elif view.get(Node, request.node_name) is None:
+                yield f"{seen.sentence()}, although that node is no longer in its cache"
         return
     node, obj = assumed and view.get(Node, assumed.node_name), request.obj
     if not node or obj.kind not in (CLAIM, VOLUME) or assumed.uid != pod.metadata.uid:
@@ -100,7 +106,7 @@ def _why_wait_is_over(attempt: Attempt, now: int) -> str | None:
         selected = claim.metadata.annotations.get(SELECTED_NODE_ANNOTATION)
         if selected != assumed.node_name and claim.metadata.uid not in reserved:
             return f"claim {key_of(claim)} has neither a reserved volume nor the selected node"
-    return "all are bound" if not unbound and all(map(storage.volume_of, claims)) else None
+    return _ALL_BOUND if not unbound and all(map(storage.volume_of, claims)) else None
 
 
 @transition(
@@ -133,16 +139,42 @@ def a_pod_waits_for_volumes_only_while_they_can_come(
                 yield f"{name} keeps pod {key} waiting for its claims, although {why}"
             elif all(each != key for _, each in process.later):
                 yield f"{name} keeps pod {key} waiting for its claims without a timeout"
+
     for key, assumed in was.assumed.items() if was.failed is not process.memory.failed else ():
         failed = process.memory.failed.get(key)
         if assumed.waits_for != "VolumeBinding" or not failed or failed is was.failed.get(key):
             continue
         view = scheduler_view(after, name)
         pod = view.get(Pod, key)
-        is_waiting = pod and failed.is_error and pod.metadata.uid == assumed.uid
-        if (
-            pod
-            and is_waiting
-            and not _why_wait_is_over(Attempt(view, was, pod), after.now(process) + 1)
-        ):
-            yield f"{name} gives up on pod {key}, although its claims can still be bound"
+        if not pod or not failed.is_error or pod.metadata.uid != assumed.uid:
+            continue
+        why = _why_wait_is_over(Attempt(view, was, pod), after.now(process) + 1)
+        if why is None or (why == _ALL_BOUND and _can_reach_volumes(view, pod, assumed.node_name)):
+            yield f"{name} gives up on pod {key}, although its claims are bound or can still be"
+
+
+def _can_reach_volumes(view: View, pod: Pod, name: str) -> bool:
+    node, storage = view.get(Node, name), StorageObjects.of(view)
+    volumes = (storage.volume_of(storage.claims[key]) for key in claim_keys(pod))
+    return node is not None and not any(violates_volume_affinity(each, node) for each in volumes)
+
+
+@transition("kube", source=f"{SOURCE}: bindAPIUpdate", sees=(Answered,), by=(SCHEDULER_PROCESS,))
+def the_scheduler_remembers_its_volume_writes(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """The scheduler keeps the resourceVersion of each claim or volume that it updates for a pod.
+
+    Without it, a stale cache would look as if the claim had been returned.
+    """
+    for seen in observed:
+        request = seen.request
+        if not isinstance(request, Update) or not seen.response.ok or not is_scheduler(seen.process):
+            continue
+        write = request.obj.kind, key_of(request.obj), seen.response.resource_version
+        assumed = after.processes[seen.process].memory.assumed
+        running = before.processes[seen.process].running.values()
+        keys = [each.key for each in running if each.request is request]
+        is_lost = all(key in assumed and write not in assumed[key].written for key in keys)
+        if keys and is_lost and write[0] in (CLAIM, VOLUME):
+            yield f"{seen.sentence()}, but will not wait for its cache to show that write"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from wavetank.generation.choices import Choices
 from wavetank.generation.competing_pods import WEB, add_competing_pods, add_scheduler
-from wavetank.generation.draft import Draft, Manifest
+from wavetank.generation.draft import Draft, Manifest, manifest
 from wavetank.generation.nodes import NODE_PATCHES, add_varied_nodes
 from wavetank.generation.placement import expression
 
@@ -27,7 +27,9 @@ _BUDGET_SELECTORS: dict[str, Manifest | None] = {
 def add_priority(choices: Choices, draft: Draft, spec: Manifest, *classes: str) -> None:
     """Give a pod spec one of these priority classes; "" is none."""
     if name := choices.pick("priority", *classes):
-        draft.add("PriorityClass", name, **PRIORITY_CLASSES[name])
+        priority_class = manifest("PriorityClass", name, **PRIORITY_CLASSES[name])
+        if priority_class not in draft.objects:
+            draft.objects.insert(0, priority_class)  # admission needs it before the pods
         spec["priorityClassName"] = name
 
 

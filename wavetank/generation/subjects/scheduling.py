@@ -94,7 +94,7 @@ def spread_replicas(choices: Choices, draft: Draft) -> None:
         add_service(choices.within("service"), draft, WEB)
     if is_descheduled:
         draft.controllers.add("descheduler")
-    add_scheduler(choices, draft, "hard spread", "soft spread")
+    add_scheduler(choices, draft, "hard spread", "soft spread", "soft zone spread")
     draft.emphasis |= {"add_node": 3, "edit": 1}
 
 
