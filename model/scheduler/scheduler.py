@@ -42,7 +42,9 @@ def schedule(view: View, key: str) -> Reconciling:
     profile = None if pod is None else queue.profile_for(memory, pod)
     if profile is None and key in queue.waiting_pods(memory):
         assert pod is not None
-        yield Enqueue(queue.woken_by_room(forget(memory, key), view, pod, memory.assumed[key].node_name))
+        yield Enqueue(
+            queue.woken_by_room(forget(memory, key), view, pod, memory.assumed[key].node_name)
+        )
         memory = forget(memory, key)
     yield Remember(memory)
     if pod is None or profile is None or queue.is_held_back(profile, pod):

@@ -223,7 +223,8 @@ def a_preemption_is_carried_out(
             elif isinstance(request, Delete) and request.key not in work.marked:
                 yield f"{seen.sentence()} without adding the DisruptionTarget condition"
             elif isinstance(request, UpdateStatus) and (other := key_of(request.obj)) != key:
-                if (key, other) not in work.victims | work.displaced:
+                is_affected = (key, other) in work.victims | work.displaced
+                if not is_affected:
                     yield f"{seen.sentence()}, which is neither a victim nor displaced by pod {key}"
         elif work.victims and not any(each.key == key for each in process.running.values()):
             for other in sorted(other for owner, other in work.undone if owner == key):

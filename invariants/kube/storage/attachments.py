@@ -107,7 +107,7 @@ def unneeded_since(
         for node in view.list(Node)
         for volume in _attached_volumes(node) - needed.get(node.metadata.name, set())
     )
-    found = FrozenMap({pair: since.get(pair, view.now) for pair in pairs})
+    found: Unneeded = FrozenMap({pair: since.get(pair, view.now) for pair in pairs})
     return since if found == since else found
 
 

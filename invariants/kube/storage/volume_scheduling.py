@@ -169,7 +169,11 @@ def the_scheduler_remembers_its_volume_writes(
     """
     for seen in observed:
         request = seen.request
-        if not isinstance(request, Update) or not seen.response.ok or not is_scheduler(seen.process):
+        if (
+            not isinstance(request, Update)
+            or not seen.response.ok
+            or not is_scheduler(seen.process)
+        ):
             continue
         write = request.obj.kind, key_of(request.obj), seen.response.resource_version
         assumed = after.processes[seen.process].memory.assumed

@@ -1,0 +1,74 @@
+"""Faults planted in the scheduler and the volume controllers, each on a small generated cluster."""
+
+from random import Random
+
+import pytest
+
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario
+
+TWO_LARGE_PODS = {"subject": "node_capacity", "p1.cpu": "2", "p2.cpu": "2"}
+PREEMPTOR = {"subject": "preemption", "p1.start": "n1", "p2.priority": "high", "p2.start": "later"}
+WAITING_CLAIM = {"subject": "volume_scheduling", "storage.waits": True}
+
+FAULTS = {
+    "a_pod_that_fits_again_is_requeued": (
+        ("scheduler.hints", "a_node_opens", "now and not was", "False"),
+        {"subject": "node_selection", "nodes.n1": "cordoned"},
+        "settle; uncordon",
+    ),
+    "the_scheduler_picks_the_best_node": (
+        ("scheduler.decision", "decide", "max(totals)", "min(totals)"),
+        {"subject": "node_scoring", "nodes.n1": "avoided"},
+        "",
+    ),
+    "scheduling_failures_back_off": (
+        ("scheduler.binding", "give_up", "backoff_left(memory, key, latest.now)", "None"),
+        TWO_LARGE_PODS,
+        "at scheduler:Bind:Pod; refuse_write",
+    ),
+    "a_pod_is_assumed_until_its_binding_is_decided": (
+        ("scheduler.cache", "assumed_pod_expired", "return False", "return True"),
+        TWO_LARGE_PODS,
+        "",
+    ),
+    "a_pod_preempts_when_it_may": (
+        ("scheduler.preemption", "Preemption.is_eligible", '== "Never"', '== "never"'),
+        PREEMPTOR | {"p2.priority": "polite"},
+        "settle; apply p2",
+    ),
+    "a_preemption_is_carried_out": (
+        ("scheduler.preempting", "preempt", "if failures", "if False"),
+        PREEMPTOR,
+        "settle; apply p2; at scheduler:Delete:Pod; refuse_write",
+    ),
+    "a_pod_waits_for_volumes_only_while_they_can_come": (
+        ("scheduler.queue", "woken", "list(waiting_pods(memory))", "[]"),
+        WAITING_CLAIM,
+        "hold persistentvolume-binder-controller; settle",
+    ),
+    "a_mounted_volume_is_detached_after_six_minutes": (
+        ("controllers.attach_detach", "may_detach", "seconds >= LONGEST_UNMOUNT", "True"),
+        {"subject": "volume_failover", "p2.start": "later"},
+        "settle; wait 1; cut_node n1; jump 60; delete_pod p1 True; settle",
+    ),
+    "storage_in_use_keeps_its_finalizer": (
+        ("controllers.volume_protection", "_held", "elif is_used", "elif False"),
+        WAITING_CLAIM | {"plane.protection": True},
+        "settle; delete_object c1",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_the_invariant_detects_the_fault_and_holds_without_it(name):
+    (module, *edit), recipe, script = FAULTS[name]
+    scenario = Scenario(recipe, tuple(filter(None, script.split("; "))))
+    search = ScenarioSearch(Checker.of(KUBE, [invariant_named(KUBE, name)]), Random(0))
+    assert not search.play(scenario).run.findings
+    with apply_edits([SourceEdit(f"wavetank.model.{module}", *edit)]):
+        assert [each.invariant.name for each in search.play(scenario).run.findings][:1] == [name]
