@@ -36,6 +36,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_active,
     is_active_for,
     is_ready,
+    is_terminal,
 )
 from wavetank.invariants.kube.oracle.rollouts import resolve_percentage
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
@@ -86,6 +87,9 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
         if is_deleting(owner):
             continue
         pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]
+        # A pod that a finalizer holds before it ever ran occupies its node, and stalls an update.
+        held = [p for p in pods if is_deleting(p) and p.metadata.finalizers and not is_terminal(p)]
+        pods = [pod for pod in pods if pod not in held]
         images = [container.image for container in owner.spec.template.spec.containers]
         strategy = owner.spec.update_strategy
         never_ready = not stays_healthy(plane, owner.spec.template.spec, owner.metadata.namespace)
@@ -93,7 +97,7 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
         never_ready = never_ready or any(
             not pod.spec.node_name and not feasible_nodes(plane, pod) for pod in pods
         )
-        rolls = strategy.type == "RollingUpdate" and not never_ready
+        rolls = strategy.type == "RollingUpdate" and not never_ready and not held
         rolls = rolls and not may_have_missed_node_update(plane, owner)
         surges = strategy.rolling_update is not None and strategy.rolling_update.max_surge
         for node in plane.objects(Node.kind):
@@ -104,6 +108,7 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
                 if target_node(pod) == name and pod.status.phase not in TERMINAL_PHASES
             ]
             fewest, most = daemon_pod_range(owner, node)
+            fewest = 0 if name in map(target_node, held) else fewest
             if not most:  # an unbound pod triggers no sync
                 node_pods = [pod for pod in node_pods if pod.spec.node_name]
             if any(target_node(pod) == name and pod.status.phase == "Failed" for pod in pods):
