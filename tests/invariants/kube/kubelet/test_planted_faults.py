@@ -1,0 +1,112 @@
+"""Each invariant of the kubelet and the node controllers detects a fault planted in the model."""
+
+import pytest
+
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.generation.clusters import build_cluster
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+from wavetank.scenarios.player import Player
+
+POD = {"subject": "pod_lifecycle"}
+CROWDED = {"subject": "kubelet_admission", "b.cpu": "600m", "a.cpu": "600m"}
+NODES = {"subject": "unreachable_nodes", "nodes.gracePeriod": 20, "nodes.cordonTaint": True}
+REBOOT = "crash_node n1; release; settle"
+
+
+def evidence(name, recipe, script):
+    cluster = build_cluster(recipe)
+    run = Run(KUBE, cluster.config, Checker.of(KUBE, [invariant_named(KUBE, name)]))
+    player = Player(run, cluster)
+    for command in script.split("; "):
+        player.play(command)
+    return " ".join(line for finding in run.findings or run.settle() for line in finding.evidence)
+
+
+FAULTS = {
+    "kubelets_refuse_what_does_not_fit": (
+        {"subject": "kubelet_admission", "initialPods": 2, "b.cpu": "1100m", "c.cpu": "20m"},
+        "settle",
+        ("kubelet.admission", "admit_all", "rejected[pod.metadata.uid] = reason",
+         "rejected[pod.metadata.uid] = reason; admitted = admitted.with_pod(_room_of(pod))"),
+        "rejects pod default/c",
+    ),
+    "admission_is_final_and_oldest_first": (
+        CROWDED,
+        "settle; wait 1; crash_node n1; apply default/a; release; settle",
+        ("kubelet.admission", "admit_all", "admitted = admitted.with_pod(_room_of(pod))", "pass"),
+        "starts pod default/a",
+    ),
+    "admitted_pods_match_their_node": (
+        {"subject": "kubelet_admission", "b.requires": "selector"},
+        "settle",
+        ("kubelet.admission", "admission_refusal", "has_its_labels(pod, node)", "True"),
+        "labels do not satisfy",
+    ),
+    "terminal_status_describes_how_the_pod_ended": (
+        POD | {"finalizer": True},
+        "settle; delete_pod False; settle",
+        ("kubelet.status", "last_status", '"Succeeded" if succeeded else "Failed"', '"Succeeded"'),
+        "the exit codes are",
+    ),
+    "synced_pods_match_the_store": (
+        POD | {"finalizer": True},
+        "settle; delete_pod True; at kubelet:UpdateStatus:Pod; refuse_write; settle; wait 1",
+        ("kubelet.stopping", "terminate", "written.code >= 500", "False"),
+        "is Running in the store and does not run",
+    ),
+    "pods_resume_from_their_status": (
+        POD | {"init": "i"},
+        f"settle; {REBOOT}",
+        ("kubelet.starting", "found_again", 'run.stage == "init"', "False"),
+        "does not run again",
+    ),
+    "probes_kill_only_at_their_threshold": (
+        {"subject": "container_probes", "liveness": True},
+        "work 12",
+        ("kubelet.probes", "verdict", " if not succeeded]", "]"),
+        "has not reached its failureThreshold",
+    ),
+    "mirror_pods_are_replaced_when_outdated": (
+        {"subject": "static_pods", "other": "static-n1"},
+        "settle",
+        ("kubelet.static_pods", "is_outdated", "is_another or ", ""),
+        "keeps an outdated mirror pod",
+    ),
+    "containers_wait_only_for_missing_dependencies": (
+        {"subject": "pod_references", "ConfigMap.optional": True, "ConfigMap.state": "missing"},
+        "settle",
+        ("kubelet.references", "read", "elif not each.optional:", "else:"),
+        "is waiting",
+    ),
+    "node_controllers_change_only_their_taints": (
+        NODES,
+        "settle; cordon n1; settle",
+        ("controllers.node_lifecycle", "taints_of", "taint.key not in _OURS or ", ""),
+        "changes the taint node.kubernetes.io/unschedulable",
+    ),
+    "status_writers_change_only_their_fields": (
+        NODES,
+        "settle; hold node-lifecycle-controller/Pod; container_crashes; settle; cut_node n1; jump 60",
+        ("controllers.node_lifecycle", "_health", "yield view.update_status(\n",
+         "from wavetank.model.apiserver.requests import UpdateStatus; yield UpdateStatus(\n"),
+        "overwrites the status that the kubelet reported",
+    ),
+    "pod_gc_pass_is_complete": (
+        {"subject": "pod_garbage_collection", "nodes.threshold": 1, "pods": 2}
+        | {"b.policy": "Never", "c.policy": "Never"},
+        "settle; wait 2",
+        ("controllers.pod_garbage", "surplus", "len(ended) - most", "len(ended) * (len(ended) > 1)"),
+        "keeps 0 of 2 terminated pods",
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_a_planted_fault_is_detected(name):
+    recipe, script, (module, *edit), expected = FAULTS[name]
+    assert evidence(name, recipe, script) == ""
+    with apply_edits([SourceEdit(f"wavetank.model.{module}", *edit)]):
+        assert expected in evidence(name, recipe, script)
