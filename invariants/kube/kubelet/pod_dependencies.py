@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, transition
 from wavetank.invariants.kube.oracle.config_references import (
+    ROOT_CA_CONFIG_MAP,
     env_references,
     has_env_sources,
     has_volume_sources,
@@ -25,7 +26,12 @@ from wavetank.invariants.kube.oracle.containers import (
     started_containers,
 )
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.kubelet_syncs import SyncStart, completed_syncs, last_look
+from wavetank.invariants.kube.oracle.kubelet_syncs import (
+    SyncStart,
+    completed_syncs,
+    is_current_sync,
+    last_look,
+)
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
 from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
 from wavetank.invariants.kube.oracle.state import machines
@@ -104,19 +110,27 @@ def who_has_what_it_needs_starts(plane: ControlPlane) -> Iterator[str]:
             )
             if pod is None or any(_claim_names(pod.spec)):
                 continue
-            if _has_dependencies(plane, pod, *pod.spec.init_containers, *pod.spec.containers):
+            if _has_dependencies(
+                plane, pod, sandbox, *pod.spec.init_containers, *pod.spec.containers
+            ):
                 yield (
                     f"pod {sandbox.key} is still waiting ({held[0].held_up_by}), although its "
                     "images, ConfigMaps and Secrets all exist"
                 )
 
 
-def _has_dependencies(plane: ControlPlane, pod: Pod, *containers: Container) -> bool:
-    """Return whether the pod's volume sources, and these containers' images and sources, exist."""
+def _has_dependencies(
+    plane: ControlPlane, pod: Pod, sandbox: Sandbox, *containers: Container
+) -> bool:
+    """Return whether these containers' images and sources exist, and the pod has its volumes.
+
+    Volumes that are mounted already outlast their sources.
+    """
     namespace = pod.metadata.namespace
+    is_mounted = any(run.started_at is not None for run in sandbox.containers)
     return (
         all(each.image not in plane.config.missing_images for each in containers)
-        and has_volume_sources(plane, namespace, pod.spec)
+        and (is_mounted or has_volume_sources(plane, namespace, pod.spec))
         and has_env_sources(plane, namespace, *containers)
     )
 
@@ -162,11 +176,44 @@ def containers_wait_only_for_missing_dependencies(
         if run is None or not run.held_up_by or any(_claim_names(sync.pod.spec)):
             continue
         container = container_of(sync.pod, run.name)
-        if container and _has_dependencies(after, sync.pod, container):
+        if (
+            container
+            and sync.sandbox
+            and _has_dependencies(after, sync.pod, sync.sandbox, container)
+        ):
             yield (
                 f"container {run.name} of pod {key_of(sync.pod)} is waiting ({run.held_up_by}), "
                 "although its image, ConfigMaps and Secrets all exist"
             )
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: ConfigMaps; Secrets",
+    when=machines,
+    ghosts=(last_look, reads_may_be_outdated),
+)
+def containers_start_with_a_current_environment(
+    before: ControlPlane, action: Action, after: ControlPlane, look: SyncStart, outdated: bool
+) -> Iterator[str]:
+    """Each start of a container reads the ConfigMaps and Secrets of its environment again."""
+    for node, sandbox, run, _ in () if outdated else started_containers(before, after):
+        pod = cached_pod_of(after, node, sandbox)
+        container = None if pod is None else container_of(pod, run.name)
+        if not (
+            pod and container and is_current_sync(look, after, KUBELET_PREFIX + node, sandbox.key)
+        ):
+            continue
+        for kind, source, _ in env_references(container, optional=True):
+            key = f"{pod.metadata.namespace}/{source}"
+            name, current = f"{kind} {key}", after.store.keys.get(store_key(kind, key))
+            if name in after.config.granted or source == ROOT_CA_CONFIG_MAP:
+                continue
+            if run.given.get(name) != (current and current.mod_revision):
+                yield (
+                    f"container {run.name} of pod {sandbox.key} was started without the current "
+                    f"version of {name}"
+                )
 
 
 @transition(

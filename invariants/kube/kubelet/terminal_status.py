@@ -22,6 +22,9 @@ from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodRejected
 from wavetank.model.world import Action
 
+FAILURE_REASONS = ("Evicted", "DeadlineExceeded", "NodeAffinity", "OutOf")
+"""The prefixes of the reasons for which a kubelet fails a pod, whatever its exit codes."""
+
 SIGNAL_EXIT_CODES = (137, 143)
 """The exit codes after SIGKILL and SIGTERM."""
 
@@ -99,7 +102,8 @@ def _inconsistencies(pod: Pod) -> Iterator[str]:
     for each in container_statuses(pod):
         if each.state.running is not None:
             yield f"container {each.name} is reported as running"
-    succeeded = not status.reason and all(codes.get(c.name) == 0 for c in pod.spec.containers)
+    is_failed = status.reason.startswith(FAILURE_REASONS)
+    succeeded = not is_failed and all(codes.get(c.name) == 0 for c in pod.spec.containers)
     if succeeded != (status.phase == "Succeeded"):
         yield f"the exit codes are {codes} and the reason is {status.reason!r}"
 

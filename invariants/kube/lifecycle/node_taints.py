@@ -70,13 +70,13 @@ def node_controllers_change_only_their_taints(
     needs=runs_controllers(CORDON_TAINT_CONTROLLER),
 )
 def cordon_taint_converges(plane: ControlPlane) -> Iterator[str]:
-    """Eventually a node has the unschedulable NoSchedule taint exactly if it is cordoned."""
+    """Eventually a node has the unschedulable taint exactly if it is cordoned."""
     for node in plane.objects(Node.kind):
-        effects = {each.effect for each in node.spec.taints if each.key == UNSCHEDULABLE_TAINT}
-        if ("NoSchedule" in effects) != node.spec.unschedulable:
+        is_tainted = any(each.key == UNSCHEDULABLE_TAINT for each in node.spec.taints)
+        if is_tainted != node.spec.unschedulable:
             yield (
                 f"node {node.metadata.name} has unschedulable={node.spec.unschedulable}, but "
-                f"{'has' if effects else 'lacks'} the taint {UNSCHEDULABLE_TAINT}"
+                f"{'has' if is_tainted else 'lacks'} the taint {UNSCHEDULABLE_TAINT}"
             )
 
 

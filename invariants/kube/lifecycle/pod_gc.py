@@ -109,11 +109,13 @@ class PodGcPass:
     - ``missed``: since when each node has been missing.
     - ``due``: the nodes that this pass must still read.
     - ``untold``: the key of the pod that could not be marked as failed.
+    - ``has_begun``: whether a pass has been observed. Until then the controller's memory counts.
     """
 
     missed: FrozenMap[str, int] = FrozenMap()
     due: frozenset[str] = frozenset()
     untold: str = ""
+    has_begun: bool = False
 
 
 @history(
@@ -137,9 +139,10 @@ def pods_are_collected_with_care(
         for name in sorted({pod.spec.node_name for pod in view.list(Pod)} - {""}):
             if view.get(Node, name) is None:
                 known = seen.memory.get(name)
-                missed[name] = view.now if known is None else sweep.missed.get(name, known.at)
+                first = view.now if known is None or sweep.has_begun else known.at
+                missed[name] = view.now if known is None else sweep.missed.get(name, first)
         due = frozenset(name for name, at in missed.items() if view.now - at >= QUARANTINE_SECONDS)
-        return PodGcPass(FrozenMap(missed), due)
+        return PodGcPass(FrozenMap(missed), due, has_begun=True)
     if isinstance(seen, ReconcileRan):
         yield from (
             f"{seen.sentence()}, but has not checked whether node {n} exists, although it has "
@@ -229,7 +232,7 @@ def pod_gc_pass_is_complete(
 
 def _omissions(work: PodGcWork, view: View) -> Iterator[str]:
     """Yield what is wrong with the set of pods that a finished pass has handled."""
-    terminated, surplus, kept = 0, [], []
+    terminated, surplus, kept = 0, list[Pod](), list[Pod]()
     for pod in view.list(Pod):
         node, is_handled = pod.spec.node_name, key_of(pod) in work.handled
         is_garbage = node in work.gone or _is_stuck(pod, view.get(Node, node))

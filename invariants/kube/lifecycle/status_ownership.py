@@ -13,14 +13,17 @@ from wavetank.invariants.kube.lifecycle.nodes import NODE_LIFECYCLE_CONTROLLER
 from wavetank.invariants.kube.lifecycle.pod_gc import POD_GC
 from wavetank.invariants.kube.oracle.containers import container_statuses
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pod_health import required_readiness_gates
+from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
 
-_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
+_NODE_CONDITIONS = ("Ready", "Pressure")
 
 OWNED_CONDITIONS = {
     (NODE_LIFECYCLE_CONTROLLER, "Pod"): ("Ready", "DisruptionTarget"),
@@ -28,7 +31,11 @@ OWNED_CONDITIONS = {
     (POD_GC, "Pod"): ("DisruptionTarget",),
     (KUBELET_PREFIX, "Node"): _NODE_CONDITIONS,
 }
-"""The conditions that a writer may change, by its name prefix and the kind."""
+"""The suffixes of the conditions that a writer may change, by its name prefix and the kind."""
+
+
+def _changed_conditions(old: Pod | Node, new: Pod | Node) -> set[str]:
+    return {each.type for each in set(old.status.conditions) ^ set(new.status.conditions)}
 
 
 @transition(
@@ -42,18 +49,20 @@ def status_writers_change_only_their_fields(
 ) -> Iterator[str]:
     """Node controllers keep what a kubelet reported about a pod, and other writers' conditions.
 
-    A kubelet likewise keeps the conditions of its Node that it does not own.
+    A kubelet likewise keeps the conditions of its Node that it does not own, and the readiness
+    gates of a pod that is not terminal.
     """
     for event, old, new in updated_objects(observed):
+        if isinstance(new, Pod) and event.by.startswith(KUBELET_PREFIX) and not is_terminal(new):
+            gates = required_readiness_gates(new.spec, ())
+            for name in sorted(gates and gates & _changed_conditions(old, new)):
+                yield f"{event.sentence()}: this changes the readiness gate {name}"
         for (writer, kind), owned in OWNED_CONDITIONS.items():
             if kind != event.kind or not event.by.startswith(writer):
                 continue
             if not isinstance(event.request, UpdateStatus):
                 continue
-            changed = {
-                each.type for each in set(old.status.conditions) ^ set(new.status.conditions)
-            }
-            for name in sorted(changed.difference(owned)):
+            for name in sorted(c for c in _changed_conditions(old, new) if not c.endswith(owned)):
                 yield f"{event.sentence()}: this changes another writer's condition {name}"
             if isinstance(new, Node):
                 continue

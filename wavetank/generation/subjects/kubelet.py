@@ -34,7 +34,8 @@ def _add_node(choices: Choices, draft: Draft, n1: Manifest) -> None:
 
 
 def _restart_policy(choices: Choices) -> str | None:
-    return choices.pick("restartPolicy", None, None, "OnFailure", "Never")
+    policies: tuple[str | None, ...] = (None, None, "OnFailure", "Never")
+    return choices.pick("restartPolicy", *policies)
 
 
 def _lifetime(choices: Choices) -> int | None:
@@ -254,7 +255,7 @@ def pod_references(choices: Choices, draft: Draft) -> None:
         user = spec[second][-1] if second and source.flag("inSecond") else spec["containers"][0]
         _add_reference(source, spec, user, kind)
         data = {"data": {"mode": "YQ=="}}
-        states = {
+        states: dict[str, Manifest | None] = {
             "exists": data,
             "missing": None,
             "otherKey": {"data": {"other": "YQ=="}},
@@ -271,7 +272,7 @@ def static_pods(choices: Choices, draft: Draft) -> None:
     """A static pod, and a pod that competes for the node or mirrors an earlier version."""
     _add_node(choices, draft, node("n1", cpu="1"))
     static = choices.within("nodes.static")
-    spec = _lifecycle_spec(static, draft) | {"nodeName": "n1"}
+    spec: Manifest = _lifecycle_spec(static, draft) | {"nodeName": "n1"}
     spec["containers"][0]["resources"] = {"requests": {"cpu": "500m"}}
     draft.static_pods.append(manifest("Pod", "static", spec=spec))
     if name := choices.pick("other", None, "a", "a", "static-n1"):

@@ -35,7 +35,7 @@ FAULTS = {
     ),
     "admission_is_final_and_oldest_first": (
         CROWDED,
-        "settle; wait 1; crash_node n1; apply default/a; release; settle",
+        "settle; wait 1; crash_node n1; apply default/a; settle; release; settle",
         ("kubelet.admission", "admit_all", "admitted = admitted.with_pod(_room_of(pod))", "pass"),
         "starts pod default/a",
     ),
@@ -89,7 +89,7 @@ FAULTS = {
     ),
     "status_writers_change_only_their_fields": (
         NODES,
-        "settle; hold node-lifecycle-controller/Pod; container_crashes; settle; cut_node n1; jump 60",
+        "settle; hold node-life*/Pod; container_crashes; settle; cut_node n1; jump 60",
         ("controllers.node_lifecycle", "_health", "yield view.update_status(\n",
          "from wavetank.model.apiserver.requests import UpdateStatus; yield UpdateStatus(\n"),
         "overwrites the status that the kubelet reported",
@@ -98,7 +98,7 @@ FAULTS = {
         {"subject": "pod_garbage_collection", "nodes.threshold": 1, "pods": 2}
         | {"b.policy": "Never", "c.policy": "Never"},
         "settle; wait 2",
-        ("controllers.pod_garbage", "surplus", "len(ended) - most", "len(ended) * (len(ended) > 1)"),
+        ("controllers.pod_garbage", "surplus", " - most", " * (len(ended) > 1)"),
         "keeps 0 of 2 terminated pods",
     ),
 }  # fmt: skip
