@@ -24,6 +24,7 @@ from wavetank.invariants.kube.oracle.containers import (
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
+from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting
@@ -63,6 +64,8 @@ def synced_pods_match_the_store(
     that failed may wait for the next scheduled sync.
     """
     if before.config.running is not None:  # an imported status predates the kubelet
+        return
+    if was_fault_injected(before, "restore etcd", "flip bit"):  # the store changes without events
         return
     for node, machine in before.machines.items():
         process = before.processes[ProcessName(KUBELET_PREFIX + node)]

@@ -12,12 +12,19 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import container_statuses, is_static, sandbox_of
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
-from wavetank.invariants.kube.oracle.pods import is_disruption_target, is_ready, is_terminal
+from wavetank.invariants.kube.oracle.pods import (
+    container_of,
+    is_disruption_target,
+    is_ready,
+    is_terminal,
+)
+from wavetank.invariants.kube.oracle.probes import simulate_probes
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodRejected
 from wavetank.model.world import Action
@@ -127,13 +134,21 @@ def _container_differences(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
             yield f"{name} never ran, and is not reported as terminated with an error"
 
 
+def _fails_a_probe(pod: Pod, run: ContainerRun) -> bool:
+    """Return whether a startup or liveness probe will kill this running container, or has."""
+    container = container_of(pod, run.name)
+    if container is None or run.behaviour is None or run.state != "running":
+        return False
+    return simulate_probes(container, run).killed is not None
+
+
 def _reason_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     """Yield an error if the reason does not say why the kubelet stopped the pod."""
     reason, since = pod.status.reason, sandbox.stops_since
     was_interrupted = any(
         run.state == "running" or (since is not None and (run.finished_at or 0) > since)
         for run in sandbox.containers
-        if run.stage == "main"
+        if run.stage == "main" and not _fails_a_probe(pod, run)
     )
     if sandbox.evicted:
         if not sandbox.overdue and (reason != "Evicted" or not is_disruption_target(pod)):

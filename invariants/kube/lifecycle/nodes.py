@@ -348,11 +348,8 @@ def silent_nodes_are_emptied_in_time(
     if not name.startswith(NODE_LIFECYCLE_CONTROLLER):
         return books
     if isinstance(seen, ReconcileBegan):
-        known = (
-            books.get(name) or _health_from_memory(seen.memory)
-            if seen.memory.heard
-            else NodeHealth()
-        )
+        # a controller that knows no node has restarted, or all nodes were deleted
+        known = (seen.memory.heard and books.get(name)) or _health_from_memory(seen.memory)
         return books.set(name, _start_sync(known, seen.view))
     health = books.get(name)
     if health is None:
