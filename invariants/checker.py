@@ -7,12 +7,12 @@ can store it with the state. An invariant is re-evaluated only when its inputs c
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Container, Hashable, Iterable
 from typing import Any, Generic, TypeVar
 
 from attrs import field
 
-from wavetank.invariants.dispatch import Dispatcher, IndexedGhosts, Subscribers
+from wavetank.invariants.dispatch import Dispatcher, Subscribers
 from wavetank.invariants.evaluation import (
     EvidenceList,
     Finding,
@@ -28,12 +28,11 @@ from wavetank.invariants.evaluation import (
 )
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.step_diff import StepDiff
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer, Observation, Transition
+from wavetank.model.world import Action, Layer, Transition
 
 W = TypeVar("W")
 
@@ -131,31 +130,30 @@ class Checker(Generic[W]):
         subscribers = turns.concerned_by(observed) if observed else _NO_SUBSCRIBERS
         old_ghosts = ghosts = readings.ghosts
         ghost_history: list[NamedValues] = []
-        for at, folded in enumerate(subscribers.ghosts):
+        for seen, folded in zip(observed, subscribers.ghosts):  # noqa: B905  (equally long)
             ghost_history.append(ghosts)
-            if folded:
-                ghosts = _fold_ghosts(folded, ghosts, sides, observed[at])
-        if folded := turns.folded(changed):
-            ghosts = _fold_ghosts(folded, ghosts, sides, None)
+            for name, fold, place in folded:
+                previous = ghosts[name]
+                if (value := fold(previous, was[place], seen, now[place])) is not previous:
+                    ghosts = ghosts.set(name, value)
+        for name, fold, place in turns.folded(changed):
+            ghosts = ghosts.set(name, fold(ghosts[name], was[place], None, now[place]))
         if ghosts is not old_ghosts:
             changed |= turns.moved(old_ghosts, ghosts)
         evidence: EvidenceList = []
         evaluate_groups(turns.asked(changed), sides, action, ghosts, evidence)
-        if subscribers.seeing:
-            rows = [row(observed) for row in subscribers.shown]
-            for inv, place, row in subscribers.seeing:
-                check, read = inv.check, inv.ghosts
-                if not read:
-                    messages = check(was[place], action, now[place], rows[row])
-                elif len(read) == 1:  # a call that unpacks its arguments is much slower
-                    messages = check(
-                        was[place], action, now[place], rows[row], ghosts[read[0].name]
-                    )
-                else:
-                    ghost_values = ghost_arguments(inv, ghosts)
-                    messages = check(was[place], action, now[place], rows[row], *ghost_values)
-                for sentence in messages:
-                    evidence.append((inv, sentence))
+        rows = []
+        for select in subscribers.shown:
+            rows.append(select(observed))
+        for inv, check, place, row, read in subscribers.seeing:
+            if read is None:
+                messages = check(was[place], action, now[place], rows[row])
+            elif len(inv.ghosts) == 1:  # a call that unpacks its arguments is much slower
+                messages = check(was[place], action, now[place], rows[row], read(ghosts))
+            else:
+                messages = check(was[place], action, now[place], rows[row], *read(ghosts))
+            for sentence in messages:
+                evidence.append((inv, sentence))
         monitors = readings.monitors
         if subscribers.histories:
             monitors = advance_monitors(
@@ -194,13 +192,17 @@ class Checker(Generic[W]):
         """
         return {i.name: i.rounds(self._part(i, world)) for i in self._of_kind(Kind.EVENTUALLY)}
 
-    def reached(self, world: W, readings: CheckerState | None = None) -> tuple[LivenessStatus, ...]:
-        """Return the status of each ``eventually`` invariant in this state.
+    def reached(
+        self, world: W, readings: CheckerState | None = None, only: Container[str] | None = None
+    ) -> tuple[LivenessStatus, ...]:
+        """Return the status of each ``eventually`` invariant, or of those named, in this state.
 
         ``readings`` supplies the values for invariants that read ghost variables.
         """
         statuses = []
         for inv in self._of_kind(Kind.EVENTUALLY):
+            if only is not None and inv.name not in only:
+                continue
             part = self._part(inv, world)
             if inv.needs is not None and not inv.needs(part):
                 statuses.append(LivenessStatus(inv, ()))
@@ -213,16 +215,3 @@ class Checker(Generic[W]):
                 missing = [message for _, message in unmet]
             statuses.append(LivenessStatus(inv, tuple(missing), value))
         return tuple(statuses)
-
-
-def _fold_ghosts(
-    ghosts: IndexedGhosts, values: NamedValues, sides: StepDiff, seen: Observation | None
-) -> NamedValues:
-    """Return the values of the ghost variables after one observation, or after a step."""
-    was, now = sides.was, sides.now
-    for name, fold, place in ghosts:
-        previous = values[name]
-        value = fold(previous, was[place], seen, now[place])
-        if value is not previous:
-            values = values.set(name, value)
-    return values

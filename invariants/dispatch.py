@@ -6,13 +6,13 @@ the selection is cached, and an invariant costs nothing in steps that do not aff
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from functools import lru_cache
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from typing import Any
 
 from wavetank.invariants.evaluation import InvariantGroup, NamedValues
-from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.ghosts import Ghost, passes_filters
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import ComponentViews, Projection, StepDiff
 from wavetank.model.values import frozen
@@ -24,7 +24,24 @@ _CACHE_SIZE = 4096
 IndexedGhosts = tuple[tuple[str, Callable[..., Any], int], ...]
 """Ghost variables, each as its name, its fold function and the view index of its component."""
 
-_Receivers = tuple[IndexedGhosts, list[tuple[int, Invariant]]]
+_Readers = tuple[list[Ghost[Any]], list[tuple[int, Invariant]]]
+_Receivers = tuple[IndexedGhosts, list[int]]
+
+
+class _TopicGetters(dict[type, Callable[[Any], Hashable]]):
+    """By class, a function that returns an observation's *topic*: its type, process and kind."""
+
+    def __missing__(self, cls: type) -> Callable[[Any], Hashable]:
+        if cls.__dictoffset__ or hasattr(cls, "__getattr__"):
+            self[cls] = lambda it: (cls, getattr(it, "process", None), getattr(it, "kind", None))
+        else:
+            self[cls] = attrgetter(
+                "__class__", *(n for n in ("process", "kind") if hasattr(cls, n))
+            )
+        return self[cls]
+
+
+_TOPIC_GETTERS = _TopicGetters()
 
 
 @frozen
@@ -33,14 +50,14 @@ class Subscribers:
 
     - ``ghosts``: for each observation, the ghost variables that receive it.
     - ``shown``: functions that each select a subsequence of the observations.
-    - ``seeing``: the ``transition`` invariants that receive any, each with its view index and its
-      index in ``shown``.
+    - ``seeing``: the ``transition`` invariants that receive any, each with its function, its view
+      index, its index in ``shown``, and a getter of its ghost variables if it reads any.
     - ``histories``: the monitors that receive any, each with the indexes of its observations.
     """
 
     ghosts: tuple[IndexedGhosts, ...] = ()
     shown: tuple[Projection, ...] = ()
-    seeing: tuple[tuple[Invariant, int, int], ...] = ()
+    seeing: tuple[tuple[Invariant, Callable[..., Any], int, int, Projection | None], ...] = ()
     histories: tuple[tuple[Invariant, tuple[int, ...]], ...] = ()
 
 
@@ -105,8 +122,12 @@ class Dispatcher:
         self._bits = {
             g.name: 1 << at for at, g in enumerate(_collect_ghosts(state_checks), len(views))
         }
+        self._last_moved: tuple[NamedValues | None, NamedValues | None, int] = None, None, 0
         self._woken_by = {i: sum({self._bits[g.name] for g in i.ghosts}) for i in state_checks}
-        self._watchers: dict[tuple[Any, ...], list[int]] = {}
+        self._ghost_getters = {
+            i: itemgetter(*(g.name for g in i.ghosts)) if i.ghosts else None for i in invariants
+        }
+        self._of_topic: dict[Hashable, _Receivers] = {}
         self._concerned: dict[tuple[Any, ...], Subscribers] = {}
         self.asked = self._by_change(
             inv
@@ -115,7 +136,7 @@ class Dispatcher:
         )
         self.sought = self._by_change(inv for inv in invariants if inv.kind is Kind.SOMETIMES)
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
-        self._of_type: Callable[[type], _Receivers] = lru_cache(_CACHE_SIZE)(self._receivers)
+        self._of_type: Callable[[type], _Readers] = lru_cache(_CACHE_SIZE)(self._readers_of)
 
     def sides(self, before: Any, after: Any) -> StepDiff:
         """Return the views before and after a step, reusing those of the previous call."""
@@ -133,10 +154,14 @@ class Dispatcher:
 
     def moved(self, had: NamedValues | None, ghosts: NamedValues) -> int:
         """Return the mask of ghost variables that differ from ``had``, or of all if it is None."""
+        last_had, last_ghosts, bits = self._last_moved
+        if last_had is had and last_ghosts is ghosts:
+            return bits
         bits = 0
         for name, bit in self._bits.items():
             if had is None or had[name] is not ghosts[name]:
                 bits |= bit
+        self._last_moved = had, ghosts, bits
         return bits
 
     def _by_change(
@@ -166,49 +191,54 @@ class Dispatcher:
         return tuple([(g.name, g.fold, self._places[g]) for g in ghosts])
 
     def concerned_by(self, observed: tuple[Observation, ...]) -> Subscribers:
-        """Return the subscribers to these observations, cached by type, process and kind."""
-        row: tuple[Any, ...] = ()
+        """Return the subscribers to these observations, cached by their topics."""
+        topics: tuple[Hashable, ...] = ()
         for seen in observed:
-            row += type(seen), getattr(seen, "process", None), getattr(seen, "kind", None)
-        found = self._concerned.get(row)
+            topics += (_TOPIC_GETTERS[type(seen)](seen),)
+        found = self._concerned.get(topics)
         if found is None:
             if len(self._concerned) >= _CACHE_SIZE:
                 self._concerned.clear()
-                self._watchers.clear()
-            found = self._concerned[row] = self._concerned_by(observed, row)
+                self._of_topic.clear()
+            receivers = list(map(self._receivers_of, observed, topics))
+            found = self._concerned[topics] = self._subscribers(receivers)
         return found
 
-    def _concerned_by(self, observed: tuple[Observation, ...], row: tuple[Any, ...]) -> Subscribers:
+    def _subscribers(self, receivers: list[_Receivers]) -> Subscribers:
         received: dict[int, tuple[int, ...]] = {}
-        for at, seen in enumerate(observed):
-            for number in self._watchers_of(seen, row[3 * at : 3 * at + 3]):
-                received[number] = (*received.get(number, ()), at)
-        watchers = [(self._invariants[number], received[number]) for number in sorted(received)]
+        for at, (_, numbers) in enumerate(receivers):
+            for number in numbers:
+                received[number] = (*received[number], at) if number in received else (at,)
         rows: dict[tuple[int, ...], int] = {}
-        seeing = [
-            (inv, self._places[inv], rows.setdefault(places, len(rows)))
-            for inv, places in watchers
-            if inv.kind is Kind.TRANSITION
-        ]
+        seeing, histories = [], []
+        for number in sorted(received):
+            inv, places = self._invariants[number], received[number]
+            if inv.kind is Kind.HISTORY:
+                histories.append((inv, places))
+            else:
+                row = rows.setdefault(places, len(rows))
+                seeing.append((inv, inv.check, self._places[inv], row, self._ghost_getters[inv]))
         return Subscribers(
-            tuple([self._of_type(type(seen))[0] for seen in observed]),
+            tuple([ghosts for ghosts, _ in receivers]),
             tuple(map(_tuple_getter, rows)),
             tuple(seeing),
-            tuple(each for each in watchers if each[0].kind is Kind.HISTORY),
+            tuple(histories),
         )
 
-    def _watchers_of(self, seen: Observation, sort: tuple[Any, ...]) -> list[int]:
-        """Return the indexes of the monitors and transition invariants that receive ``seen``."""
-        found = self._watchers.get(sort)
+    def _receivers_of(self, seen: Observation, topic: Hashable) -> _Receivers:
+        """Return the ghost variables and the indexes of the invariants that receive ``seen``."""
+        found = self._of_topic.get(topic)
         if found is None:
-            found = self._watchers[sort] = [
-                number for number, inv in self._of_type(type(seen))[1] if inv.is_told(seen)
-            ]
+            ghosts, invariants = self._of_type(type(seen))
+            found = self._of_topic[topic] = (
+                self._indexed(g for g in ghosts if passes_filters(seen, g.by, g.of)),
+                [number for number, inv in invariants if passes_filters(seen, inv.by, inv.of)],
+            )
         return found
 
-    def _receivers(self, seen: type) -> _Receivers:
+    def _readers_of(self, seen: type) -> _Readers:
         """Return the ghost variables and the numbered invariants for a type of observation."""
-        return self._indexed(g for g in self.ghosts if issubclass(seen, g.sees)), [
+        return [g for g in self.ghosts if issubclass(seen, g.sees)], [
             (number, inv)
             for number, inv in enumerate(self._invariants)
             if (inv.kind is Kind.HISTORY if inv.sees is None else issubclass(seen, inv.sees))

@@ -45,7 +45,7 @@ from typing import Any, TypeVar
 
 from attrs import evolve, field, frozen
 
-from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.ghosts import Ghost, passes_filters
 from wavetank.invariants.validation import (
     InvalidInvariantError,
     describe_function,
@@ -152,12 +152,8 @@ class Invariant:
 
     def is_told(self, seen: object) -> bool:
         """Return whether an observation passes the ``sees``, ``by`` and ``of`` filters."""
-        process, kind = getattr(seen, "process", None), getattr(seen, "kind", None)
-        return (
-            (self.sees is None or isinstance(seen, self.sees))
-            and (not self.by or not process or process.startswith(self.by))
-            and (not self.of or not kind or kind in self.of)
-        )
+        is_seen = self.sees is None or isinstance(seen, self.sees)
+        return is_seen and passes_filters(seen, self.by, self.of)
 
     def rounds(self, part: Any) -> int:
         """Return the bound of an ``eventually`` invariant for this component, in fair rounds."""

@@ -72,14 +72,17 @@ def trigger(
     component: str,
     *,
     sees: tuple[type[Any], ...] = (),
+    by: tuple[str, ...] = (),
+    of: tuple[str, ...] = (),
     when: Callable[[Any], Any] | None = None,
     initially: Callable[[Any], Fired] = lambda part: False,
 ) -> Callable[[Callable[[Any, Any, Any], Fired]], Ghost[Excused]]:
     """Declare a trigger for ``unless=``. Once it has fired, it stays fired for the rest of the run.
 
-    The decorated ``fires(before, seen, after)`` returns a bool or yields subjects. ``sees`` and
-    ``when`` select the steps, as for a ghost variable. ``initially(part)`` is the same predicate
-    for the initial state, which may already contain the cause: the warm-up is not observed.
+    The decorated ``fires(before, seen, after)`` returns a bool or yields subjects. ``sees``,
+    ``by``, ``of`` and ``when`` select the steps, as for a ghost variable. ``initially(part)`` is
+    the same predicate for the initial state, which may already contain the cause: the warm-up is
+    not observed.
     """
 
     def declare(fires: Callable[[Any, Any, Any], Fired]) -> Ghost[Excused]:
@@ -93,6 +96,7 @@ def trigger(
             return excused if fired is False else _accumulate(excused, fired)
 
         fold.__module__ = fires.__module__
-        return Ghost(fires.__name__, component, describe_function(fires), start, fold, sees, when)
+        doc = describe_function(fires)
+        return Ghost(fires.__name__, component, doc, start, fold, sees, when, by, of)
 
     return declare

@@ -176,10 +176,8 @@ def _update_streaks(
     An invariant that has held for long enough is removed from ``streaks``.
     """
     missing = []
-    for reached in checker.reached(world, readings):
+    for reached in checker.reached(world, readings, streaks):
         name = reached.invariant.name
-        if name not in streaks:
-            continue
         streak = streaks[name]
         if reached.missing:
             missing.append(Finding(reached.invariant, reached.missing))

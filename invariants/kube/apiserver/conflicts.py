@@ -52,7 +52,12 @@ def _is_pending(plane: ControlPlane, process: Any, number: int) -> bool:
     return is_handled or (program is not None and program.sent)
 
 
-@ghost("kube", start=lambda plane: WritesByRequest(), sees=(ApiEvent, Answered))
+@ghost(
+    "kube",
+    start=lambda plane: WritesByRequest(),
+    sees=(ApiEvent, Answered),
+    of=(ResourceQuota.kind,),
+)
 def concurrent_quota_writes(
     writes: WritesByRequest, before: ControlPlane, seen: ApiEvent | Answered, after: ControlPlane
 ) -> WritesByRequest:

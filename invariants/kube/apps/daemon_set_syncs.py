@@ -319,7 +319,12 @@ Failures = FrozenMap[tuple[str, str], tuple[int, int]]
 """(time of the last deletion, count) of failed pods, by DaemonSet UID and node."""
 
 
-@ghost("kube", start=lambda plane: None if plane.config.warm_up else Failures(), sees=(Asked,))
+@ghost(
+    "kube",
+    start=lambda plane: None if plane.config.warm_up else Failures(),
+    sees=(Asked,),
+    by=(DAEMON_SET_CONTROLLER,),
+)
 def deleted_failed_daemons(
     failures: Failures | None, before: ControlPlane, seen: Asked, after: ControlPlane
 ) -> Failures | None:

@@ -130,7 +130,9 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
                     )
 
 
-@trigger("kube", sees=(ReconcileBegan, Answered, ApiEvent))
+@trigger(
+    "kube", sees=(ReconcileBegan, Answered, ApiEvent), by=(DAEMON_SET_CONTROLLER,), of=(Pod.kind,)
+)
 def daemon_pods_may_go_uncounted(
     before: ControlPlane, seen: ReconcileBegan | Answered | ApiEvent, after: ControlPlane
 ) -> Fired:

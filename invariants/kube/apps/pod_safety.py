@@ -26,7 +26,7 @@ RunningPods = FrozenMap[str, tuple[str, str]]
 """(node, UID) of each running pod, by pod key."""
 
 
-@trigger("kube", sees=(ApiEvent, Notified))
+@trigger("kube", sees=(ApiEvent, Notified), by=(KUBELET_PREFIX,), of=(Pod.kind,))
 def a_pod_may_outlive_its_object(
     before: ControlPlane, seen: ApiEvent | Notified, after: ControlPlane
 ) -> Fired:

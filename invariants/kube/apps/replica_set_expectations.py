@@ -196,7 +196,12 @@ def pod_key(pod: Pod) -> str:
     return f"{pod.metadata.namespace}/{pod.metadata.name}"
 
 
-@transition("kube", source="controller_utils.go: ExpectDeletions", sees=(Asked,))
+@transition(
+    "kube",
+    source="controller_utils.go: ExpectDeletions",
+    sees=(Asked,),
+    by=(REPLICA_SET_CONTROLLER,),
+)
 def who_deletes_a_pod_waits_for_it_to_go(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
@@ -265,7 +270,12 @@ def expected_pods_are_counted_one_by_one(
 PendingCreations = FrozenMap[str, int]
 
 
-@ghost("kube", start=lambda plane: PendingCreations(), sees=(Asked, ReconcileBegan))
+@ghost(
+    "kube",
+    start=lambda plane: PendingCreations(),
+    sees=(Asked, ReconcileBegan),
+    by=(REPLICA_SET_CONTROLLER,),
+)
 def pods_not_asked_for(
     left: PendingCreations, before: ControlPlane, seen: Asked | ReconcileBegan, after: ControlPlane
 ) -> PendingCreations:

@@ -316,7 +316,7 @@ def a_scale_down_keeps_pods_spread(
                 )
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
 def pod_was_orphaned(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
     """A pod lost its controller, which a stale cache may still show."""
     if seen.kind != Pod.kind or seen.before is None or controller_of(seen.obj) is not None:

@@ -59,7 +59,12 @@ def _owned_pods(plane: ControlPlane, owner: StatefulSet) -> dict[int, Pod]:
     }
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ReconcileBegan,),
+    by=(STATEFUL_SET_CONTROLLER,),
+)
 def waits_for_a_stale_claim(
     keys: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
@@ -251,7 +256,10 @@ def _with_unready_old_pod(
 
 
 @trigger(
-    "kube", sees=(ApiEvent,), initially=partial(_with_unready_old_pod, seen=None, ordered=True)
+    "kube",
+    sees=(ApiEvent,),
+    of=_KINDS,
+    initially=partial(_with_unready_old_pod, seen=None, ordered=True),
 )
 def ordered_set_has_an_unready_old_pod(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
@@ -261,7 +269,10 @@ def ordered_set_has_an_unready_old_pod(
 
 
 @trigger(
-    "kube", sees=(ApiEvent,), initially=partial(_with_unready_old_pod, seen=None, ordered=False)
+    "kube",
+    sees=(ApiEvent,),
+    of=_KINDS,
+    initially=partial(_with_unready_old_pod, seen=None, ordered=False),
 )
 def parallel_set_has_an_unready_old_pod(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
@@ -319,6 +330,7 @@ def _offset_partition(owner: StatefulSet) -> list[str]:
 @trigger(
     "kube",
     sees=(ApiEvent,),
+    of=(StatefulSet.kind,),
     initially=lambda plane: [
         k for o in plane.objects(StatefulSet.kind) for k in _offset_partition(o)
     ],
@@ -362,7 +374,7 @@ def _initial_pods(plane: ControlPlane) -> list[str]:
     return [pod.metadata.uid for pod in plane.objects(Pod.kind) if controller_of(pod)]
 
 
-@trigger("kube", sees=(ApiEvent,), initially=_initial_pods)
+@trigger("kube", sees=(ApiEvent,), of=(Pod.kind,), initially=_initial_pods)
 def pod_was_not_created_by_its_set(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Fired:
@@ -396,7 +408,13 @@ def an_adopted_pod_gets_its_volumes(plane: ControlPlane) -> Iterator[str]:
                 )
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent, Asked))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ApiEvent, Asked),
+    by=(STATEFUL_SET_CONTROLLER,),
+    of=(PersistentVolumeClaim.kind,),
+)
 def lost_claims(
     keys: frozenset[str], before: ControlPlane, seen: ApiEvent | Asked, after: ControlPlane
 ) -> frozenset[str]:

@@ -108,7 +108,7 @@ def _no_jobs(plane: ControlPlane) -> JobCounts:
     return FrozenMap()
 
 
-@ghost("kube", start=_no_jobs, sees=(ApiEvent,))
+@ghost("kube", start=_no_jobs, sees=(ApiEvent,), of=(Job.kind,))
 def started_jobs(
     started: JobCounts, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> JobCounts:
@@ -117,7 +117,7 @@ def started_jobs(
     return started if time is None else started.set(time, started.get(time, 0) + 1)
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), of=(Job.kind,))
 def job_was_deleted_unrecorded(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
     """A scheduled Job is deleted while a controller may not know that it has recorded that run."""
     if seen.kind != Job.kind or seen.verb != "deleted":
@@ -429,7 +429,7 @@ def a_forbidden_run_is_left_out(
                 )
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), of=(Job.kind,))
 def job_was_created_by_a_fast_clock(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Fired:

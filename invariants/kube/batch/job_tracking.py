@@ -164,7 +164,7 @@ def _check_indexes(sync: JobSync) -> Iterator[str]:
         yield f"{sync.name} must have failedIndexes if and only if it has backoffLimitPerIndex"
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
 def pod_was_adopted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
     """An existing pod gets the tracking finalizer, or a new controller while it has it."""
     if seen.kind != Pod.kind or seen.verb != "updated" or not has_tracking_finalizer(seen.obj):

@@ -85,7 +85,13 @@ def _initial_finished_pods(plane: ControlPlane) -> FinishedPods:
     return FinishedPods(frozenset(succeeded), frozenset(failed))
 
 
-@ghost("kube", start=_initial_finished_pods, sees=(ApiEvent, ReconcileBegan, Asked))
+@ghost(
+    "kube",
+    start=_initial_finished_pods,
+    sees=(ApiEvent, ReconcileBegan, Asked),
+    by=(JOB_CONTROLLER,),
+    of=(Pod.kind,),
+)
 def ended_pods(
     known: FinishedPods,
     before: ControlPlane,

@@ -59,7 +59,7 @@ MissedPods = frozenset[tuple[str, bool]]
 """Pairs of an owner's UID, and whether only a relist can make it miss its pod."""
 
 
-@ghost("kube", start=lambda plane: MissedPods(), sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: MissedPods(), sees=(ApiEvent,), of=(Pod.kind,))
 def may_miss_a_pod(
     owners: MissedPods, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> MissedPods:
@@ -79,7 +79,7 @@ def may_miss_a_pod(
     return owners if is_known else owners | {(owner.uid, seen.verb == "deleted")}
 
 
-@trigger("kube", sees=(Notified,))
+@trigger("kube", sees=(Notified,), by=CONTROLLERS_WITH_EXPECTATIONS)
 def relisted_pods(before: ControlPlane, seen: Notified, after: ControlPlane) -> Fired:
     """A controller with expectations has relisted its pods."""
     if seen.stream != Pod.kind or seen.process not in CONTROLLERS_WITH_EXPECTATIONS:

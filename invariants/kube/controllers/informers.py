@@ -170,7 +170,7 @@ def _caches_other_uid(plane: ControlPlane, key: str, uid: str) -> bool:
     return False
 
 
-@ghost("kube", start=lambda plane: False, sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=("Pod",))
 def a_name_was_taken_over(
     has_been: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> bool:
@@ -190,7 +190,7 @@ def a_cache_shows_a_predecessor(plane: ControlPlane, taken_over: bool) -> bool:
     return taken_over
 
 
-@ghost("kube", start=lambda plane: False, sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=("Pod",))
 def a_pod_got_ready_unseen(
     has_been: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> bool:

@@ -178,7 +178,7 @@ class LeaseHolders:
     writes: int = 0
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), of=(Lease.kind,))
 def lease_changed_hands_during_work(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Fired:

@@ -111,7 +111,7 @@ def _startup_decisions(
     return pods, [pod for pod in pods if pod.metadata.uid not in rejected]
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,), by=(KUBELET_PREFIX,))
 def unfit_at_startup(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
@@ -135,7 +135,10 @@ def unfit_at_startup(
 
 
 @ghost(
-    "kube", start=lambda plane: FrozenMap[str, frozenset[str]](), sees=(ReconcileBegan, PodRejected)
+    "kube",
+    start=lambda plane: FrozenMap[str, frozenset[str]](),
+    sees=(ReconcileBegan, PodRejected),
+    by=(KUBELET_PREFIX,),
 )
 def barred_pods(
     barred: FrozenMap[str, frozenset[str]],
@@ -321,7 +324,7 @@ def _bound_pods(plane: ControlPlane, node: str) -> dict[str, Pod]:
     return {pod.metadata.uid: pod for pod in pods if not is_terminal(pod)}
 
 
-@trigger("kube", sees=(PodRejected, ReconcileBegan))
+@trigger("kube", sees=(PodRejected, ReconcileBegan), by=(KUBELET_PREFIX,))
 def admitted_beside_unlisted_pods(
     before: ControlPlane, seen: PodRejected | ReconcileBegan, after: ControlPlane
 ) -> Fired:

@@ -95,7 +95,7 @@ def _initial_pressure_log(plane: ControlPlane) -> PressureLog:
     )
 
 
-@ghost("kube", start=_initial_pressure_log, sees=(ReconcileBegan, Answered))
+@ghost("kube", start=_initial_pressure_log, sees=(ReconcileBegan, Answered), by=(KUBELET_PREFIX,))
 def last_shortages(
     known: PressureLog, before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
 ) -> PressureLog:

@@ -165,7 +165,7 @@ def a_pods_status_is_what_there_is(
             yield f"{seen.sentence()}: {difference}"
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(Answered,))
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(Answered,), by=(KUBELET_PREFIX,))
 def statuses_in_doubt(
     uids: frozenset[str], before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> frozenset[str]:
@@ -207,7 +207,7 @@ def kubelets_write_what_has_changed(
             yield f"{seen.sentence()}, but the status has not changed"
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
 def failed_without_its_kubelet(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
     """A user or the pod garbage collector made a pod terminal, which its kubelet may not know."""
     if seen.kind != Pod.kind or seen.verb != "updated" or seen.by.startswith(KUBELET_PREFIX):

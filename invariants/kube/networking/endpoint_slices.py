@@ -155,6 +155,8 @@ def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
 @trigger(
     "kube",
     sees=(ApiEvent, Answered),
+    by=(ENDPOINT_SLICE_CONTROLLER,),
+    of=(EndpointSlice.kind,),
     initially=lambda plane: [
         *_services_with_moving_endpoints(plane),
         *(_service_key(each) for each in plane.config.objects if isinstance(each, EndpointSlice)),

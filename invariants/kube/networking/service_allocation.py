@@ -54,7 +54,12 @@ AllocationTimes = FrozenMap[str, int]
 """A time in seconds for each Service, by key."""
 
 
-@ghost("kube", start=lambda plane: AllocationTimes(), sees=(ApiEvent,))
+@ghost(
+    "kube",
+    start=lambda plane: AllocationTimes(),
+    sees=(ApiEvent,),
+    of=(RangeAllocation.kind, Service.kind),
+)
 def patch_allocation_times(
     times: AllocationTimes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> AllocationTimes:

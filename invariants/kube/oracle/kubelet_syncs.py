@@ -30,7 +30,9 @@ SyncStart = tuple[str, str, int]
 """The process, the key and the start time (on that process's clock) of a sync."""
 
 
-@ghost("kube", start=lambda plane: ("", "", 0), sees=(ReconcileBegan, Notified))
+@ghost(
+    "kube", start=lambda plane: ("", "", 0), sees=(ReconcileBegan, Notified), by=(KUBELET_PREFIX,)
+)
 def last_look(
     look: SyncStart, before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane
 ) -> SyncStart:

@@ -126,7 +126,7 @@ def _controlling_workload(plane: ControlPlane, obj: Any) -> Any:
     return plane.stored_object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,), by=("kubelet-",))
 def ends_that_were_forgotten(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:

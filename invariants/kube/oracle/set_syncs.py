@@ -78,7 +78,12 @@ class Sync:
 Syncs = FrozenMap[str, Sync]
 
 
-@ghost("kube", start=lambda plane: Syncs(), sees=(ReconcileBegan, Answered, ReconcileRan))
+@ghost(
+    "kube",
+    start=lambda plane: Syncs(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=SET_CONTROLLERS,
+)
 def running_syncs(
     syncs: Syncs,
     before: ControlPlane,
@@ -191,7 +196,13 @@ def current_revision(sync: Sync) -> ControllerRevision | None:
     return next(named, update_revision(sync))
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan, ApiEvent))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ReconcileBegan, ApiEvent),
+    by=(STATEFUL_SET_CONTROLLER,),
+    of=(ControllerRevision.kind,),
+)
 def unseen_revisions(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | ApiEvent, after: ControlPlane
 ) -> frozenset[str]:

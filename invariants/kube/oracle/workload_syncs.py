@@ -48,7 +48,9 @@ class Sync:
 Syncs = FrozenMap[str, Sync]
 
 
-@ghost("kube", start=lambda plane: Syncs(), sees=(ReconcileBegan, Answered, ReconcileRan))
+@ghost(
+    "kube", start=lambda plane: Syncs(), sees=(ReconcileBegan, Answered, ReconcileRan), by=_RECORDED
+)
 def workload_syncs(
     syncs: Syncs,
     before: ControlPlane,

@@ -88,7 +88,12 @@ def evictions_follow_the_budget(
             yield f"{seen.sentence()}: the eviction was {outcome}, but must be {expected}: {why}"
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ApiEvent,),
+    of=(Pod.kind, PodDisruptionBudget.kind),
+)
 def paid_for(
     pods: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> frozenset[str]:
@@ -99,7 +104,7 @@ def paid_for(
     return pods - {seen.key} if is_gone else pods
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), of=(Pod.kind, PodDisruptionBudget.kind))
 def coverage_changed_during_eviction(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Fired:

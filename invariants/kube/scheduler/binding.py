@@ -48,6 +48,7 @@ def one_binding_a_pod_is_under_way(name: str, process: Process) -> Iterator[str]
     "kube",
     source="kubernetes/kubernetes pull request 133565: an object is recreated with a new UID",
     sees=(ReconcileRan,),
+    by=(SCHEDULER_PROCESS,),
 )
 def a_new_pod_is_not_taken_for_an_old_one(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileRan, ...]

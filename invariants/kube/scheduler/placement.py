@@ -149,7 +149,7 @@ def _initially_prebound(plane: ControlPlane) -> frozenset[str]:
     return frozenset(pod.metadata.uid for pod in found if pod is not None)
 
 
-@ghost("kube", start=_initially_prebound, sees=(ApiEvent,))
+@ghost("kube", start=_initially_prebound, sees=(ApiEvent,), of=(Pod.kind,))
 def placed_by_hand(
     uids: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> frozenset[str]:
@@ -190,7 +190,7 @@ def bound_unawares(
     return uids | {seen.uid} if is_lost or seen.by.endswith(GIVEN_UP) else uids
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,), of=(Pod.kind,))
 def unlabelled_on_the_way(
     uids: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> frozenset[str]:
@@ -206,7 +206,7 @@ def unlabelled_on_the_way(
     return uids if is_shown_bound else uids | {seen.uid}
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,), of=(Node.kind, Pod.kind))
 def changed_by_users(
     changes: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> frozenset[str]:

@@ -142,6 +142,7 @@ class PreemptionWork:
     "kube",
     start=lambda plane: PreemptionWork(),
     sees=(MakesRoom, Asked, Answered, ReconcileBegan),
+    by=(SCHEDULER_PROCESS,),
 )
 def preemption_work(
     work: PreemptionWork, before: ControlPlane, seen: Any, after: ControlPlane

@@ -72,7 +72,12 @@ def _ends_unwritten_nomination(before: ControlPlane, after: ControlPlane, name: 
     return False
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(Notified, ReconcileBegan))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(Notified, ReconcileBegan),
+    by=(SCHEDULER_PROCESS,),
+)
 def waiting_for_the_flush(
     keys: frozenset[str], before: ControlPlane, seen: Notified | ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:

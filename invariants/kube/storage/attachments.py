@@ -93,7 +93,9 @@ def a_volume_is_where_its_pods_are(nothing: None, seen: Asked) -> Generator[str,
             yield f"{prefix}: it detaches volume {name}, which is still in the node's volumesInUse"
 
 
-@ghost("kube", start=lambda plane: Unneeded(), sees=(ReconcileBegan,))
+@ghost(
+    "kube", start=lambda plane: Unneeded(), sees=(ReconcileBegan,), by=(ATTACH_DETACH_CONTROLLER,)
+)
 def unneeded_since(
     since: Unneeded, before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> Unneeded:
@@ -180,7 +182,7 @@ def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
             )
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), of=(Node.kind,))
 def detached_while_mounted(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Iterator[str]:

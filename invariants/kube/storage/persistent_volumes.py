@@ -49,7 +49,12 @@ def _claim_uid(volume: PersistentVolume) -> str:
     return claim_reference(volume)[1]
 
 
-@ghost("kube", start=lambda plane: frozenset[tuple[str, str]](), sees=(ApiEvent,))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[tuple[str, str]](),
+    sees=(ApiEvent,),
+    of=(PersistentVolume.kind,),
+)
 def lost_volumes(
     lost: LostVolumes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> LostVolumes:
