@@ -369,7 +369,7 @@ def a_deployment_is_edited_only_for_its_revision(
             if sent != evolve(owner, metadata=evolve(owner.metadata, annotations=annotations)):
                 yield f"{each.sentence()}; it may only set revision {_current_revision(sync)}"
             continue
-        sources = [
+        sources: list[Any] = [
             owner if has_current_template(rs, owner) else rs for rs in _rollback_target(sync)
         ]
         is_pending = ROLLBACK_ANNOTATION in sent.metadata.annotations

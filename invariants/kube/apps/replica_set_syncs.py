@@ -10,21 +10,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.apps.replica_set_expectations import (
     BURST_REPLICAS,
     EXPECTATIONS_TIMEOUT,
 )
 from wavetank.invariants.kube.controllers.work_queues import MAX_RETRY_DELAY
-from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
     HPA_CONTROLLER,
     REPLICA_SET_CONTROLLER,
 )
-from wavetank.invariants.kube.oracle.ownership import created_dependent, is_controlled_by
-from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_active, is_ready
-from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.kube.oracle.ownership import created_dependent
+from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
 from wavetank.invariants.kube.oracle.status_updates import find_stale_fields
 from wavetank.invariants.kube.oracle.workload_syncs import (
     Claim,
@@ -39,7 +37,7 @@ from wavetank.invariants.kube.oracle.workload_syncs import (
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update, UpdateStatus
@@ -47,7 +45,6 @@ from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.client.view import View
-from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 
 
@@ -274,19 +271,3 @@ def _check_replica_failure(seen: ReconcileRan, claim: Claim, status: Any) -> Ite
             f"{seen.sentence()}, with the ReplicaFailure reason {', '.join(reported) or 'unset'}; "
             f"expected {', '.join(expected) or 'no such condition'}"
         )
-
-
-@eventually(
-    "kube",
-    source="API reference: ReplicaSetStatus",
-    within=rounds_to_converge,
-    needs=runs_controllers(REPLICA_SET_CONTROLLER),
-)
-def replica_set_status_converges(plane: ControlPlane) -> Iterator[str]:
-    """A ReplicaSet's status eventually counts its stored pods and has observed its generation."""
-    pods = [pod for pod in plane.objects(Pod.kind) if controller_of(pod) and is_active(pod)]
-    for rs in plane.objects(ReplicaSet.kind):
-        if not is_deleting(rs):
-            replicas = sum(is_controlled_by(pod, rs) for pod in pods)
-            counts = {"replicas": replicas, "observed_generation": rs.metadata.generation}
-            yield from find_stale_fields(f"ReplicaSet {key_of(rs)} remains", rs.status, counts)

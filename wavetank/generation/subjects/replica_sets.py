@@ -136,11 +136,9 @@ def pod_adoption(choices: Choices, draft: Draft) -> None:
     _add_replica_set(choices.within("web"), draft, "web", 1, 2, 0)
     for name in ("stray", "extra"):
         _add_bare_pod(choices, draft, name)
-    match choices.pick("rival", None, None, "overlapping", "namesake"):
-        case "overlapping":
-            _add_replica_set(choices.within("rival"), draft, "www", 1, 0)
-        case "namesake":
-            _add_replica_set(choices.within("rival"), draft, "web", 1, 0, namespace="other")
+    rivals = {"absent": None, "overlapping": ("default", "www"), "namesake": ("other", "web")}
+    if rival := choices.choose("rival", rivals, first=2):
+        _add_replica_set(choices.within("rival"), draft, rival[1], 1, 0, namespace=rival[0])
     add_controller_settings(choices, draft)
     _add_scaling(draft, 0, 1, 2)
     add_pod_edits(draft)
