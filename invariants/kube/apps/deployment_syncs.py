@@ -335,11 +335,22 @@ def surplus_revisions_are_deleted(nothing: None, seen: ReconcileRan, syncs: Sync
         yield f"{seen.sentence()}, but keeps ReplicaSet {key} beyond revisionHistoryLimit"
 
 
-def _rollback_target(sync: DeploymentSync) -> list[ReplicaSet]:
-    """Return the ReplicaSets that have the requested revision. 0 requests the previous one."""
+def _is_rolled_back(sync: DeploymentSync, sent: Deployment) -> bool:
+    """Return whether an update carries out the requested rollback. 0 is the previous revision."""
+    owner, annotations = sync.owner, _shared_annotations(sent)
+    if ROLLBACK_ANNOTATION in sent.metadata.annotations or _revision(sent) != _revision(owner):
+        return False
     revisions = sorted({*map(_revision, sync.sets)} - {0})
-    wanted = annotated_number(sync.owner, ROLLBACK_ANNOTATION)
-    return [rs for rs in sync.sets if _revision(rs) in ([wanted] if wanted else revisions[-2:-1])]
+    wanted = annotated_number(owner, ROLLBACK_ANNOTATION)
+    targets = [
+        rs for rs in sync.sets if _revision(rs) in ([wanted] if wanted else revisions[-2:-1])
+    ]
+    if sent.spec == owner.spec:
+        is_due = targets and not any(has_current_template(rs, owner) for rs in targets)
+        return not is_due and annotations == _shared_annotations(owner)
+    return any(
+        has_current_template(rs, sent) and annotations == _shared_annotations(rs) for rs in targets
+    )
 
 
 @history(
@@ -368,18 +379,5 @@ def a_deployment_is_edited_only_for_its_revision(
             annotations = annotations.set(REVISION_ANNOTATION, str(_current_revision(sync)))
             if sent != evolve(owner, metadata=evolve(owner.metadata, annotations=annotations)):
                 yield f"{each.sentence()}; it may only set revision {_current_revision(sync)}"
-            continue
-        sources: list[Any] = [
-            owner if has_current_template(rs, owner) else rs for rs in _rollback_target(sync)
-        ]
-        is_pending = ROLLBACK_ANNOTATION in sent.metadata.annotations
-        if (
-            is_pending
-            or _revision(sent) != _revision(owner)
-            or not any(
-                (sent.spec == owner.spec if source is owner else has_current_template(source, sent))
-                and _shared_annotations(sent) == _shared_annotations(source)
-                for source in sources or (owner,)
-            )
-        ):
+        elif not _is_rolled_back(sync, sent):
             yield f"{each.sentence()}, but that is not the requested rollback"
