@@ -267,6 +267,8 @@ def a_scheduled_job_is_named_after_its_time(
             due = parse_time(metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, "")) or 0
             if metadata.name != f"{cron.metadata.name}-{due // 60}":
                 yield f"{prefix} for {format_time(due)}, but names it {metadata.name!r}"
+            if any(each.name == metadata.name for each in _still_active(sync, cron)):
+                yield f"{prefix} named {metadata.name}, which is already one of its active Jobs"
             for key in cron.spec.job_template.metadata.annotations:
                 if key not in metadata.annotations:
                     yield f"{prefix} without the annotation {key} of its template"

@@ -196,8 +196,9 @@ def a_job_pod_has_its_index_and_metadata(
     and the failure counts of its index in annotations.
     """
     sync = job_sync(syncs, seen)
-    for pod in () if sync is None else sync.created:
-        assert sync is not None
+    if sync is None:
+        return
+    for pod in sync.created:
         template, metadata = sync.job.spec.template.metadata, pod.metadata
         lacking = [
             f"the annotation {k}" for k in template.annotations if k not in metadata.annotations

@@ -123,8 +123,8 @@ def a_job_finishes_when_its_pods_have(
         (TERMINAL_TYPES[interim.type], interim.reason) != (terminal.type, terminal.reason)
     ):
         yield f"{sync.name} is marked {terminal.type} without the matching interim condition"
-    elif terminal.type == "Complete" and status.completion_time != sync.now:
-        yield f"{sync.name} has completionTime={status.completion_time}; expected {sync.now}"
+    elif {terminal.last_transition_time, status.completion_time or sync.now} != {sync.now}:
+        yield f"{sync.name} finishes at t={sync.now} s, but its status gives another time"
 
 
 @history(

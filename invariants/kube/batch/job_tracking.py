@@ -150,14 +150,23 @@ def job_counters_follow_uncounted_pods(
         yield from _check_indexes(sync)
 
 
+def _index_list(indexes: set[int]) -> str:
+    """Return the indexes in ascending order, with three or more in a row as a range."""
+    text = ""
+    for index in sorted(indexes):
+        if not {index - 1, index + 1} <= indexes:
+            text += f"{'-' if {index - 1, index - 2} <= indexes else ','}{index}"
+    return text[1:]
+
+
 def _check_indexes(sync: JobSync) -> Iterator[str]:
     status = sync.status
     for field, text, expected in (
         ("completedIndexes", status.completed_indexes, sync.completed_indexes),
         ("failedIndexes", status.failed_indexes, sync.failed_indexes),
     ):
-        if parse_indexes(text) != expected:
-            yield f"{sync.name} has {field}={text!r}; expected the indexes {sorted(expected)}"
+        if (text or "") != _index_list(expected):
+            yield f"{sync.name} has {field}={text!r}; expected {_index_list(expected)!r}"
     if status.succeeded != sync.succeeded or uncounted_pods(status).succeeded:
         yield f"{sync.name} does not report succeeded={sync.succeeded}, one per completed index"
     if (status.failed_indexes is None) != (sync.job.spec.backoff_limit_per_index is None):

@@ -22,7 +22,14 @@ from wavetank.model.sorts import ProcessName
 
 CRON_JOB_CONTROLLER = ProcessName("cronjob-controller")
 
-_RECORDED = (JOB_CONTROLLER, CRON_JOB_CONTROLLER, TTL_CONTROLLER)
+_WATCHES = {
+    JOB_CONTROLLER: ("Job", "Pod"),
+    CRON_JOB_CONTROLLER: ("CronJob", "Job"),
+    TTL_CONTROLLER: ("Job",),
+}
+"""The kinds that each controller watches. A user's controller may have a similar name."""
+
+_RECORDED = tuple(_WATCHES)
 
 Call = tuple[Any, Response]
 """A request and its response."""
@@ -59,6 +66,8 @@ def batch_syncs(
     if not name.startswith(_RECORDED):
         return syncs
     if isinstance(seen, ReconcileBegan):
+        if seen.view.kinds != _WATCHES.get(name.partition("#")[0]):
+            return syncs
         return syncs.set(name, Sync(str(seen.key), seen.view, seen.memory))
     sync = syncs.get(name)
     if sync is None:

@@ -41,8 +41,9 @@ def _add_cron_job(choices: Choices, draft: Draft, spec: Manifest, job: Manifest)
 
 
 def _frequent_schedule(choices: Choices) -> Manifest:
+    schedules = ("* * * * *",) * 4 + ("*/2 * * * *", "@every 90s", "@every 30s")
     return {
-        "schedule": choices.pick("schedule", "* * * * *", "* * * * *", "*/2 * * * *", "@every 90s"),
+        "schedule": choices.pick("schedule", *schedules),
         "concurrencyPolicy": choices.pick("concurrency", "Allow", "Forbid", "Replace"),
     }
 
@@ -80,6 +81,8 @@ def cron_job_history(choices: Choices, draft: Draft) -> None:
     changes: tuple[Manifest, ...] = (
         {"spec": {"completions": 0}},
         {"spec": {"activeDeadlineSeconds": 1}},
+        {"spec": {"suspend": True}},
+        {"spec": {"suspend": False}},
         {"metadata": {"ownerReferences": None}},
         {"metadata": {"finalizers": [HOLD]}},
         {"metadata": {"finalizers": None}},
@@ -92,12 +95,12 @@ MOMENTS = {
     "newYear": "2026-12-31T23:59:40Z",
     "leapDay": "2028-02-28T23:59:40Z",
     "halfPast": "2026-06-14T18:29:40Z",
-    "europeSpring": "2026-03-29T00:59:40Z",
-    "europeAutumn": "2026-10-25T00:59:40Z",
-    "americaSpring": "2026-03-08T06:59:40Z",
-    "americaAutumn": "2026-11-01T05:59:40Z",
-    "australiaSpring": "2026-10-03T15:59:40Z",
-    "australiaAutumn": "2026-04-04T15:59:40Z",
+    "europeSpring": "2026-03-29T00:58:50Z",
+    "europeAutumn": "2026-10-25T00:58:50Z",
+    "americaSpring": "2026-03-08T06:58:50Z",
+    "americaAutumn": "2026-11-01T05:58:50Z",
+    "australiaSpring": "2026-10-03T15:58:50Z",
+    "australiaAutumn": "2026-04-04T15:58:50Z",
 }
 """Initial times, each shortly before a day begins or daylight saving time changes somewhere."""
 
@@ -113,10 +116,11 @@ SCHEDULES = (
     "0-4/2 0-3 * * *",
     "1/2 1,2 * * ?",
     "* 2 * * *",
-    "* 3 * * sun",
+    "* 1,3 * * sun",
     "* * 1,29 * mon",
     "* * */2 * 1-5",
     "* * 29 jan-mar *",
+    "* * * jan,dec *",
     "0 0 31 2 *",
 )
 

@@ -225,10 +225,12 @@ def job_adoption(choices: Choices, draft: Draft) -> None:
         case "namesake":
             draft.add("Job", "work", metadata={"namespace": "other"}, spec=spec)
     _allow_edits(draft)
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "work", "controller": True}
     changes: tuple[Manifest, ...] = (
         {"labels": {"app": "debug"}},
         {"labels": LABELS},
         {"ownerReferences": None},
+        {"ownerReferences": [owner]},
     )
     draft.extend("patches", *(ObjectPatch("Pod", "default/*", {"metadata": c}) for c in changes))
     draft.emphasis |= {"delete_with": 3, "delete_object": 2}
