@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.batch_syncs import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.cron import (
     LOOKBACK_MINUTES,
+    every_interval,
     fixed_interval,
     is_scheduled_at,
     latest_scheduled_time,
@@ -327,7 +328,12 @@ def _history_limit(cron: CronJob, type: str) -> int:
     within=rounds_to_converge,
 )
 def cron_jobs_keep_up(plane: ControlPlane) -> Iterator[str]:
-    """A CronJob with a fixed interval resumes creating Jobs, however many times it has missed."""
+    """A CronJob with a fixed interval resumes creating Jobs, however many times it has missed.
+
+    One with a very short starting deadline is exempt. The real controller counts an ``@every``
+    interval from the deadline (``mostRecentScheduleTime`` in ``utils.go``), so it starts no Job if
+    the deadline is the shorter of the two.
+    """
     if CRON_JOB_CONTROLLER not in plane.processes:
         return
     for cron in plane.objects(CronJob.kind):
@@ -335,6 +341,9 @@ def cron_jobs_keep_up(plane: ControlPlane) -> Iterator[str]:
         is_blocked = spec.concurrency_policy == "Forbid" and cron.status.active
         is_blocked = is_blocked or has_quota_on(plane, cron.metadata.namespace, "count/jobs.batch")
         if interval is None or spec.suspend or is_blocked or is_deleting(cron):
+            continue
+        deadline = spec.starting_deadline_seconds
+        if deadline is not None and deadline < (every_interval(spec.schedule) or MAX_START_DELAY):
             continue
         last = cron.status.last_schedule_time or cron.metadata.creation_timestamp
         late = plane.clock - last

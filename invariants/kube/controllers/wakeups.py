@@ -190,6 +190,9 @@ def _is_waiting(role: str, process: Process, view: View, key: Any) -> bool:
             is_placed = obj.spec.node_name or key in memory.assumed
             is_unschedulable = key in memory.failed and not memory.failed[key].is_error
             return bool(is_placed or is_unschedulable or memory.plugins)
+        case "cronjob-controller":  # a starting deadline makes the times of @every slide
+            has_deadline = obj.spec.starting_deadline_seconds is not None
+            return has_deadline and obj.spec.schedule.startswith("@every") and bool(process.later)
         case "disruption-controller":  # it reads the scale of workloads but does not watch it
             return not isinstance(obj.spec.min_available, int)
         case "replicaset-controller" | "daemonset-controller" | "job-controller":
