@@ -210,6 +210,9 @@ def with_rule(spec: Manifest, rule: Manifest) -> Manifest:
 def add_placement_features(
     choices: Choices, draft: Draft, spec: Manifest, labels: Manifest
 ) -> None:
-    """Add resource requests to the spec of pods that have ``labels``."""
+    """Add resource requests, and sometimes a placement rule, to pods that have ``labels``."""
     cpu = choices.pick("cpu", "100m", "700m", "1", "2")
     spec["containers"][0]["resources"] = {"requests": {"cpu": cpu}}
+    if name := choices.pick("rule", "", "", "", "", "port", "away host", "spread zone", "on n1"):
+        rules = {**PORT_RULES, **affinity_rules(labels), **spread_rules(labels), **NODE_RULES}
+        spec.update(with_rule(spec, rules[name]))
