@@ -187,7 +187,8 @@ def preemption_work(
         return work
     was, now = (each.processes[seen.process].running for each in (before, after))
     keys = {str(each.key) for number, each in was.items() if now.get(number) is not each}
-    given_up = {(key, target) for key in keys} & work.victims
+    given_up = {(key, target) for key in keys}
+    given_up &= work.victims if isinstance(request, Delete) else work.undone
     failed = work.failed | {key for key, _ in given_up}
     return evolve(work, undone=work.undone - given_up, failed=failed)
 
@@ -215,8 +216,8 @@ def a_preemption_is_carried_out(
         if not is_scheduler(seen.process):
             continue
         key, process = str(seen.key), after.processes[seen.process]
-        if process.memory.plugins:
-            continue
+        if process.memory.plugins or after.config.controller_replicas > 1:
+            continue  # the ghost variable does not tell two leaders apart
         if isinstance(seen, Asked):
             request = seen.request
             if isinstance(request, Delete) and (key, request.key) not in work.victims:

@@ -58,9 +58,17 @@ def _claim_uid(volume: PersistentVolume) -> str:
 def lost_volumes(
     lost: LostVolumes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> LostVolumes:
-    """The volumes that a client other than the binder has deleted, each with its claim's UID."""
+    """The volumes that a client other than the binder has deleted or taken from their claim.
+
+    Each is paired with the UID of that claim.
+    """
     if seen.kind != PersistentVolume.kind or seen.by == BINDER:
         return lost
+    if seen.verb == "updated" and (uid := _claim_uid(seen.before)) not in (
+        "",
+        _claim_uid(seen.obj),
+    ):
+        return lost | {(seen.key, uid)}
     is_deleted = seen.verb == "deleted" or is_deleting(seen.obj)
     return lost | {(seen.key, _claim_uid(seen.obj))} if is_deleted else lost
 
@@ -219,10 +227,18 @@ def _match_rank(volume: PersistentVolume) -> tuple[int, int]:
 
 
 @transition(
-    "kube", source=f"{DOCS}, phase; reclaiming", sees=(ApiEvent,), of=(PersistentVolume.kind,)
+    "kube",
+    source=f"{DOCS}, phase; reclaiming",
+    sees=(ApiEvent,),
+    of=(PersistentVolume.kind,),
+    ghosts=(lost_volumes,),
 )
 def a_volume_is_released_only_after_its_claim(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    lost: LostVolumes,
 ) -> Iterator[str]:
     """The binder neither releases nor deletes a volume whose claim is in the store.
 
@@ -232,6 +248,11 @@ def a_volume_is_released_only_after_its_claim(
         key, uid = claim_reference(seen.obj)
         claim = after.object(PersistentVolumeClaim.kind, key) if key else None
         is_deleted = isinstance(seen.request, Delete)
+        if any(
+            name == seen.key and owner and seen.uid == getattr(seen.request, "uid", None)
+            for name, owner in lost
+        ):
+            continue  # a user has edited the claimRef; the deletion has only a UID precondition
         if claim is not None and claim.metadata.uid == uid:
             if is_deleted or seen.obj.status.phase == "Released":
                 yield f"{seen.sentence()}: it is reclaimed, although its claim {key} still exists"
