@@ -61,7 +61,8 @@ def synced_pods_match_the_store(
 
     An active pod is on the node and its status is current. A deleted pod is being stopped, and is
     removed as soon as it has stopped. A terminal or removed pod holds no capacity. A status update
-    that failed may wait for the next scheduled sync.
+    that failed may wait for the next scheduled sync, and so may a pod that was evicted while it
+    waited for a restart.
     """
     if before.config.running is not None:  # an imported status predates the kubelet
         return
@@ -107,7 +108,8 @@ def _find_pod_errors(
     elif sandbox is None or not holds_capacity:
         yield f"the pod is {pod.status.phase} in the store and does not run on the node"
     elif sandbox.evicted:
-        if all(run.state != "running" for run in sandbox.containers):
+        states = {run.state for run in sandbox.containers}
+        if "running" not in states and not ("waiting" in states and next_sync):
             yield "the pod has been evicted and is not reported as Failed"
     else:
         yield from _find_termination_errors(pod, sandbox, next_sync)
