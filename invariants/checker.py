@@ -17,13 +17,13 @@ from wavetank.invariants.evaluation import (
     EvidenceList,
     Finding,
     NamedValues,
-    advance_monitors,
     drain_generator,
     evaluate_groups,
     evaluate_in_full,
     find_reached_targets,
     ghost_arguments,
     group_findings,
+    run_monitors,
     without_excused,
 )
 from wavetank.invariants.ghosts import Ghost
@@ -54,7 +54,8 @@ class LivenessStatus:
 class CheckerState:
     """The checker's state between steps.
 
-    - ``monitors``: the state of each ``history`` monitor, by name.
+    - ``monitors``: the state of each ``history`` monitor, by name; absent while an initial
+      state of None is unchanged.
     - ``unreached``: the coverage targets not yet reached.
     - ``ghosts``: the value of each ghost variable, by name.
     """
@@ -108,7 +109,8 @@ class Checker(Generic[W]):
             if inv.needs is None or inv.needs(self._part(inv, world))
         )
         ghosts = FrozenMap({g.name: g.start(self._part(g, world)) for g in self._turns.ghosts})
-        monitors = FrozenMap({inv.name: inv.start for inv in self._of_kind(Kind.HISTORY)})
+        stateful = (inv for inv in self._of_kind(Kind.HISTORY) if inv.start is not None)
+        monitors = FrozenMap({inv.name: inv.start for inv in stateful})
         readings = CheckerState(monitors, tuple(possible), ghosts)
         views = self._turns.sides(None, world).now
         evidence: EvidenceList = []
@@ -156,9 +158,12 @@ class Checker(Generic[W]):
                 evidence.append((inv, sentence))
         monitors = readings.monitors
         if subscribers.histories:
-            monitors = advance_monitors(
-                subscribers.histories, monitors, observed, ghost_history, evidence
-            )
+            progress: list[Any] = [None, None]
+            for sentence in run_monitors(
+                subscribers.histories, monitors, observed, ghost_history, progress
+            ):
+                evidence.append((progress[0], sentence))
+            monitors = progress[1]
         if ghosts is not old_ghosts or monitors is not readings.monitors:
             readings = CheckerState(monitors, readings.unreached, ghosts)
         return readings, group_findings(without_excused(evidence, ghosts)) if evidence else ()

@@ -11,7 +11,7 @@ from functools import lru_cache
 from operator import attrgetter, itemgetter
 from typing import Any
 
-from wavetank.invariants.evaluation import InvariantGroup, NamedValues
+from wavetank.invariants.evaluation import Deliveries, InvariantGroup, NamedValues
 from wavetank.invariants.ghosts import Ghost, passes_filters
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import ComponentViews, Projection, StepDiff
@@ -52,13 +52,13 @@ class Subscribers:
     - ``shown``: functions that each select a subsequence of the observations.
     - ``seeing``: the ``transition`` invariants that receive any, each with its function, its view
       index, its index in ``shown``, and a getter of its ghost variables if it reads any.
-    - ``histories``: the monitors that receive any, each with the indexes of its observations.
+    - ``histories``: the monitors that receive any.
     """
 
     ghosts: tuple[IndexedGhosts, ...] = ()
     shown: tuple[Projection, ...] = ()
     seeing: tuple[tuple[Invariant, Callable[..., Any], int, int, Projection | None], ...] = ()
-    histories: tuple[tuple[Invariant, tuple[int, ...]], ...] = ()
+    histories: Deliveries = ()
 
 
 def _tuple_getter(places: tuple[int, ...]) -> Projection:
@@ -214,7 +214,7 @@ class Dispatcher:
         for number in sorted(received):
             inv, places = self._invariants[number], received[number]
             if inv.kind is Kind.HISTORY:
-                histories.append((inv, places))
+                histories.append((inv, inv.check, self._ghost_getters[inv], places))
             else:
                 row = rows.setdefault(places, len(rows))
                 seeing.append((inv, inv.check, self._places[inv], row, self._ghost_getters[inv]))

@@ -1,19 +1,19 @@
 """Evaluation of individual invariants and history monitors after a step.
 
-The caller says what has changed, so this module is independent of any model. ``turns.py`` selects
-the invariants to evaluate. Most evaluations yield nothing, so all evidence goes into one flat list,
-which is grouped into findings only if it is not empty.
+The caller says what has changed, so this module is independent of any model. ``dispatch.py``
+selects the invariants to evaluate. Most evaluations yield nothing, so all evidence goes into one
+flat list, which is grouped into findings only if it is not empty.
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Generator, Hashable, Iterable, Mapping
+from collections.abc import Callable, Container, Generator, Hashable, Iterable, Mapping
 from itertools import groupby
 from operator import itemgetter
 from typing import Any, TypeAlias
 
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.step_diff import StepDiff
+from wavetank.invariants.step_diff import Projection, StepDiff
 from wavetank.invariants.triggers import is_excused
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -32,6 +32,13 @@ NamedValues = FrozenMap[str, Hashable]
 
 EvidenceList: TypeAlias = list[tuple[Invariant, str]]
 """Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
+
+Deliveries: TypeAlias = tuple[
+    tuple[Invariant, Callable[..., Any], Projection | None, tuple[int, ...]], ...
+]
+"""Monitors, each with its function, a getter of its ghost variables if it reads any, and the
+indexes of the observations that it receives.
+"""
 
 
 def without_excused(said: EvidenceList, ghosts: NamedValues) -> EvidenceList:
@@ -167,52 +174,33 @@ def evaluate_groups(
                     said.append((inv, sentence))
 
 
-def advance_monitors(
-    histories: tuple[tuple[Invariant, tuple[int, ...]], ...],
-    monitors: NamedValues,
-    observed: tuple[Observation, ...],
-    along: list[NamedValues],
-    said: EvidenceList,
-) -> NamedValues:
-    """Feed a step's observations to the history monitors and return their new states.
-
-    ``histories`` pairs each monitor with the indexes of the observations that it receives.
-    """
-    started: list[Invariant] = []
-    updates: list[tuple[str, Hashable]] = []
-    for sentence in _run_monitors(histories, monitors, observed, along, started, updates):
-        said.append((started[-1], sentence))
-    for name, state in updates:
-        monitors = monitors.set(name, state)
-    return monitors
-
-
-def _run_monitors(
-    histories: tuple[tuple[Invariant, tuple[int, ...]], ...],
+def run_monitors(
+    deliveries: Deliveries,
     monitors: NamedValues,
     observed: tuple[Observation, ...],
     ghost_history: list[NamedValues],
-    started: list[Invariant],
-    updates: list[tuple[str, Hashable]],
+    progress: list[Any],
 ) -> Generator[str, None, None]:
-    """Run the monitors and yield their evidence.
+    """Feed a step's observations to the history monitors, and yield their evidence.
 
-    The running monitor is the last item of ``started``. Changed states are appended to ``updates``.
+    ``ghost_history`` holds the ghost variables before each observation. ``progress`` is set to the
+    running monitor and the new states of all. A state of None is omitted if it is the initial one:
+    most monitors are stateless, and a small map is cheaper to update.
     """
-    for inv, places in histories:
-        started.append(inv)
-        check, read = inv.check, inv.ghosts
+    for inv, check, read, places in deliveries:
+        progress[0] = inv
         previous = state = monitors.get(inv.name, inv.start)
         for place in places:
-            if not read:
+            if read is None:
                 state = yield from check(state, observed[place])
-            elif len(read) == 1:  # a call that unpacks its arguments is much slower
-                state = yield from check(state, observed[place], ghost_history[place][read[0].name])
+            elif len(inv.ghosts) == 1:  # a call that unpacks its arguments is much slower
+                state = yield from check(state, observed[place], read(ghost_history[place]))
             else:
-                ghost_values = ghost_arguments(inv, ghost_history[place])
-                state = yield from check(state, observed[place], *ghost_values)
+                state = yield from check(state, observed[place], *read(ghost_history[place]))
         if state is not previous:
-            updates.append((inv.name, state))
+            is_omitted = state is None and inv.start is None
+            monitors = monitors.discard(inv.name) if is_omitted else monitors.set(inv.name, state)
+    progress[1] = monitors
 
 
 def drain_generator(monitor: Any, said: list[str]) -> Any:

@@ -32,12 +32,29 @@ from wavetank.model.annotated import (
     structure,
 )
 from wavetank.model.same import once
+from wavetank.model.values import frozen
 
 Treatment = Callable[[Sequence[Any]], Mapping[Any, Hashable]]
 """A function from a sort's distinct values, in order of first occurrence, to their replacements."""
 
 Form = tuple[Hashable, ...]
 """A value flattened into one tuple: each class or length, followed by the contents."""
+
+
+@frozen
+class OutlinedForm:
+    """A function that returns a state's ``form``, with a much cheaper ``outline``.
+
+    States with equal forms must have equal outlines, so a search for a repeated form needs the
+    forms only of states whose outlines are equal.
+    """
+
+    form: Callable[[Any], Form]
+    outline: Callable[[Any], Hashable]
+
+    def __call__(self, state: Any) -> Form:
+        """Return the form of the state."""
+        return self.form(state)
 
 
 def canonical(value: object, treatments: Mapping[Hint, Treatment]) -> Form:

@@ -142,6 +142,10 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
             return ((key, before.get(key), self.get(key)),)
         return _between(before, self)
 
+    def keys_changed(self, other: FrozenMap[K, V]) -> Iterable[K] | None:
+        """Return the keys updated to derive one map from the other, or None if that is unknown."""
+        return _keys_between(other, self) or _keys_between(self, other)
+
     def _hashed(self) -> int:
         return hash(tuple(self.items()))
 

@@ -43,7 +43,6 @@ from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.machine import Machine
-from wavetank.model.same import once
 from wavetank.model.sorts import Count, Moment, NodeName, ObjectKey, ProcessName, Revision
 from wavetank.model.values import frozen
 
@@ -91,21 +90,34 @@ def process_and_stream(informer: str) -> tuple[ProcessName, str]:
     return ProcessName(intern(process)), intern(stream)
 
 
-def _objects_under(keys: FrozenMap[str, KeyValue], prefix: str) -> tuple[Any, ...]:
-    """Return the stored objects under a prefix. Many invariants list one state in succession."""
-    listed = _listed(keys)
-    found = listed.get(prefix)
-    if found is None:
-        found = listed[prefix] = tuple(
-            [kv.value for _, kv in keys.items_between(*prefixed(prefix))]
-        )
-    return found
+class _Listings:
+    """The stored objects by prefix, cached for the most recently listed store.
+
+    Many invariants list one state in succession, and a write changes only one prefix.
+    """
+
+    def __init__(self) -> None:
+        self._last: tuple[FrozenMap[str, KeyValue], dict[str, tuple[Any, ...]]] = FrozenMap(), {}
+
+    def objects_under(self, keys: FrozenMap[str, KeyValue], prefix: str) -> tuple[Any, ...]:
+        """Return the stored objects under a prefix."""
+        last_keys, listed = self._last
+        if keys is not last_keys:
+            changed = keys.keys_changed(last_keys)
+            listed = {} if changed is None else listed.copy()
+            for key in changed or ():
+                for stale in [*filter(key.startswith, listed)]:
+                    del listed[stale]
+            self._last = keys, listed
+        found = listed.get(prefix)
+        if found is None:
+            found = listed[prefix] = tuple(
+                [kv.value for _, kv in keys.items_between(*prefixed(prefix))]
+            )
+        return found
 
 
-@once
-def _listed(keys: FrozenMap[str, KeyValue]) -> dict[str, tuple[Any, ...]]:
-    """Return the cache of :func:`_objects_under` for these keys."""
-    return {}
+_objects_under = _Listings().objects_under
 
 
 def _controller_of(process: Process) -> str:

@@ -79,6 +79,15 @@ def form_of(plane: ControlPlane) -> Form:
     return canonical(without_the_past(plane), treatments_of(plane))
 
 
+def outline_of(plane: ControlPlane) -> Hashable:
+    """Return a few features that the canonical form determines, mainly the times until timers."""
+    clock = plane.clock
+    return len(plane.store.keys), *(
+        (len(each.queue), len(each.running), *[max(due - clock, 0) for due, _ in each.later])
+        for each in plane.processes.values()
+    )
+
+
 def treatments_of(plane: ControlPlane) -> dict[Any, Treatment]:
     """Return how the canonical form normalizes each type of value in the control plane."""
     waited = max((LONGEST_WAIT, *values_of(plane.store.keys, Seconds)))

@@ -10,12 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from wavetank.model.canonical import OutlinedForm
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cast import NOTHING_ELSE, Cast, OnNodes, brought_by
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.form import form_of, go_on_alike
+from wavetank.model.cluster.form import form_of, go_on_alike, outline_of
 from wavetank.model.cluster.rules import plane_rules
 from wavetank.model.cluster.start import start_plane
 from wavetank.model.cluster.symmetry import SYMMETRIES
@@ -163,7 +164,7 @@ def kube_layer(
         rules=plane_rules(cast),
         components=(Component("kube", lambda plane: plane),),
         calm=calm_round,
-        shape=form_of,
+        shape=OutlinedForm(form_of, outline_of),
         alike=go_on_alike,
         parts=PARTS,
         symmetries=SYMMETRIES,

@@ -23,6 +23,7 @@ from attrs import define, frozen
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.canonical import OutlinedForm
 from wavetank.model.world import Action
 from wavetank.runs.step_failures import (
     STEP_ERRORS,
@@ -75,7 +76,7 @@ def run_calm_phase(
     bounds = checker.bounds(world)
     actions: list[Action] = []
     ends: list[int] = []
-    shapes: dict[Hashable, tuple[int, W, CheckerState]] = {}
+    visited: _VisitedShapes[W] = _VisitedShapes(layer.shape)
     rounds = 0
     is_final_check = False
     while streaks:
@@ -85,11 +86,10 @@ def run_calm_phase(
             missing = _recheck_all(checker, world, readings, streaks)
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(world).items()}
-                shapes = {}
+                visited = _VisitedShapes(layer.shape)
         overdue = tuple(f for f in missing if bounds[f.invariant.name] <= rounds)
-        shape = layer.shape(world)
-        if shape in shapes:
-            first, earlier_world, earlier_readings = shapes[shape]
+        if earlier := visited.visit(rounds, world, readings):
+            first, earlier_world, earlier_readings = earlier
             cycle = rounds - first
             unstable = _find_unstable(streaks, cycle)
             waiting = [each.invariant for each in unstable or streaks.values()]
@@ -109,7 +109,6 @@ def run_calm_phase(
                     cycle,
                     is_same and layer.alike(earlier_world, world),
                 )
-        shapes[shape] = rounds, world, readings
         if overdue:
             return CalmResult("not_reached", overdue, rounds, tuple(actions), world, tuple(ends))
         for action in layer.calm(world):
@@ -142,6 +141,31 @@ def run_calm_phase(
         rounds += 1
         ends.append(len(actions))
     return CalmResult("reached", (), rounds, tuple(actions), world, tuple(ends))
+
+
+class _VisitedShapes(Generic[W]):
+    """The latest round that began in each shape. A shape is computed only if it may repeat."""
+
+    def __init__(self, shape: Callable[[W], Hashable]) -> None:
+        self._shape = shape
+        self._by_shape: dict[Hashable, tuple[int, W, CheckerState]] = {}
+        self._deferred: dict[Hashable, tuple[int, W, CheckerState] | None] = {}
+
+    def visit(
+        self, rounds: int, world: W, readings: CheckerState
+    ) -> tuple[int, W, CheckerState] | None:
+        """Record the start of a round, and return the previous one with the same shape, if any."""
+        if isinstance(self._shape, OutlinedForm):
+            outline = self._shape.outline(world)
+            if outline not in self._deferred:
+                self._deferred[outline] = rounds, world, readings
+                return None
+            if first := self._deferred[outline]:
+                self._by_shape[self._shape(first[1])], self._deferred[outline] = first, None
+        shape = self._shape(world)
+        earlier = self._by_shape.get(shape)
+        self._by_shape[shape] = rounds, world, readings
+        return earlier
 
 
 def has_equal_ghosts(invariants: Iterable[Invariant], one: CheckerState, two: CheckerState) -> bool:

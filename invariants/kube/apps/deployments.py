@@ -43,7 +43,6 @@ from wavetank.invariants.kube.oracle.status_updates import (
     status_update_of,
 )
 from wavetank.invariants.plurals import format_count
-from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.times import parse_time
@@ -52,7 +51,6 @@ from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Observation
 
@@ -97,11 +95,10 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
                 yield f"old ReplicaSet {key_of(rs)} still has {replicas}; expected 0"
 
 
-@sometimes("kube", source="Deployment documentation: rolling update", reads=stored)
-def a_rollout_is_under_way(store: Store) -> bool:
+@sometimes("kube", source="Deployment documentation: rolling update", when=stored)
+def a_rollout_is_under_way(plane: ControlPlane) -> bool:
     """Two ReplicaSets have replicas at the same time."""
-    sets = (kv.value for kv in store.range(store_prefix("ReplicaSet")))
-    return bool(sum(rs.spec.replicas > 0 for rs in sets) > 1)
+    return len([rs for rs in plane.objects("ReplicaSet") if rs.spec.replicas > 0]) > 1
 
 
 def _resolve_surge(amount: int | str, replicas: int) -> int:

@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.state import informers, no_state, was_fault
 from wavetank.invariants.plurals import format_count
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.observed import ApiEvent
@@ -60,6 +61,8 @@ def handlers_are_told_what_has_changed(
     for notification in observed:
         was = before.informers[notification.stream][notification.process].objects
         now = after.informers[notification.stream][notification.process].objects
+        if _is_reported_exactly(was, now, notification):
+            continue
         changed = {
             key: (None if old is None else old.obj, None if new is None else new.obj)
             for key, old, new in now.objects.changes_from(was.objects)
@@ -79,6 +82,17 @@ def handlers_are_told_what_has_changed(
                     f"{notification.stream} {key} changed in the cache of {notification.process}, "
                     "but its event handlers were not notified"
                 )
+
+
+def _is_reported_exactly(was: Cache, now: Cache, notification: Notified) -> bool:
+    """Return whether one object changed and one event holds those very values: the usual case."""
+    changes = now.objects.changes_from(was.objects)
+    if len(changes) != 1 or len(notification.events) != 1 or notification.stream == EVERYTHING:
+        return False
+    (key, old, new), event = changes[0], notification.events[0]
+    if old is None or new is None or event.type != "MODIFIED":
+        return False
+    return event.key == key and event.old is old.obj and event.obj is new.obj
 
 
 def _find_event_mismatch(event: WatchEvent, old: object, new: object) -> str:

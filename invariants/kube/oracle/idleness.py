@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import repeat
 from typing import Any
 
 from wavetank.model.client.controller import Controller
@@ -32,11 +33,11 @@ def has_current_caches(plane: ControlPlane, name: ProcessName) -> bool:
     """Return whether every informer of the process is watching and has seen every write."""
     if name not in plane.connections or plane.is_behind(plane.connections[name]):
         return False
-    return all(
-        plane.next_change(name, stream) is None and plane.is_watching(name, stream)
-        for stream, informers in plane.informers.items()
-        if name in informers
-    )
+    streams = [stream for stream, informers in plane.informers.items() if name in informers]
+    for stream in streams:
+        if plane.next_change(name, stream) is not None:
+            return False
+    return all(map(plane.is_watching, repeat(name), streams))
 
 
 def is_idle(plane: ControlPlane, controller: Controller) -> bool:

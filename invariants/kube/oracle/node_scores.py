@@ -7,6 +7,7 @@ Nodes), and ``pkg/scheduler/framework/plugins`` for the scaling and the default 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import pairwise
 from math import log
 from statistics import pstdev
@@ -22,6 +23,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, TopologySpreadConstraint
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import recent
 
 MIB = 2**20
 HOSTNAME_LABEL = "kubernetes.io/hostname"
@@ -58,6 +60,7 @@ def _node_affinity(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
     return _relative_to_highest(list(map(weight, nodes)))
 
 
+@recent(256)
 def _with_default_requests(pod: Pod) -> Pod:
     """Return the pod with the requests that scoring assumes for containers that have none."""
 
@@ -111,12 +114,17 @@ def _allocation(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
     return list(map(score, nodes))
 
 
+@lru_cache(1024)  # pstdev computes with fractions, which is slow
+def _evenness(shares: tuple[float, ...]) -> int:
+    return int(100 * (1 - pstdev(shares or [0.0])))
+
+
 def _balance(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
     names = attempt.setting("balanced_resources", ("cpu", "memory"))
     if not any(map(pod_requests(attempt.pod).get, names)):
         return [0] * len(nodes)
     shares = ([used / total for _, used, total in _usage(attempt, e, names)] for e in nodes)
-    return [int(100 * (1 - pstdev(each or [0.0]))) for each in shares]
+    return [_evenness(tuple(each)) for each in shares]
 
 
 def _images(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
