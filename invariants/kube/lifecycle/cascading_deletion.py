@@ -16,7 +16,9 @@ from wavetank.invariants.kube.oracle.owner_references import (
     COLLECTOR_FINALIZERS,
     FOREGROUND_FINALIZER,
     ORPHAN_FINALIZER,
+    is_out_of_scope,
     is_resolvable,
+    is_watched,
     owner_keys,
     waits_for_dependents,
 )
@@ -128,6 +130,28 @@ def the_collector_propagates_the_deletion_policy(
         if is_unblocked and not any(map(waits_for_dependents, _cached_dependents(view, obj))):
             yield f"{seen.sentence()} to clear blockOwnerDeletion, although there is no cycle"
     return waiting
+
+
+@history(
+    "kube",
+    source="Kubernetes documentation: Garbage Collection, unresolvable owner references",
+    sees=(Asked,),
+    by=GARBAGE_COLLECTORS,
+)
+def an_unresolvable_owner_is_not_presumed_gone(nothing: None, seen: Asked) -> Iterator[str]:
+    """The collector does not delete an object that has an owner which it cannot look up.
+
+    That is an owner of an unknown kind, or a namespaced owner of a cluster-scoped object.
+    """
+    request, view = seen.request, seen.view
+    if isinstance(request, Delete) and request.kind in view.kinds:
+        obj = view.get(request.kind, request.key)
+        for each in () if obj is None else obj.metadata.owner_references:
+            if is_out_of_scope(obj, each) or not is_watched(each, view.kinds):
+                yield (
+                    f"{seen.sentence()}, although it cannot know whether the owner {each.kind} "
+                    f"{each.name} ({each.api_version}) exists"
+                )
 
 
 @transition(

@@ -20,7 +20,9 @@ from wavetank.invariants.kube.oracle.owner_references import (
     COLLECTOR_FINALIZERS,
     FOREGROUND_FINALIZER,
     ORPHAN_FINALIZER,
+    is_custom,
     is_out_of_scope,
+    is_watched,
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.state import all_objects, no_state, processes, stored_keys
@@ -151,11 +153,10 @@ def _can_be_looked_up(
     """
     if is_out_of_scope(obj, owner):
         return False
-    group = owner.api_version.rpartition("/")[0]
-    is_custom = "." in group and not group.endswith(".k8s.io")
     if EVERYTHING not in watched:
-        return f"{owner.kind}.{group}" in watched or (owner.kind in watched and not is_custom)
-    if is_custom:
+        return is_watched(owner, watched)
+    if is_custom(owner):
+        group = owner.api_version.rpartition("/")[0]
         defined = (each.spec for each in plane.objects("CustomResourceDefinition"))
         served = any((each.group, each.names.kind) == (group, owner.kind) for each in defined)
         return served and bool(obj.metadata.namespace)

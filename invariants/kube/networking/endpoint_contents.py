@@ -1,4 +1,4 @@
-"""The contents of EndpointSlices and Endpoints: labels, ports, targets and topology hints.
+"""The contents of EndpointSlices: labels, ports, targets and topology hints.
 
 Sources: Kubernetes documentation (EndpointSlices; Service; Virtual IPs and Service Proxies).
 """
@@ -9,22 +9,22 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.networking.endpoint_slices import find_membership_errors
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.endpoints import (
     SLICE_MANAGER,
     backend_pods,
-    endpoint_conditions,
     hostname_in,
     inherited_labels,
     is_managed_for,
     managed_services,
     resolved_ports,
+    selects_pods,
 )
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import (
     ENDPOINT_SLICE_CONTROLLER,
-    ENDPOINTS_CONTROLLER,
     ZONE_LABEL,
 )
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
@@ -33,19 +33,22 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
 from wavetank.model.apiserver.requests import Create, Delete, Update
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.world import Action
 
-ENDPOINTS_MANAGER = {"endpoints.kubernetes.io/managed-by": "endpoint-controller"}
+
+def _ports_of(each: EndpointSlice) -> set[tuple[Any, ...]]:
+    return {(p.name, p.port, p.protocol, p.rest.get("appProtocol")) for p in each.ports}
 
 
 def _find_content_errors(service: Service, each: EndpointSlice, pods: list[Pod]) -> Iterator[str]:
     """Yield where a slice differs from its Service, or from the pods that it lists."""
     labels = inherited_labels(service) | SLICE_MANAGER | {SERVICE_NAME_LABEL: service.metadata.name}
     if dict(each.metadata.labels) != labels:
-        yield f"its labels are {dict(each.metadata.labels)}; expected {labels}"
-    ports = {(p.name, p.port, p.protocol, p.rest.get("appProtocol")) for p in each.ports}
+        yield f"the slice's labels are {dict(each.metadata.labels)}; expected {labels}"
+    ports = _ports_of(each)
     by_uid = {pod.metadata.uid: pod for pod in pods}
     for endpoint in each.endpoints:
         target = endpoint.target_ref
@@ -54,7 +57,7 @@ def _find_content_errors(service: Service, each: EndpointSlice, pods: list[Pod])
             continue
         name = pod.metadata.name
         if ports != resolved_ports(service, pod):
-            yield f"its ports do not match pod {name}; expected {resolved_ports(service, pod)}"
+            yield f"pod {name} is in a slice with other ports than {resolved_ports(service, pod)}"
         if (target.kind, f"{target.namespace}/{target.name}") != (Pod.kind, key_of(pod)):
             yield f"the targetRef of an endpoint does not name pod {name}"
         expected = pod.spec.node_name, hostname_in(service, pod)
@@ -88,7 +91,7 @@ def _find_topology_errors(view: View, service: Service, each: EndpointSlice) -> 
 
 def _slice_with_room(view: View, service: Service, new: EndpointSlice, pods: list[Pod]) -> str:
     """Return the name of a cached slice that stays in use and can take all missing endpoints."""
-    ports = {(p.name, p.port, p.protocol, p.rest.get("appProtocol")) for p in new.ports}
+    ports = _ports_of(new)
     wanted = {
         (p.metadata.name, p.status.pod_ip) for p in pods if resolved_ports(service, p) == ports
     }
@@ -108,6 +111,23 @@ def _slice_with_room(view: View, service: Service, new: EndpointSlice, pods: lis
     return ""
 
 
+def _dropped_pods(
+    view: View, service: Service, old: EndpointSlice, kept: Iterable[Endpoint]
+) -> Iterator[str]:
+    """Yield the pods that still belong in a slice, but would be in none after it is written."""
+    namespace, names = service.metadata.namespace, [port.name for port in old.ports]
+    dropped = {(e.pod, *e.addresses) for e in old.endpoints} - {(e.pod, *e.addresses) for e in kept}
+    if not dropped or names != [port.name for port in service.spec.ports if port.name in names]:
+        return
+    for other in view.list(EndpointSlice, namespace):
+        if other is not old and is_managed_for(other, service):
+            dropped -= {(e.pod, *e.addresses) for e in other.endpoints}
+    for pod in backend_pods(service, view.list(Pod, namespace)):
+        is_dropped = (pod.metadata.name, pod.status.pod_ip) in dropped
+        if is_dropped and resolved_ports(service, pod) == _ports_of(old):
+            yield pod.metadata.name
+
+
 @history(
     "kube",
     source="EndpointSlice documentation: ownership, management, distribution",
@@ -118,15 +138,17 @@ def slice_writes_follow_the_service(nothing: None, seen: Asked) -> Iterator[str]
     """The controller writes only the slices that it manages, with the contents that it sees.
 
     It writes none for a Service without a selector or of type ExternalName. It creates none for a
-    Service that is being deleted, or while an existing slice has room for all new endpoints.
+    Service that is being deleted, or while an existing slice has room for all new endpoints. An
+    endpoint stays in its slice for as long as its ports are the same.
     """
     request, view = seen.request, seen.view
     service = view.get(Service, str(seen.key))
     if service is None or not isinstance(request, Create | Update | Delete):
         return
-    if not service.spec.selector or service.spec.type == "ExternalName":
+    if not selects_pods(service):
         yield f"{seen.sentence()}, although Service {seen.key} selects no pods"
         return
+    each = getattr(request, "obj", None)
     if not isinstance(request, Create):
         key = request.key if isinstance(request, Delete) else key_of(request.obj)
         cached = view.get(EndpointSlice, key)
@@ -135,7 +157,12 @@ def slice_writes_follow_the_service(nothing: None, seen: Asked) -> Iterator[str]
                 f"{seen.sentence()}, although that slice is being deleted, or belongs to another "
                 "manager or Service"
             )
-    each = getattr(request, "obj", None)
+        elif cached is not None and is_controlled_by(cached, service):
+            kept = getattr(each, "endpoints", ())
+            if cached.endpoints and not kept and getattr(each, "ports", ()):
+                yield f"{seen.sentence()}, which leaves the slice empty instead of deleting it"
+            for name in _dropped_pods(view, service, cached, kept):
+                yield f"{seen.sentence()}, which removes the only endpoint of pod {name}"
     if not isinstance(each, EndpointSlice):
         return
     pods = backend_pods(service, view.list(Pod, service.metadata.namespace))
@@ -149,6 +176,35 @@ def slice_writes_follow_the_service(nothing: None, seen: Asked) -> Iterator[str]
             yield f"{seen.sentence()}, although Service {seen.key} is being deleted"
         elif other := _slice_with_room(view, service, each, pods):
             yield f"{seen.sentence()}, although {other} has room for the new endpoints"
+
+
+@transition(
+    "kube",
+    source="staging/src/k8s.io/endpointslice/reconciler.go: Reconcile",
+    sees=(ReconcileBegan, Asked),
+    by=(ENDPOINT_SLICE_CONTROLLER,),
+)
+def a_slice_sync_omits_no_write(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
+) -> Iterator[str]:
+    """A sync writes nothing only if the cached slices match the cached Service, pods and nodes."""
+    began = observed[-1]
+    if not isinstance(began, ReconcileBegan):
+        return
+    view = began.view
+    service = view.get(Service, str(began.key))
+    if service is None or is_deleting(service) or not selects_pods(service):
+        return
+    namespace = service.metadata.namespace
+    slices = [s for s in view.list(EndpointSlice, namespace) if is_managed_for(s, service)]
+    pods = backend_pods(service, view.list(Pod, namespace))
+    errors = list(find_membership_errors(service, slices, pods))
+    for each in slices:
+        if not is_controlled_by(each, service):
+            errors.append(f"the Service does not own EndpointSlice {key_of(each)}")
+        errors += _find_content_errors(service, each, pods)
+        errors += _find_topology_errors(view, service, each)
+    yield from (f"{began.sentence()} and writes nothing, although {why}" for why in errors)
 
 
 @eventually(
@@ -173,79 +229,3 @@ def endpoint_slices_match_their_service(plane: ControlPlane, asleep: MissedKeys)
                 if plane.object("Node", endpoint.node_name) is not None:
                     errors += _find_hint_error(service, endpoint)
             yield from (f"EndpointSlice {key_of(each)}: {why}" for why in errors)
-
-
-def _listed_addresses(endpoints: Any) -> Iterator[tuple[Any, ...]]:
-    for subset in endpoints.rest.get("subsets") or ():
-        ports = [
-            (p.get("name", ""), p.get("port"), p.get("protocol", "TCP"), p.get("appProtocol"))
-            for p in subset.get("ports") or ()
-        ]
-        for field in ("addresses", "notReadyAddresses"):
-            for each in subset.get(field) or ():
-                uid = (each.get("targetRef") or {}).get("uid")
-                place = each.get("ip"), uid, each.get("nodeName"), each.get("hostname")
-                yield from ((*place, field == "addresses", port) for port in ports or [None])
-
-
-def _expected_addresses(service: Service, pods: Iterable[Pod]) -> Iterator[tuple[Any, ...]]:
-    for pod in backend_pods(service, pods):
-        if is_deleting(pod) and not service.spec.publish_not_ready_addresses:
-            continue
-        place = pod.status.pod_ip, pod.metadata.uid, pod.spec.node_name, hostname_in(service, pod)
-        ports: Iterable[Any] = resolved_ports(service, pod) if service.spec.ports else [None]
-        yield from ((*place, endpoint_conditions(service, pod)[0], port) for port in ports)
-
-
-@eventually(
-    "kube",
-    source="Service documentation: Endpoints; endpoints_controller.go",
-    within=rounds_to_converge,
-    needs=runs_controllers(ENDPOINTS_CONTROLLER),
-    ghosts=(unwoken,),
-)
-def endpoints_objects_match_their_service(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
-    """A Service's Endpoints object eventually lists each of its pods once for each port.
-
-    Terminating pods are omitted unless the Service sets publishNotReadyAddresses. The object has
-    the Service's labels, and is deleted with the Service.
-    """
-    for service in managed_services(plane, ENDPOINTS_CONTROLLER, asleep):
-        key = key_of(service)
-        endpoints = plane.object("Endpoints", key)
-        if endpoints is None:
-            yield f"Service {key} has no Endpoints object"
-            continue
-        if dict(endpoints.metadata.labels) != inherited_labels(service) | ENDPOINTS_MANAGER:
-            yield f"Endpoints {key} does not have the labels of its Service"
-        actual = Counter(_listed_addresses(endpoints))
-        expected = Counter(_expected_addresses(service, plane.objects(Pod.kind)))
-        if actual != expected:
-            yield (
-                f"Endpoints {key} does not match its pods (unexpected: {[*actual - expected]}; "
-                f"missing: {[*expected - actual]})"
-            )
-    for each in plane.objects("Endpoints"):
-        is_managed = ENDPOINTS_MANAGER.items() <= dict(each.metadata.labels).items()
-        if (
-            is_managed
-            and not is_deleting(each)
-            and plane.object(Service.kind, key_of(each)) is None
-        ):
-            yield f"Endpoints {key_of(each)} has outlived its Service"
-
-
-@history("kube", source="endpoints_controller.go", sees=(Asked,), by=(ENDPOINTS_CONTROLLER,))
-def manual_endpoints_are_left_alone(nothing: None, seen: Asked) -> Iterator[str]:
-    """The Endpoints controller writes only for Services that select pods.
-
-    It deletes only its own Endpoints objects, and only those without a Service.
-    """
-    service = seen.view.get(Service, str(seen.key))
-    if isinstance(seen.request, Delete):
-        cached = seen.view.get("Endpoints", seen.request.key)
-        labels = {} if cached is None else dict(cached.metadata.labels)
-        if service is not None or not ENDPOINTS_MANAGER.items() <= labels.items():
-            yield f"{seen.sentence()}, although a Service or a user still manages that object"
-    elif service is None or not service.spec.selector or service.spec.type == "ExternalName":
-        yield f"{seen.sentence()}, although Service {seen.key} selects no pods"

@@ -6,7 +6,7 @@ Sources: Kubernetes documentation (Service; EndpointSlices).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 
 from wavetank.invariants.invariant import always, eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
@@ -61,20 +61,30 @@ def endpoints_converge(plane: ControlPlane, asleep: MissedKeys = frozenset()) ->
     pods, slices = plane.objects(Pod.kind), plane.objects(EndpointSlice.kind)
     for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep):
         owned = [s for s in slices if is_controlled_by(s, service) and is_managed_for(s, service)]
-        expected = Counter(
-            (pod.metadata.uid, pod.status.pod_ip, endpoint_conditions(service, pod))
-            for pod in backend_pods(service, pods)
+        yield from find_membership_errors(service, owned, pods)
+
+
+def find_membership_errors(
+    service: Service, slices: Sequence[EndpointSlice], pods: Sequence[Pod]
+) -> Iterator[str]:
+    """Yield evidence if the slices do not list exactly the Service's pods, or one is redundant.
+
+    A slice that a user has emptied remains while its ports are in use (``reconcileByPortMapping``).
+    """
+    expected = Counter(
+        (pod.metadata.uid, pod.status.pod_ip, endpoint_conditions(service, pod))
+        for pod in backend_pods(service, pods)
+    )
+    in_use = [each.ports for each in slices if each.endpoints]
+    if _count_endpoints(endpoint for each in slices for endpoint in each.endpoints) != expected:
+        yield (
+            f"the endpoints of Service {key_of(service)} do not match its pods (endpoints: "
+            f"{_describe_endpoints(slices)}; pods: {_describe_pods(service, pods)})"
         )
-        actual = _count_endpoints(endpoint for each in owned for endpoint in each.endpoints)
-        if actual != expected:
-            yield (
-                f"the endpoints of Service {key_of(service)} do not match its pods (endpoints: "
-                f"{_describe_endpoints(owned)}; pods: {_describe_pods(service, pods)})"
-            )
-        elif not owned:
-            yield f"Service {key_of(service)} has no EndpointSlice; expected an empty placeholder"
-        elif len(owned) > 1 and not all(each.endpoints for each in owned):
-            yield f"Service {key_of(service)} keeps an empty EndpointSlice, although it has others"
+    elif not slices:
+        yield f"Service {key_of(service)} has no EndpointSlice; expected an empty placeholder"
+    elif len(slices) > 1 and any(each.ports not in in_use for each in slices):
+        yield f"Service {key_of(service)} keeps an empty EndpointSlice, although it has others"
 
 
 def _describe_endpoints(slices: Iterable[EndpointSlice]) -> str:

@@ -84,6 +84,11 @@ def is_managed_for(each: EndpointSlice, service: Service) -> bool:
     return not is_deleting(each) and managing_service(each) == key_of(service)
 
 
+def selects_pods(service: Service) -> bool:
+    """Return whether the control plane, and not a user, manages the Service's endpoints."""
+    return bool(service.spec.selector) and service.spec.type != "ExternalName"
+
+
 def managed_services(
     plane: ControlPlane, controller: str, asleep: Container[tuple[str, str]]
 ) -> Iterator[Service]:
@@ -92,7 +97,7 @@ def managed_services(
     ``asleep`` holds the pairs of a controller and a key for which it may have missed an event.
     """
     for service in plane.objects(Service.kind):
-        if is_deleting(service) or not service.spec.selector or service.spec.type == "ExternalName":
+        if is_deleting(service) or not selects_pods(service):
             continue
         namespace = plane.object("Namespace", service.metadata.namespace)
         is_closed = namespace is not None and is_deleting(namespace)

@@ -5,6 +5,7 @@ Source: Kubernetes documentation (Garbage Collection; Owners and Dependents).
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Any
 
 from wavetank.model.api.meta import OwnerReference, is_deleting
@@ -26,9 +27,23 @@ def owner_keys(obj: Any, owner: OwnerReference) -> tuple[str, ...]:
     return (f"{namespace}/{owner.name}", owner.name) if namespace else (owner.name,)
 
 
+def is_custom(owner: OwnerReference) -> bool:
+    """Return whether the owner's API group is not one of Kubernetes' own."""
+    group = owner.api_version.rpartition("/")[0]
+    return "." in group and not group.endswith(".k8s.io")
+
+
 def is_out_of_scope(obj: Any, owner: OwnerReference) -> bool:
     """Return whether a cluster-scoped object names a namespaced owner, which is never resolved."""
-    return not obj.metadata.namespace and owner.kind in KINDS and KINDS[owner.kind].namespaced
+    if obj.metadata.namespace or is_custom(owner):
+        return False
+    return owner.kind in KINDS and KINDS[owner.kind].namespaced
+
+
+def is_watched(owner: OwnerReference, kinds: Container[str]) -> bool:
+    """Return whether the owner's kind is among these. A custom kind is written ``Kind.group``."""
+    group = owner.api_version.rpartition("/")[0]
+    return f"{owner.kind}.{group}" in kinds or (owner.kind in kinds and not is_custom(owner))
 
 
 def is_resolvable(obj: Any, owner: OwnerReference) -> bool:

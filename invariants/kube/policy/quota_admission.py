@@ -149,8 +149,9 @@ _DEFAULTING_KINDS = ("LimitRange", "RuntimeClass", "StorageClass", "MutatingWebh
 def _may_be_mutated(plane: ControlPlane, obj: Any) -> bool:
     """Return whether admission or defaulting may change what the object uses, or its scopes."""
     has_default = any(each.global_default for each in plane.objects("PriorityClass"))
-    has_totals = obj.kind == "Pod" and obj.spec.resources is not None
-    return has_default or has_totals or any(map(plane.objects, _DEFAULTING_KINDS))
+    totals = obj.spec.resources if obj.kind == "Pod" else None
+    lacks_totals = totals is not None and not {*totals.limits} <= {*totals.requests}
+    return has_default or lacks_totals or any(map(plane.objects, _DEFAULTING_KINDS))
 
 
 def _forbids(quota: ResourceQuota, old: Any, new: Any) -> bool:

@@ -63,7 +63,7 @@ def namespace_deletion(choices: Choices, draft: Draft) -> None:
     for kind in ("ConfigMap", "Pod", "Secret"):
         allow_release(draft, kind, f"{NAME}/*")
     allow_release(draft, "Namespace", NAME)
-    draft.extend("deletions", ObjectDeletion("Namespace", NAME))
+    draft.extend("deletions", *(ObjectDeletion("Namespace", NAME, p) for p in ("", "Background")))
     draft.settings["user_operations"] = (
         "apply",
         "delete_object",

@@ -184,6 +184,9 @@ def object_quota(choices: Choices, draft: Draft) -> None:
         controllers += ("deployment-controller", "replicaset-controller", "garbage-collector")
     elif limits == "sets":
         controllers += ("statefulset-controller", "sets-garbage-collector")
+    elif limits in ("claims", "class") and choices.flag("plane.provisioned"):
+        draft.add("StorageClass", "fast", provisioner="example.com/disk", allowVolumeExpansion=True)
+        controllers.append("persistentvolume-binder-controller")
     run_only(draft, *controllers)
     draft.settings["user_operations"] = ("apply", "delete_object", "patch_object")
     draft.emphasis |= {"apply": 4, "edit": 2, "delete_object": 3, "racing_users": 4}

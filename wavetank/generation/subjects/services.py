@@ -123,6 +123,8 @@ def service_endpoints(choices: Choices, draft: Draft) -> None:
     _add_backend(choices, draft, "a", "present", "present", "later")
     for name in "bc":
         _add_backend(choices, draft, name, "absent", "present", "later")
+    if len(draft.nodes) > 1 and choices.flag("nodes.late", 4):
+        draft.spare_nodes.append(draft.nodes.pop())
     _set_slice_size(choices, draft, 0, 0, 1, 2)
     allow_pod_changes(draft)
     allow_release(draft, "Service", "default/*")
