@@ -112,7 +112,7 @@ def a_patch_changes_only_its_fields(
         if event.kind == "Service" and any(("spec", each) in named for each in _SERVICE_SWITCHES):
             named.append(("spec",))
         if (event.kind, request.type) == ("PodDisruptionBudget", "strategic"):
-            named = [each[:2] if each[:2] == ("spec", "selector") else each for each in named]
+            named += [("spec", "selector")] * ("selector" in (request.body.get("spec") or ()))
         for path, old, new in _changes(encode_object(event.before), encode_object(event.obj)):
             is_named = any(path[: len(each)] == each[: len(path)] for each in named)
             if not is_named and not _is_defaulted(event.kind, path, old, new):

@@ -35,6 +35,7 @@ UNWATCHED_KIND = "ControllerRevision"
 LEVEL_TRIGGERED = (
     "attachdetach-controller",
     "batch-garbage-collector",
+    "config-garbage-collector",
     "cronjob-controller",
     "daemonset-controller",
     "database-operator",

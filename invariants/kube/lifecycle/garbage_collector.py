@@ -50,9 +50,17 @@ def _find_owner(plane: ControlPlane, obj: KubeObject, owner: OwnerReference) -> 
     return None
 
 
+@trigger("kube", sees=(ApiEvent,))
+def owner_stopped_waiting(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """An object loses its foregroundDeletion finalizer, but another finalizer keeps it."""
+    has_waited = seen.verb == "updated" and waits_for_dependents(seen.before)
+    return has_waited and not waits_for_dependents(seen.obj) and (seen.uid,)
+
+
 @transition(
     "kube",
     source="garbagecollector.go: attemptToDeleteItem, solid owners",
+    unless=owner_stopped_waiting,
     sees=(ApiEvent,),
 )
 def what_an_owner_holds_is_not_collected(
@@ -60,7 +68,8 @@ def what_an_owner_holds_is_not_collected(
 ) -> Iterator[str]:
     """The garbage collector deletes no object that has an existing owner.
 
-    An owner that is being deleted in the foreground does not count.
+    An owner that is being deleted in the foreground does not count. Nor does one that was: the
+    deletion has preconditions only on the dependent (``deleteObject`` in ``operations.go``).
     """
     for seen in observed:
         if (
@@ -73,9 +82,10 @@ def what_an_owner_holds_is_not_collected(
             owner = _find_owner(before, seen.before, reference)
             waits = owner is not None and FOREGROUND_FINALIZER in owner.metadata.finalizers
             if owner is not None and not (waits and is_deleting(owner)):
-                yield (
+                yield about(
+                    reference.uid,
                     f"the garbage collector deleted {seen.kind} {seen.key}, although its owner "
-                    f"{owner.kind} {key_of(owner)} ({reference.uid}) still exists"
+                    f"{owner.kind} {key_of(owner)} ({reference.uid}) still exists",
                 )
 
 
@@ -350,7 +360,10 @@ def _overrides_orphan_policy(seen: ApiEvent) -> bool:
     )
 
 
-def _is_stateful_set_claim_write(seen: ApiEvent) -> bool:
+def _restores_an_owner(seen: ApiEvent) -> bool:
+    had = {each.uid for each in seen.before.metadata.owner_references} if seen.before else set()
+    if any(each.uid not in had for each in seen.obj.metadata.owner_references):
+        return True
     return seen.kind == "PersistentVolumeClaim" and seen.by.startswith("statefulset-controller")
 
 
@@ -360,9 +373,9 @@ def left_behind(
 ) -> OrphanedDependents:
     """The dependents of owners that were deleted with the Orphan policy.
 
-    Only dependents in the collector's cache count: it deletes those that it sees after the owner is
-    gone. A later deletion may override the policy. A StatefulSet controller that has not seen the
-    deletion may also restore a claim's owner (``UpdatePodClaimForRetentionPolicy``).
+    Only those that are current in the collector's cache count: it deletes any that it sees too
+    late. A later deletion may override the policy. A user may also restore the reference, as may a
+    StatefulSet controller that has not seen the deletion (``UpdatePodClaimForRetentionPolicy``).
     """
     metadata = seen.obj.metadata
     if _overrides_orphan_policy(seen):
@@ -370,7 +383,7 @@ def left_behind(
         return OrphanedDependents(
             FrozenMap({k: tuple(u for u in uids if u != seen.uid) for k, uids in pairs})
         )
-    if seen.uid in left.owners and _is_stateful_set_claim_write(seen):
+    if seen.uid in left.owners and _restores_an_owner(seen):
         return OrphanedDependents(left.owners.discard(seen.uid))
     if ORPHAN_FINALIZER not in metadata.finalizers or not is_deleting(seen.obj):
         return left
@@ -387,7 +400,9 @@ def left_behind(
     )
     shown = [each.obj for informer in informers for each in informer.objects.objects.values()]
     for obj in shown:
-        if any(owner.uid == seen.uid for owner in obj.metadata.owner_references):
+        is_owned = any(owner.uid == seen.uid for owner in obj.metadata.owner_references)
+        is_valid = is_owned and metadata.namespace in ("", obj.metadata.namespace)
+        if is_valid and after.stored_object(obj.kind, key_of(obj)) == obj:
             uid = obj.metadata.uid
             owners = owners.set(uid, (*owners.get(uid, ()), seen.uid))
     return OrphanedDependents(owners)

@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
-from wavetank.invariants.kube.oracle.names import SERVICE_ACCOUNT_CONTROLLER
+from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER, SERVICE_ACCOUNT_CONTROLLER
 from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
 from wavetank.invariants.kube.oracle.state import all_objects, runs_controllers
 from wavetank.invariants.plurals import format_count
@@ -29,7 +29,6 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
-NAMESPACE_CONTROLLER = ProcessName("namespace-controller")
 FINALIZER = "kubernetes"
 
 BOOKKEEPING_KINDS = ("RangeAllocation", "IPAddress")

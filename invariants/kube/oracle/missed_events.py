@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
     ENDPOINT_SLICE_CONTROLLER,
     ENDPOINTS_CONTROLLER,
+    NAMESPACE_CONTROLLER,
     REPLICA_SET_CONTROLLER,
     SERVICE_ACCOUNT_CONTROLLER,
     STATEFUL_SET_CONTROLLER,
@@ -25,7 +26,7 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.selection import selector_matches
-from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
@@ -47,6 +48,8 @@ def unwoken(
     if isinstance(seen, ReconcileBegan):
         return keys - {(seen.process, str(seen.key))} if keys else keys
     if isinstance(seen, ApiEvent):
+        if seen.verb == "created" and NAMESPACE_CONTROLLER in after.processes:
+            keys = keys.union(_created_while_terminating(after, seen))
         if seen.kind == "EndpointSlice":
             return keys.union(_slice_lost_before_observed(after, seen))
         return keys.union(_deleted_before_observed(after, seen)) if seen.verb == "deleted" else keys
@@ -79,6 +82,13 @@ def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tu
     shown = informer.objects.get(seen.key)
     if shown is None or shown.obj.metadata.uid != seen.uid:
         yield controller, key
+
+
+def _created_while_terminating(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+    """Yield the terminating namespace of a new object. Its controller does not watch contents."""
+    namespace = plane.object("Namespace", seen.obj.metadata.namespace)
+    if namespace is not None and is_deleting(namespace):
+        yield NAMESPACE_CONTROLLER, namespace.metadata.name
 
 
 def _slice_lost_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
