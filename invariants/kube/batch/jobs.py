@@ -61,9 +61,8 @@ from wavetank.model.world import Action
 class FinishedPods:
     """The finished pods of Jobs, each as (Job UID, pod identifier).
 
-    ``well`` holds succeeded pods, identified by index if they have one. ``badly`` holds failed pods
-    by UID, including those deleted before they finished or before the controller knew that they
-    had.
+    ``well`` holds the succeeded pods. ``badly`` holds the failed ones, including those deleted
+    before they finished or before the controller knew that they had.
     """
 
     well: frozenset[tuple[str, str]] = frozenset()
@@ -117,12 +116,11 @@ def ended_pods(
     metadata, phase = seen.obj.metadata, seen.obj.status.phase
     if seen.verb == "updated" and controller_of(seen.before) != owner:
         known = _record_adopted_pod(known, owner.uid, seen)
+    entry = (owner.uid, metadata.uid)
     if phase == "Succeeded":
-        entry = (owner.uid, metadata.annotations.get(COMPLETION_INDEX_ANNOTATION, metadata.uid))
         known = known if entry in known.well else evolve(known, well=known.well | {entry})
         if not (seen.by.startswith(JOB_CONTROLLER) and isinstance(seen.request, Delete)):
             return known
-    entry = (owner.uid, metadata.uid)
     has_failed = phase == "Failed" or is_deleting(seen.obj) or seen.verb == "deleted"
     if not has_failed or entry in known.badly:
         return known

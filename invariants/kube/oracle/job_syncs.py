@@ -92,14 +92,15 @@ class JobSync:
                 self.deleted[request.key] = response
             elif isinstance(request, Get) and request.kind == Job.kind:
                 live = response.obj if response.ok else None
-                is_same = live is not None and live.metadata.uid == self.job.metadata.uid
-                self.has_pods &= is_same and not is_deleting(live)
+                is_there = live is not None and not is_deleting(live)
+                self.has_pods &= is_there and response.obj.metadata.uid == self.job.metadata.uid
             elif isinstance(request, Get | Update):
                 key = request.key if isinstance(request, Get) else key_of(request.obj)
+                is_retried = response.code == 409 and (request, response) != sync.calls[-1]
+                is_error &= not is_retried
                 if key in owned:
                     self.untracked[key] = response
-                    is_error &= response.code != 409  # the controller reads the pod and retries
-                elif is_error and (response.code != 409 or (request, response) == sync.calls[-1]):
+                elif is_error:
                     self.has_pods = False
                 elif response.ok and self._is_adoption(request):
                     self.pods.append(response.obj)
