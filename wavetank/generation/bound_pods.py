@@ -29,7 +29,8 @@ def add_bound_pod(
         return None
     choices = choices.within(name)
     image = choices.pick("image", *("web:1",) * 5, "web:bad")
-    spec = plain_pod_spec(image, "Never" if choices.flag("ends", 4) else None) | {"nodeName": "n1"}
+    spec = plain_pod_spec(image, "Never" if choices.flag("ends", 4) else None)
+    spec["nodeName"] = "n1"
     container = spec["containers"][0]
     if choices.flag("readinessProbe"):
         container["readinessProbe"] = {"tcpSocket": {"port": 8080}}

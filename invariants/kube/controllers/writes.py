@@ -104,7 +104,7 @@ def nobody_takes_back_what_he_has_not_seen(
         return based if read is None else based.set(f"{seen.process} {kind} {key}", read)
     writer = f"{seen.by} {seen.kind} {seen.key}"
     read = based.get(writer)
-    if not hasattr(read, "spec") or seen.before is None or seen.verb == "deleted":
+    if read is None or not hasattr(seen.before, "spec") or seen.verb == "deleted":
         return based
     for name, old, concurrent in _changed_fields(read.spec, seen.before.spec):
         if (name, concurrent, old) in _changed_fields(seen.before.spec, seen.obj.spec):

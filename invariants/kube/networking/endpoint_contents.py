@@ -52,7 +52,7 @@ def _find_content_errors(service: Service, each: EndpointSlice, pods: list[Pod])
     by_uid = {pod.metadata.uid: pod for pod in pods}
     for endpoint in each.endpoints:
         target = endpoint.target_ref
-        pod = target and by_uid.get(target.uid)
+        pod = None if target is None else by_uid.get(target.uid)
         if target is None or pod is None:
             continue
         name = pod.metadata.name

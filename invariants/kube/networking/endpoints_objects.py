@@ -38,7 +38,7 @@ ENDPOINTS_MANAGER = {"endpoints.kubernetes.io/managed-by": "endpoint-controller"
 
 def _listed_addresses(endpoints: Any) -> Iterator[tuple[Any, ...]]:
     for subset in endpoints.rest.get("subsets") or ():
-        ports = [
+        ports: list[Any] = [
             (p.get("name", ""), p.get("port"), p.get("protocol", "TCP"), p.get("appProtocol"))
             for p in subset.get("ports") or ()
         ]

@@ -113,13 +113,14 @@ def _is_best_effort(spec: PodSpec) -> bool:
 
 
 def _matches_scope(pod: Pod, expression: Mapping[str, Any]) -> bool:
-    spec, scope = pod.spec, expression.get("scopeName")
+    spec, scope = pod.spec, str(expression.get("scopeName"))
     if scope in DEADLINE_SCOPES:
         return ("activeDeadlineSeconds" in spec.rest) == (scope == "Terminating")
     if scope in ("BestEffort", "NotBestEffort"):
         return _is_best_effort(spec) == (scope == "BestEffort")
     if scope == "PriorityClass":
-        name, operator = spec.rest.get("priorityClassName"), expression.get("operator", "Exists")
+        name = str(spec.rest.get("priorityClassName") or "")
+        operator = str(expression.get("operator", "Exists"))
         if operator in ("In", "NotIn"):
             return (bool(name) and name in (expression.get("values") or ())) == (operator == "In")
         return bool(name) == (operator == "Exists")
