@@ -23,6 +23,7 @@ from wavetank.invariants.kube.autoscaling.scaling_rules import (
     HPA_DOCS,
     LOAD_PREFIX,
     USAGE_PREFIX,
+    shares_target,
 )
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
@@ -34,7 +35,6 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.apiserver.requests import Get, Update
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
-from wavetank.model.client.view import View
 from wavetank.model.frozen_map import FrozenMap
 
 CPU_INITIALIZATION_PERIOD, CPU_SAMPLE_WINDOW = 300, 30
@@ -317,12 +317,6 @@ def _limit_reason(spec: Any, stable: int, wanted: int) -> str:
     return "DesiredWithinRange"
 
 
-def _shares_target(view: View, scaler: Any) -> bool:
-    scalers = view.list(HorizontalPodAutoscaler, scaler.metadata.namespace)
-    first, *others = (each.spec.scale_target_ref for each in (scaler, *scalers))
-    return sum((each.kind, each.name) == (first.kind, first.name) for each in others) > 1
-
-
 def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     uid, spec, current = state.scaler.metadata.uid, state.scaler.spec, target.spec.replicas
     pods = tuple(
@@ -451,6 +445,6 @@ def _start_sync(state: ScalingHistory, seen: ReconcileBegan) -> ScalingHistory:
         return ScalingHistory(entries.set(uid, None))
     pods, is_shared = (
         seen.view.list(Pod, scaler.metadata.namespace),
-        _shares_target(seen.view, scaler),
+        shares_target(seen.view.list(HorizontalPodAutoscaler), scaler),
     )
     return ScalingHistory(entries, scaler, pods, seen.view.now, is_shared=is_shared)

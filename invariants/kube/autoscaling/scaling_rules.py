@@ -6,7 +6,7 @@ controller saw. Utilization is computed here from the load that the target's ann
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from typing import Any
 
 from attrs import frozen
@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.operations.workload_lifecycle import an_apply_takes_no_pod_away
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -64,15 +65,49 @@ def an_autoscaler_keeps_within_its_bounds(nothing: None, seen: Asked) -> Generat
 
 
 def cpu_utilization(target: Any, pods: list[Pod]) -> int | None:
-    """Return the ready pods' CPU use as a percentage of their requests; None without a load."""
+    """Return the ready pods' CPU use as a percentage of their requests.
+
+    Return None unless they all share the target's load and have a request.
+    """
     annotation = target.metadata.annotations.get(f"{LOAD_PREFIX}cpu", "")
     load = annotation.removesuffix("m")
     if not load.isdecimal():
         return None
     ready = [pod for pod in pods if pod.status.ready and not is_deleting(pod)]
-    requested = sum(c.requests.get("cpu", 0) for pod in ready for c in pod.spec.containers)
-    used = int(load) * (1 if annotation.endswith("m") else 1000)
-    return used * 100 // requested if requested else None
+    requests = [amount for pod in ready for amount in _cpu_requests(pod)]
+    if not requests or not all(requests):
+        return None
+    if any(f"{USAGE_PREFIX}cpu" in pod.metadata.annotations for pod in ready):
+        return None
+    return int(load) * (1 if annotation.endswith("m") else 1000) * 100 // sum(requests)
+
+
+def _cpu_requests(pod: Pod) -> list[int]:
+    """Return the pod-level CPU request, or else that of each container and sidecar."""
+    spec = pod.spec
+    if spec.resources is not None and "cpu" in spec.resources.requests:
+        return [spec.resources.requests["cpu"]]
+    sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
+    return [each.requests.get("cpu", 0) for each in (*spec.containers, *sidecars)]
+
+
+def _scales_up_promptly(scaler: HorizontalPodAutoscaler) -> bool:
+    """Return whether the autoscaler's ``behavior`` neither disables nor delays a scale-up."""
+    rules = (scaler.spec.behavior or {}).get("scaleUp") or {}
+    return (
+        rules.get("selectPolicy") != "Disabled"
+        and not rules.get("stabilizationWindowSeconds")
+        and all(each["periodSeconds"] <= 15 for each in rules.get("policies") or ())
+    )
+
+
+def shares_target(scalers: Iterable[Any], scaler: Any) -> bool:
+    """Return whether another of these autoscalers has the same target."""
+    first, *others = (
+        (e.metadata.namespace, e.spec.scale_target_ref.kind, e.spec.scale_target_ref.name)
+        for e in (scaler, *scalers)
+    )
+    return others.count(first) > 1
 
 
 def _target_utilization(scaler: HorizontalPodAutoscaler) -> int | None:
@@ -86,8 +121,8 @@ def _target_utilization(scaler: HorizontalPodAutoscaler) -> int | None:
 
 
 def _selected_pods(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
-    wanted = target.spec.selector.match_labels.items()
-    return [pod for pod in pods if all(pod.metadata.labels.get(k) == v for k, v in wanted)]
+    nearby = (pod for pod in pods if pod.metadata.namespace == target.metadata.namespace)
+    return [pod for pod in nearby if selector_matches(target.spec.selector, pod.metadata.labels)]
 
 
 @history(
@@ -125,7 +160,8 @@ def autoscaled_pods_bear_their_load(plane: ControlPlane) -> Iterator[str]:
     """CPU utilization eventually is within tolerance of the target, or the replicas are at a bound.
 
     The target has no more replicas than it needs. Targets with an unready pod, as during a rollout,
-    are exempt: that pod is assumed to use nothing, which can prevent scaling.
+    are exempt: that pod is assumed to use nothing, which can prevent scaling. So is a target with
+    two autoscalers, which both stand still (``AmbiguousSelector``).
     """
     if HPA_CONTROLLER not in plane.processes:
         return
@@ -143,10 +179,13 @@ def autoscaled_pods_bear_their_load(plane: ControlPlane) -> Iterator[str]:
         all_ready = (
             all(pod.status.ready for pod in selected) and len(selected) == target.spec.replicas
         )
-        if used is None or not all_ready:
+        if used is None or not all_ready or any(map(is_deleting, selected)):
+            continue
+        if shares_target(plane.objects(HorizontalPodAutoscaler.kind), scaler):
             continue
         replicas, spec = target.spec.replicas, scaler.spec
         too_few = used * 10 > goal * 11 + 10 and replicas < spec.max_replicas
+        too_few = too_few and _scales_up_promptly(scaler)
         fewer_would_do = (used + 2) * replicas < goal * min(replicas - 1, 0.9 * replicas)
         if too_few or (fewer_would_do and replicas > spec.min_replicas and spec.behavior is None):
             what = (
