@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import cache, partial, update_wrapper
+from itertools import zip_longest
 from types import CodeType, FunctionType
 from typing import TYPE_CHECKING, Any
 
@@ -43,12 +44,49 @@ def _frozen(cls: Any = None, /, **options: Any) -> Any:
         made = attrs.frozen(cls, **options)
     else:
         caches_hash = options.get("cache_hash", False)
-        made = attrs.frozen(cls, eq=False, repr=False, unsafe_hash=caches_hash or None, **options)
+        if caches_hash:
+            made = attrs.frozen(cls, eq=False, repr=False, unsafe_hash=True, cache_hash=True)
+        else:
+            made = _frozen_without_methods(cls)
         _add_comparison(made, caches_hash)
         made.__repr__ = _repr
-    if "__init__" not in vars(cls) and _is_plain(made, options):
+    is_own = "__init__" in vars(cls) or hasattr(made, _CACHED_HASH) != bool(
+        options.get("cache_hash")
+    )
+    if not is_own and not made.__dictoffset__ and _is_plain(made, attrs.fields(made)):
         _add_construction(made)
     return made
+
+
+def _frozen_without_methods(cls: Any) -> Any:
+    """Return the attrs class, without a working constructor if ``_add_construction`` supplies it.
+
+    attrs always compiles a constructor. That is quick if it is shown fields that take no argument.
+    """
+    hidden: list[Any] = []
+
+    def hide(_: type, fields: list[Any]) -> list[Any]:
+        has_default = [each.default is not attrs.NOTHING for each in fields]
+        is_valid = has_default == sorted(has_default)
+        if not is_valid or hasattr(cls, _CACHED_HASH) or not _is_plain(cls, fields):
+            return fields
+        hidden.extend(each if each.alias else each.evolve(alias=each.name) for each in fields)
+        return [_field_without_argument(each.name, each.inherited) for each in fields]
+
+    made: Any = attrs.frozen(cls, eq=False, repr=False, field_transformer=hide)
+    if hidden:
+        made.__attrs_attrs__ = type(attrs.fields(made))(hidden)
+        if "__match_args__" not in vars(cls):
+            made.__match_args__ = tuple([each.name for each in hidden])
+    return made
+
+
+_WITHOUT_ARGUMENT = attrs.fields(attrs.make_class("Blank", {"blank": attrs.field(init=False)}))[0]
+
+
+@cache
+def _field_without_argument(name: str, inherited: bool) -> Any:
+    return _WITHOUT_ARGUMENT.evolve(name=name, alias=name, inherited=inherited)
 
 
 if TYPE_CHECKING:
@@ -77,44 +115,55 @@ def _add_comparison(cls: Any, caches_hash: bool) -> None:
         cls.__hash__ = _method(cls, _hash_source, names, scope)
 
 
-def _is_plain(cls: Any, options: dict[str, Any]) -> bool:
+def _is_plain(cls: Any, fields: Sequence[Any]) -> bool:
     """Return whether the constructor does nothing but store its arguments in slots."""
     return (
-        not cls.__dictoffset__
-        and hasattr(cls, _CACHED_HASH) == options.get("cache_hash", False)
+        not any(base.__dictoffset__ for base in cls.__bases__)
         and not hasattr(cls, "__attrs_pre_init__")
         and not hasattr(cls, "__attrs_post_init__")
         and all(
             each.init
-            and each.alias == each.name
+            and (each.alias or each.name.lstrip("_")) == each.name
             and not (each.kw_only or each.converter or each.validator)
             and not isinstance(each.default, attrs.Factory)  # type: ignore[arg-type]
-            for each in attrs.fields(cls)
+            for each in fields
         )
     )
 
 
 def _add_construction(cls: Any) -> None:
-    names, caches_hash = [each.name for each in attrs.fields(cls)], hasattr(cls, _CACHED_HASH)
+    fields, caches_hash = attrs.fields(cls), hasattr(cls, _CACHED_HASH)
+    names = [each.name for each in fields]
+    slots = [*names, _CACHED_HASH] if caches_hash else names
     unguarded = {"__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
-    general = cls.__init__
     scope = {
         "_frozen": cls,
         "_writable": type(cls)(cls.__name__, (cls,), {"__slots__": (), **unguarded}),
-        "_general": general,
+        "_general": partial(_fill_slots, slots),
         "_set_class": _set_class,
         "_new": object.__new__,
         "_type": type,
     }
     WRITABLE_COPIERS[cls] = _method(cls, _copy_source, names, scope, caches_hash)
-    if len(names) + caches_hash > _FEW_SLOTS:
+    if len(slots) > _FEW_SLOTS:
         init = _method(cls, _init_source, names, scope, caches_hash)
     else:
-        for number, name in enumerate([*names, _CACHED_HASH] if caches_hash else names):
+        for number, name in enumerate(slots):
             scope[f"_store_{number}"] = getattr(cls, name).__set__
         init = _method(cls, _short_init_source, names, scope, caches_hash)
-    init.__defaults__ = general.__defaults__
-    cls.__init__ = update_wrapper(init, general)
+    # For introspection: the same signature, with the globals in which its annotations resolve.
+    declared = FunctionType(init.__code__, cls.__init__.__globals__)
+    declared.__module__ = cls.__module__
+    declared.__annotations__ = {f.name: f.type for f in fields if f.type} | {"return": None}
+    defaults = tuple([each.default for each in fields if each.default is not attrs.NOTHING])
+    init.__defaults__ = declared.__defaults__ = defaults or None
+    cls.__init__ = update_wrapper(init, declared)
+
+
+def _fill_slots(slots: list[str], instance: Any, *values: Any) -> None:
+    """Initialize an instance of a subclass. The cached hash, if there is one, starts as None."""
+    for name, value in zip_longest(slots, values):
+        object.__setattr__(instance, name, value)
 
 
 # -- templates: method sources in which _0, _1, ... stand for the names of the fields --------------
