@@ -21,8 +21,6 @@ from traceback import extract_tb
 from types import ModuleType, TracebackType
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.compat.first_release.invariant_names import RENAMED_INVARIANTS
 from wavetank.compat.imports import FORMER_TOP_LEVEL, warn_deprecated
 from wavetank.contracts.extension_checks import (
@@ -33,6 +31,7 @@ from wavetank.contracts.extension_checks import (
 )
 from wavetank.invariants.invariant import Invariant, declared_invariants
 from wavetank.model.program import NoProgram
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Layer
 from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS

@@ -12,9 +12,8 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from attrs import frozen
-
 from wavetank.model.client.controller import Controller
+from wavetank.model.values import frozen
 from wavetank.model.world import Layer, Row
 from wavetank.support.discovery import invariant_modules
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.invariants.feasibility.deadline import (
     OutOfTime,
@@ -42,6 +42,7 @@ from wavetank.invariants.feasibility.transforms import (
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.values import frozen
 
 NOT_READY_LABEL = "wavetank.example/not-ready"
 """A label that distinguishes unready pods from the other pods of their workload."""

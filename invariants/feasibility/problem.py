@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cached_property
 
-from attrs import frozen
-
 from wavetank.invariants.feasibility.volumes import Claim
 from wavetank.invariants.selection import (
     find_untolerated_taint,
@@ -22,6 +20,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec, TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Taint
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 HOSTNAME_LABEL = "kubernetes.io/hostname"
 

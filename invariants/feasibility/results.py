@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from attrs import frozen
-
 from wavetank.invariants.feasibility.problem import PodGroup
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 
 @frozen

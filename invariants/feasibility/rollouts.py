@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import chain, islice
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.invariants.feasibility.deadline import (
     OutOfTime,
@@ -42,6 +42,7 @@ from wavetank.invariants.feasibility.transforms import (
 )
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from attrs import frozen
-
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
@@ -20,6 +18,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import ProgramError
 from wavetank.model.same import Same
+from wavetank.model.values import frozen
 from wavetank.model.world import Layer
 from wavetank.model.worlds.kube import kube_layer
 

@@ -13,7 +13,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from attrs import define, evolve, field, frozen
+from attrs import define, evolve, field
 
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import warn_if_unsaved
@@ -22,6 +22,7 @@ from wavetank.hunts.budget import Budget
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.plurals import format_count
+from wavetank.model.values import frozen
 from wavetank.report.hunt_summary import describe_defect, format_hunt_summary
 from wavetank.report.verdicts import VERDICTS
 from wavetank.support.bundled_files import resolve_bundled

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 
-from attrs import frozen
-
 from wavetank.conditions.goals import ENTERED, Goal
+from wavetank.model.values import frozen
 from wavetank.support.errors import BadInput, did_you_mean
 
 

@@ -9,9 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.defects.source_edit import SourceEdit
+from wavetank.model.values import frozen
 
 
 @frozen

@@ -15,7 +15,7 @@ from functools import reduce
 from importlib import import_module
 from types import CodeType, FunctionType
 
-from attrs import frozen
+from wavetank.model.values import frozen
 
 
 @frozen

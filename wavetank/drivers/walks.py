@@ -12,14 +12,13 @@ from itertools import islice
 from random import Random
 from typing import Any, Generic, TypeVar
 
-from attrs import frozen
-
 from wavetank.drivers.corpus import Corpus, corpus_key, encode_actions, merge_corpora, sequences_for
 from wavetank.drivers.paced_walk import PacedWalk
 from wavetank.drivers.pool import RunPool
 from wavetank.drivers.random_walk import generate_episodes
 from wavetank.drivers.request_failures import RequestFailureInjector
 from wavetank.invariants.checker import Checker
+from wavetank.model.values import frozen
 from wavetank.model.world import Layer
 from wavetank.runs.run import Run
 

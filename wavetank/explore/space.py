@@ -11,9 +11,10 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Literal
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Layer, Rule
 
 SAFETY_KINDS = (Kind.ALWAYS, Kind.TRANSITION, Kind.HISTORY)

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from math import inf
 
-from attrs import frozen
-
+from wavetank.model.values import frozen
 from wavetank.support.errors import BadInput, truncate_name
 
 UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600}

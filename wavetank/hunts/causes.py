@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from attrs import evolve, frozen
+from attrs import evolve
 
+from wavetank.model.values import frozen
 from wavetank.runs.normal_form import strip_numbers
 from wavetank.traces.trace import Trace
 

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 from typing import Any
 
 import attrs
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.explore.bounds import CLUSTER_MODELS, CLUSTER_SIZE_BOUNDS, apply_settings
 from wavetank.hunts.fault_filter import disable_faults, fault_names
+from wavetank.model.values import frozen
 from wavetank.model.world import Layer
 from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import UNRESTRICTED, Restrictions, fault_named

@@ -6,8 +6,7 @@ from collections.abc import Collection, Iterable
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any
 
-from attrs import frozen
-
+from wavetank.model.values import frozen
 from wavetank.model.world import Layer
 from wavetank.runs.run import forget_initial_states
 from wavetank.support.errors import BadInput

@@ -16,7 +16,7 @@ from math import inf
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
@@ -31,6 +31,7 @@ from wavetank.hunts.other_drivers import DRIVERS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.plurals import format_count
+from wavetank.model.values import frozen
 from wavetank.model.world import Layer
 from wavetank.proofs.refinement import Tally, take_tally, tally_run
 from wavetank.runs.run import Run

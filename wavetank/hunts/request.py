@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.defects.bank import defect_named, is_applicable_to, is_user_defect
 from wavetank.defects.defect import Defect
@@ -21,6 +21,7 @@ from wavetank.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.raft.group.observed import Handled
+from wavetank.model.values import frozen
 from wavetank.model.world import Layer
 from wavetank.proofs.refinement import refinement_invariants
 from wavetank.runs.run import Run

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from attrs import frozen
-
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.failing_containers import failing_images
 from wavetank.inventory.installation import as_initial_object, as_installed, is_initial_object
@@ -29,6 +27,7 @@ from wavetank.inventory.workloads import kind_and_key_of, workloads_of
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.spec_changes import generate_versions
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.values import frozen
 from wavetank.support.errors import BadInput
 
 MAX_SIMULATED_PODS = 3_000

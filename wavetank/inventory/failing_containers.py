@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from attrs import frozen
-
 from wavetank.manifests import Manifests
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.values import frozen
 
 ADVICE_BY_REASON = {
     "CrashLoopBackOff": "read the logs of the crashed container with kubectl logs --previous",

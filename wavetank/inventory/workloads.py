@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
@@ -24,6 +24,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.api.wire import thaw
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
+from wavetank.model.values import frozen
 
 REPLICATED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 """The workload kinds that have a replica count. A DaemonSet's pods depend on the nodes."""

@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from attrs import frozen
 
+from wavetank.model.values import frozen
 from wavetank.support.errors import BadInput
 
 MAX_DEPTH = 100

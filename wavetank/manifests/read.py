@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from attrs import evolve, field, frozen
+from attrs import evolve, field
 
 from wavetank.manifests.approximations import (
     as_replica_set,
@@ -37,6 +37,7 @@ from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import as_defined, custom_causes
 from wavetank.model.apiserver.strictness import causes_of_sent
 from wavetank.model.apiserver.terms import Terms
+from wavetank.model.values import frozen
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.cel import cel_rules
 from wavetank.support.errors import BadInput

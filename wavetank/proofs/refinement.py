@@ -12,11 +12,10 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.proofs import REFINED_COMPONENTS
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Layer
 from wavetank.support.errors import BadInput
 

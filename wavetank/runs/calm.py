@@ -18,12 +18,13 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable
 from typing import Generic, TypeVar
 
-from attrs import define, frozen
+from attrs import define
 
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.canonical import OutlinedForm
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 from wavetank.runs.step_failures import (
     STEP_ERRORS,

@@ -19,8 +19,8 @@ from random import Random
 from typing import Any, Generic, TypeVar
 
 import attrs
-from attrs import frozen
 
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Layer, Schedule
 from wavetank.runs.attempts import ShrinkAttempts, ShrinkTimeout
 from wavetank.runs.normal_form import (

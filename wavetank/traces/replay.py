@@ -11,7 +11,6 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 import attrs
-from attrs import frozen
 
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.defect import Anomaly, Defect
@@ -19,6 +18,7 @@ from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Layer, Observation, Transition
 from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.runs.calm import CalmResult

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 TRACE_VERSION = 2

@@ -10,10 +10,11 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Layer
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.variants.convergence import rounds_to_converge

@@ -13,8 +13,9 @@ from collections.abc import Callable, Iterable, Iterator
 from enum import Enum
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation, Transition
 
 

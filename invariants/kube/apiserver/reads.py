@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.model.api.kinds import store_key, store_prefix
@@ -19,6 +17,7 @@ from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 CONCEPTS = "Kubernetes API concepts: resource versions"

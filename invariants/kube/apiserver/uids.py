@@ -8,8 +8,6 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Generator, Iterator
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.state import stored_keys
@@ -17,6 +15,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 

@@ -12,8 +12,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from operator import attrgetter
 
-from attrs import frozen
-
 from wavetank.invariants.differences import describe_differences
 from wavetank.invariants.invariant import sometimes, transition
 from wavetank.invariants.kube.apiserver.reads import versions_at
@@ -27,6 +25,7 @@ from wavetank.model.cluster.stalls import STALL
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 REGISTRY_PREFIX = "/registry/"

@@ -11,8 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
-from attrs import frozen
-
 from wavetank.invariants.invariant import eventually, history, sometimes
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit, rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
@@ -52,6 +50,7 @@ from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, Reco
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
 

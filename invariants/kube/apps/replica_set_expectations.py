@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
@@ -25,6 +23,7 @@ from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileB
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation
 
 EXPECTATIONS_TIMEOUT = 300

@@ -15,7 +15,7 @@ from fractions import Fraction
 from math import ceil, floor
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.autoscaling.scaling_rules import (
@@ -36,6 +36,7 @@ from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.apiserver.requests import Get, Update
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 CPU_INITIALIZATION_PERIOD, CPU_SAMPLE_WINDOW = 300, 30
 """Seconds for which a pod counts as starting, and over which its CPU use is sampled."""

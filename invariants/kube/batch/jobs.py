@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
@@ -54,6 +52,7 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 

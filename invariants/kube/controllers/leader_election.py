@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
-from attrs import frozen
-
 from wavetank.invariants.invariant import always, eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.state import processes
 from wavetank.invariants.triggers import Fired, about, trigger
@@ -31,6 +29,7 @@ from wavetank.model.cluster.leadership import MISS_DEADLINE, candidates, elects,
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 MAX_SAFE_RESPONSE_DELAY = LEASE_DURATION - RENEW_DEADLINE - RETRY_PERIOD

@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.kube.oracle.daemon_sets import target_node
@@ -35,6 +33,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 REACTIVE_CONTROLLERS = frozenset(

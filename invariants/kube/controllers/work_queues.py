@@ -11,8 +11,6 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import SERVER_ERROR
 from wavetank.invariants.selection import selector_matches
@@ -23,6 +21,7 @@ from wavetank.model.client.observed import Answered, Notified, ReconcileBegan, R
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 CHECKED_CONTROLLERS = (

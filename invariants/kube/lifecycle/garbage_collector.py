@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
@@ -38,6 +36,7 @@ from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation
 
 

@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
 from wavetank.invariants.kube.oracle.node_taints import (
@@ -35,6 +33,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 NODE_LIFECYCLE_CONTROLLER = "node-lifecycle-controller"

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
@@ -23,6 +23,7 @@ from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, Reco
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 POD_GC = "pod-garbage-collector"
 THRESHOLD_FLAG = "terminated-pod-gc-threshold"

@@ -12,7 +12,7 @@ from collections.abc import Generator, Iterator
 from ipaddress import ip_network
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
@@ -26,6 +26,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 MAX_CREATE_SECONDS = 180

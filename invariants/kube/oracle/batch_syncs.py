@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER, TTL_CONTROLLER
@@ -19,6 +19,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
 
 CRON_JOB_CONTROLLER = ProcessName("cronjob-controller")
 

@@ -8,8 +8,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.selection import matches_node_affinity, selector_matches
 from wavetank.model.api.affinity import NodeSelector
 from wavetank.model.api.codec import decode
@@ -19,6 +17,7 @@ from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.wire import thaw
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.values import frozen
 
 CLAIM, VOLUME, CLASS = "PersistentVolumeClaim", "PersistentVolume", "StorageClass"
 

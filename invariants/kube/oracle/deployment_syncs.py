@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.kube.oracle.rollouts import (
     DESIRED_REPLICAS_ANNOTATION,
     has_current_template,
@@ -23,6 +21,7 @@ from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.same import once
+from wavetank.model.values import frozen
 
 REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
 MAX_REPLICAS_ANNOTATION = "deployment.kubernetes.io/max-replicas"

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.kube.oracle.containers import is_static, must_stop
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
@@ -25,6 +23,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.sorts import Moment, ProcessName
+from wavetank.model.values import frozen
 
 SyncStart = tuple[str, str, int]
 """The process, the key and the start time (on that process's clock) of a sync."""

@@ -11,10 +11,9 @@ from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.model.api.pod import Container
 from wavetank.model.machines.container import ContainerRun
+from wavetank.model.values import frozen
 
 STARTUP, LIVENESS, READINESS = "startup", "liveness", "readiness"
 

@@ -7,11 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from attrs import frozen
-
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
 
 TEMPLATE_HASH_LABEL = "pod-template-hash"
 """The label that distinguishes the pods of different revisions."""

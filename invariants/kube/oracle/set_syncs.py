@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from typing import Any
 
-from attrs import field, frozen
+from attrs import field
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL, STATEFUL_SET_CONTROLLER
@@ -28,6 +28,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once, recent
+from wavetank.model.values import frozen
 
 DAEMON_SET_CONTROLLER = "daemonset-controller"
 REVISION = ControllerRevision.kind

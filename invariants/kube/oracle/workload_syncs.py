@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
@@ -30,6 +28,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
+from wavetank.model.values import frozen
 
 _RECORDED = (DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER, HPA_CONTROLLER)
 

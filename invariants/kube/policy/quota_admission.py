@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.kube.oracle.quotas import (
@@ -33,6 +31,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.work import ReceiveAnswer
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
 Charges = FrozenMap[str, tuple[FrozenMap[str, int], ...]]

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Sequence
 
-from attrs import frozen
-
 from wavetank.invariants.invariant import history, sometimes
 from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
 from wavetank.invariants.kube.oracle.filters import violates_pod_affinity
@@ -33,6 +31,7 @@ from wavetank.model.client.observed import Asked, MakesRoom, Notified, Reconcile
 from wavetank.model.client.process import Process
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
 
 MAX_EXHAUSTIVE_NODES = 100
 """The largest cluster in which every node is a candidate. Larger clusters are sampled."""
