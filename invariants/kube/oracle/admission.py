@@ -20,7 +20,13 @@ OBJECT_COUNT_QUOTAS = (
 
 
 def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
-    """Return whether the pod's PriorityClass and ServiceAccount exist and it fits all quotas."""
+    """Return whether the pod's PriorityClass and ServiceAccount exist and it fits all quotas.
+
+    A terminating namespace admits no pod.
+    """
+    scope = plane.object("Namespace", namespace)
+    if scope is not None and scope.metadata.deletion_timestamp is not None:
+        return False
     quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
     return (
         _has_priority_class(plane, spec)
