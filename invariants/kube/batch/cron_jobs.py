@@ -364,7 +364,9 @@ def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
         spec, status = cron.spec, cron.status
         if is_deleting(cron):
             continue
-        jobs = [job for job in plane.objects(Job.kind) if is_controlled_by(job, cron)]
+        jobs = [
+            j for j in plane.objects(Job.kind) if is_controlled_by(j, cron) and not is_deleting(j)
+        ]
         syncs_soon = not spec.suspend and 0 < (fixed_interval(spec.schedule) or 0) <= 300
         for type in ("Complete", "Failed") if syncs_soon else ():
             ended = sum(true_condition(job.status, type) is not None for job in jobs)
