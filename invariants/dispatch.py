@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from functools import lru_cache
-from operator import attrgetter, itemgetter
+from operator import itemgetter
 from typing import Any
 
 from wavetank.invariants.evaluation import Deliveries, InvariantGroup, NamedValues
-from wavetank.invariants.ghosts import Ghost, passes_filters
+from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import ComponentViews, Projection, StepDiff
+from wavetank.invariants.topics import Filtered, passes_filters, topic_getter
 from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
@@ -26,22 +27,6 @@ IndexedGhosts = tuple[tuple[str, Callable[..., Any], int], ...]
 
 _Readers = tuple[list[Ghost[Any]], list[tuple[int, Invariant]]]
 _Receivers = tuple[IndexedGhosts, list[int]]
-
-
-class _TopicGetters(dict[type, Callable[[Any], Hashable]]):
-    """By class, a function that returns an observation's *topic*: its type, process and kind."""
-
-    def __missing__(self, cls: type) -> Callable[[Any], Hashable]:
-        if cls.__dictoffset__ or hasattr(cls, "__getattr__"):
-            self[cls] = lambda it: (cls, getattr(it, "process", None), getattr(it, "kind", None))
-        else:
-            self[cls] = attrgetter(
-                "__class__", *(n for n in ("process", "kind") if hasattr(cls, n))
-            )
-        return self[cls]
-
-
-_TOPIC_GETTERS = _TopicGetters()
 
 
 @frozen
@@ -127,6 +112,7 @@ class Dispatcher:
         self._ghost_getters = {
             i: itemgetter(*(g.name for g in i.ghosts)) if i.ghosts else None for i in invariants
         }
+        self._topic_getters: dict[type, Callable[[Any], Hashable]] = {}
         self._of_topic: dict[Hashable, _Receivers] = {}
         self._concerned: dict[tuple[Any, ...], Subscribers] = {}
         self.asked = self._by_change(
@@ -194,7 +180,8 @@ class Dispatcher:
         """Return the subscribers to these observations, cached by their topics."""
         topics: tuple[Hashable, ...] = ()
         for seen in observed:
-            topics += (_TOPIC_GETTERS[type(seen)](seen),)
+            topic_of = self._topic_getters.get(type(seen)) or self._add_topic_getter(type(seen))
+            topics += (topic_of(seen),)
         found = self._concerned.get(topics)
         if found is None:
             if len(self._concerned) >= _CACHE_SIZE:
@@ -203,6 +190,12 @@ class Dispatcher:
             receivers = list(map(self._receivers_of, observed, topics))
             found = self._concerned[topics] = self._subscribers(receivers)
         return found
+
+    def _add_topic_getter(self, seen: type) -> Callable[[Any], Hashable]:
+        ghosts, invariants = self._of_type(seen)
+        readers: list[Filtered] = [*ghosts, *(inv for _, inv in invariants)]
+        getter = self._topic_getters[seen] = topic_getter(seen, readers)
+        return getter
 
     def _subscribers(self, receivers: list[_Receivers]) -> Subscribers:
         received: dict[int, tuple[int, ...]] = {}
@@ -231,8 +224,8 @@ class Dispatcher:
         if found is None:
             ghosts, invariants = self._of_type(type(seen))
             found = self._of_topic[topic] = (
-                self._indexed(g for g in ghosts if passes_filters(seen, g.by, g.of)),
-                [number for number, inv in invariants if passes_filters(seen, inv.by, inv.of)],
+                self._indexed(g for g in ghosts if passes_filters(seen, g)),
+                [number for number, inv in invariants if passes_filters(seen, inv)],
             )
         return found
 

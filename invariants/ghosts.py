@@ -25,18 +25,10 @@ from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
+from wavetank.invariants.topics import NO_FILTER, Only
 from wavetank.invariants.validation import describe_function, with_usage
 
 V = TypeVar("V", bound=Hashable)
-
-
-def passes_filters(seen: object, by: tuple[str, ...], of: tuple[str, ...]) -> bool:
-    """Return whether an observation's ``process`` has a prefix in ``by`` and its ``kind`` is in
-    ``of``. An empty filter or a missing attribute passes.
-    """
-    if by and (process := getattr(seen, "process", None)) and not process.startswith(by):
-        return False
-    return not of or not (kind := getattr(seen, "kind", None)) or kind in of
 
 
 @frozen(eq=False)
@@ -53,6 +45,7 @@ class Ghost(Generic[V]):
       that changes its component, with None as the observation.
     - ``when``: selects the part of the component that such a step must have changed.
     - ``by``, ``of``: filter the observations by process name prefix and by object kind.
+    - ``only``: further filters on the observations.
     """
 
     name: str
@@ -64,6 +57,7 @@ class Ghost(Generic[V]):
     when: Callable[[Any], Any] | None = None
     by: tuple[str, ...] = ()
     of: tuple[str, ...] = ()
+    only: Only = NO_FILTER
 
     def __call__(self, value: V, before: Any, seen: Any, after: Any) -> V:
         """Call the declared function and return the value after one observation."""
@@ -78,18 +72,19 @@ def ghost(
     sees: tuple[type[Any], ...] = (),
     by: tuple[str, ...] = (),
     of: tuple[str, ...] = (),
+    only: Only = NO_FILTER,
     when: Callable[[Any], Any] | None = None,
 ) -> Callable[[Callable[[V, Any, Any, Any], V]], Ghost[V]]:
     """Declare a ghost (history) variable, which invariants can list in their ``ghosts`` argument.
 
     ``start(part)`` returns its initial value. The decorated ``fold(value, before, seen, after)``
     returns its next value: for each observation of a type in ``sees`` or, without ``sees``, after
-    each step that changes the component. ``by`` and ``of`` filter the observations, as for
-    :func:`history`.
+    each step that changes the component. ``by``, ``of`` and ``only`` filter the observations, as
+    for :func:`history`.
     """
 
     def declare(function: Callable[[V, Any, Any, Any], V]) -> Ghost[V]:
         doc = describe_function(function)
-        return Ghost(function.__name__, component, doc, start, function, sees, when, by, of)
+        return Ghost(function.__name__, component, doc, start, function, sees, when, by, of, only)
 
     return declare

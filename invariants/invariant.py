@@ -45,7 +45,8 @@ from typing import Any, TypeVar
 
 from attrs import evolve, field, frozen
 
-from wavetank.invariants.ghosts import Ghost, passes_filters
+from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.topics import NO_FILTER, Only, passes_filters
 from wavetank.invariants.validation import (
     InvalidInvariantError,
     describe_function,
@@ -101,6 +102,7 @@ class Invariant:
       with ``sees`` is evaluated for steps that have such observations.
     - ``by``: name prefixes that filter observations by their ``process``.
     - ``of``: object kinds that filter observations by their ``kind``.
+    - ``only``: further filters on observations (see :class:`invariants.topics.Only`).
     - ``within``: the bound of an ``eventually`` invariant in rounds of the fair schedule, or a
       function that computes it from the component at the start of the calm phase (see ``rounds``).
     - ``lasting``: the number of rounds for which an ``eventually`` invariant must keep holding.
@@ -130,6 +132,7 @@ class Invariant:
     when: Callable[[Any], Any] | None = None
     of: tuple[str, ...] = ()
     unless: Ghost[Any] | None = None
+    only: Only = NO_FILTER
     violation: type[InvariantViolation] = field(init=False, repr=False)
 
     @violation.default
@@ -151,9 +154,9 @@ class Invariant:
         return self.ghosts if self.unless is None else (*self.ghosts, self.unless)
 
     def is_told(self, seen: object) -> bool:
-        """Return whether an observation passes the ``sees``, ``by`` and ``of`` filters."""
+        """Return whether an observation passes ``sees`` and the other filters."""
         is_seen = self.sees is None or isinstance(seen, self.sees)
-        return is_seen and passes_filters(seen, self.by, self.of)
+        return is_seen and passes_filters(seen, self)
 
     def rounds(self, part: Any) -> int:
         """Return the bound of an ``eventually`` invariant for this component, in fair rounds."""
@@ -285,6 +288,7 @@ def transition(
     sees: tuple[type[Any], ...] | None = None,
     by: tuple[str, ...] = (),
     of: tuple[str, ...] = (),
+    only: Only = NO_FILTER,
     anomaly: str = "",
     unless: Ghost[Any] | None = None,
     ghosts: tuple[Ghost[Any], ...] = (),
@@ -297,10 +301,10 @@ def transition(
 
     With ``sees``, ``check(before, action, after, observed)`` is called for every step that has
     observations of these types, such as the step's writes. ``by`` filters the observations by
-    process name prefix, and ``of`` by object kind.
+    process name prefix, ``of`` by object kind, and ``only`` by request type, verb or writer.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    more |= {"sees": sees, "by": by, "of": of, "anomaly": anomaly, "unless": unless}
+    more |= {"sees": sees, "by": by, "of": of, "only": only, "anomaly": anomaly, "unless": unless}
     return lambda f: _declare(f, component, Kind.TRANSITION, source, **more)
 
 
@@ -315,6 +319,7 @@ def history(
     sees: tuple[type[Any], ...] | None = None,
     by: tuple[str, ...] = (),
     of: tuple[str, ...] = (),
+    only: Only = NO_FILTER,
     ghosts: tuple[Ghost[Any], ...] = (),
 ) -> Callable[[F], F]:
     """Declare a monitor over the sequence of observations.
@@ -323,9 +328,16 @@ def history(
     next state, an immutable value (the same object if the observation is irrelevant). ``sees``
     lists the observation types that it receives; None means all. ``by`` filters observations by a
     prefix of their ``process``, and ``of`` by their exact ``kind``. An observation without that
-    attribute passes the filter.
+    attribute passes the filter. ``only`` filters by request type, verb or writer.
     """
-    more: dict[str, Any] = {"start": start, "sees": sees, "by": by, "of": of, "ghosts": ghosts}
+    more: dict[str, Any] = {
+        "start": start,
+        "sees": sees,
+        "by": by,
+        "of": of,
+        "only": only,
+        "ghosts": ghosts,
+    }
     more |= {"anomaly": anomaly, "unless": unless}
     return lambda f: _declare(f, component, Kind.HISTORY, source, **more)
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from itertools import compress
 from operator import attrgetter, is_
-from typing import Any
+from typing import Any, TypeVar
 
 from wavetank.model.frozen_map import FrozenMap
 
@@ -20,12 +20,25 @@ if all its items are the same objects as before.
 """
 
 
+P = TypeVar("P", bound=Projection)
+
 _Views = tuple[tuple[int, Projection], ...]
 
 
+def depends_on(*fields: str) -> Callable[[P], P]:
+    """Declare the only fields that a projection reads, so that it is skipped while they stay."""
+
+    def declare(view: P) -> P:
+        vars(view)["fields_read"] = fields
+        return view
+
+    return declare
+
+
 def _fields_read(view: Projection) -> set[str]:
-    """Return the component's fields that an ``attrgetter`` reads; none for any other function."""
-    paths: Any = view.__reduce__()[1] if type(view) is attrgetter else ()
+    """Return the component's fields that a view is known to read, or none if they are unknown."""
+    is_getter = type(view) is attrgetter
+    paths: Any = view.__reduce__()[1] if is_getter else getattr(view, "fields_read", ())
     return {path.partition(".")[0] for path in paths}
 
 

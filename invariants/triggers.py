@@ -30,6 +30,7 @@ from collections.abc import Callable, Container, Hashable, Iterable
 from typing import Any, TypeAlias
 
 from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.topics import NO_FILTER, Only
 from wavetank.invariants.validation import describe_function
 
 Fired: TypeAlias = bool | Iterable[Hashable] | None
@@ -74,15 +75,16 @@ def trigger(
     sees: tuple[type[Any], ...] = (),
     by: tuple[str, ...] = (),
     of: tuple[str, ...] = (),
+    only: Only = NO_FILTER,
     when: Callable[[Any], Any] | None = None,
     initially: Callable[[Any], Fired] = lambda part: False,
 ) -> Callable[[Callable[[Any, Any, Any], Fired]], Ghost[Excused]]:
     """Declare a trigger for ``unless=``. Once it has fired, it stays fired for the rest of the run.
 
     The decorated ``fires(before, seen, after)`` returns a bool or yields subjects. ``sees``,
-    ``by``, ``of`` and ``when`` select the steps, as for a ghost variable. ``initially(part)`` is
-    the same predicate for the initial state, which may already contain the cause: the warm-up is
-    not observed.
+    ``by``, ``of``, ``only`` and ``when`` select the steps, as for a ghost variable.
+    ``initially(part)`` is the same predicate for the initial state, which may already contain the
+    cause: the warm-up is not observed.
     """
 
     def declare(fires: Callable[[Any, Any, Any], Fired]) -> Ghost[Excused]:
@@ -97,6 +99,6 @@ def trigger(
 
         fold.__module__ = fires.__module__
         doc = describe_function(fires)
-        return Ghost(fires.__name__, component, doc, start, fold, sees, when, by, of)
+        return Ghost(fires.__name__, component, doc, start, fold, sees, when, by, of, only)
 
     return declare

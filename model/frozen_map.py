@@ -76,13 +76,14 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
 
     def set(self, key: K, value: V) -> FrozenMap[K, V]:
         """Return a copy with ``key`` set to ``value``, or ``self`` if it already is."""
-        if key in self:
-            if self[key] is value:
-                return self
-        elif self and not _last(self) < key:
-            return _on(self, key, _of(with_new(self, key, value)))
-        elif len(self) == SMALL:
-            return _on(self, key, _of({**self, key: value}))
+        old = self.get(key, _ABSENT)  # faster than `in` and `[]` on a subclass of dict
+        if old is value:
+            return self
+        if old is _ABSENT:
+            if self and not _last(self) < key:
+                return _on(self, key, _of(with_new(self, key, value)))
+            if len(self) == SMALL:
+                return _on(self, key, _of({**self, key: value}))
         changed: FrozenMap[K, V] = _new(FrozenMap)
         _fill(changed, self)
         _put(changed, key, value)
@@ -196,6 +197,7 @@ def _keys_between(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> set[K] | N
     return None
 
 
+_ABSENT = object()
 _new: Any = dict.__new__
 _fill: Any = dict.update
 _put: Any = dict.__setitem__

@@ -101,6 +101,7 @@ class Run(Generic[W]):
     """
 
     __slots__ = (
+        "_small_steps",
         "actions",
         "calm",
         "checker",
@@ -133,6 +134,7 @@ class Run(Generic[W]):
         self.readings, self.findings = _initial_check(Same(checker), Same(self.world))
         self.calm: CalmResult[W] | None = None
         self.inherited = 0
+        self._small_steps: list[tuple[Action, W, CheckerState]] = []
         self.observed: tuple[Observation, ...] = ()
         while rounds and not self.findings:
             self.follow(layer.calm(self.world))
@@ -145,7 +147,7 @@ class Run(Generic[W]):
         run.layer, run.config, run.checker = other.layer, other.config, other.checker
         run.world, run.readings, run.findings = other.world, other.readings, other.findings
         run.actions = list(other.actions)
-        run.calm, run.observed = None, ()
+        run.calm, run.observed, run._small_steps = None, (), []
         run.inherited = len(run.actions)
         return run
 
@@ -170,9 +172,11 @@ class Run(Generic[W]):
                 self._read(action, row.step(self.world, action))
             else:
                 steps = self.layer.transitions(self.world, action, is_enabled=True)
+                taken = self._small_steps = []
                 for small, transition in steps:
                     if self._read(small, transition):
                         break
+                    taken.append((small, self.world, self.readings))
         except InvariantRaised:
             raise
         except STEP_ERRORS as error:
@@ -201,23 +205,24 @@ class Run(Generic[W]):
     def doorsteps(
         self, world: W, readings: CheckerState
     ) -> Iterator[tuple[Run[W], tuple[Invariant, ...]]]:
-        """Yield each point at which the last action reached new coverage targets.
+        """Yield each point at which the last action, a schedule, reached new coverage targets.
 
         Each item is the run up to that point, and the targets. A target may hold only in the middle
         of a schedule. ``world`` and ``readings`` are from before that action.
         """
         prefix = Run.resume(self)
-        action = prefix.actions.pop()
-        prefix.world, prefix.readings = world, readings
-        for small, transition in self.layer.transitions(world, action, is_enabled=True):
-            before = prefix.readings.unreached
+        action, taken, before = prefix.actions.pop(), self._small_steps, readings.unreached
+        if not taken or taken[-1][2] is not self.readings:  # the result came from a cache
+            again = Run.resume(prefix)
+            again.world, again.readings = world, readings
+            again.step(action)
+            taken = again._small_steps
+        for small, state, after in taken:
             prefix.actions.append(small)
-            prefix._read(small, transition)
-            unreached = prefix.readings.unreached
+            prefix.world, prefix.readings, unreached = state, after, after.unreached
             if unreached is not before:
                 yield prefix, tuple(each for each in before if each not in unreached)
-            if len(unreached) == len(self.readings.unreached):
-                return
+                before = unreached
 
     def try_step(self, action: Action) -> bool:
         """Take the step if it is enabled, and return whether it was."""

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
+from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
 from wavetank.model.cluster.cluster import ControlPlane
@@ -58,7 +59,12 @@ def _rule_matches_create(rule: Any, kind: str) -> bool:
     return matches and rule.get("scope") in (None, "*")
 
 
-@transition("kube", source="Kubernetes documentation: Dynamic Admission Control", sees=(ApiEvent,))
+@transition(
+    "kube",
+    source="Kubernetes documentation: Dynamic Admission Control",
+    sees=(ApiEvent,),
+    only=Only(verbs=("created",)),
+)
 def what_a_webhook_denies_is_not_made(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:

@@ -12,6 +12,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import sometimes, transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.apiserver.requests import Create, Delete, Patch, Update, UpdateStatus
@@ -106,7 +107,7 @@ def a_conflict_needs_a_precondition(
     "kube",
     source="apiserver/pkg/storage/etcd3: GuaranteedUpdate",
     needs=may_suspend,
-    when=lambda plane: plane.store,
+    when=stored,
 )
 def a_suspended_handler_loses_a_race(plane: ControlPlane) -> bool:
     """A handler is about to write a key that another request has changed since its read."""

@@ -10,6 +10,7 @@ from collections.abc import Generator, Iterator
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects, written_objects
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Delete
@@ -101,7 +102,12 @@ def a_pod_has_its_time_to_end(
             )
 
 
-@history("kube", source="API server: delete preconditions", sees=(ApiEvent,))
+@history(
+    "kube",
+    source="API server: delete preconditions",
+    sees=(ApiEvent,),
+    only=Only(requests=(Delete, Bind)),
+)
 def preconditions_are_kept(nothing: None, seen: Observation) -> Generator[str, None, None]:
     """A deletion or binding with a UID precondition never affects an object with another UID."""
     if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete):

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Create
@@ -61,7 +62,12 @@ def _continues_history(after: Store, before: Store) -> bool:
     return bool(events) and events[0] == last
 
 
-@transition("kube", source="Kubernetes API: acknowledged writes are durable", sees=(Answered,))
+@transition(
+    "kube",
+    source="Kubernetes API: acknowledged writes are durable",
+    sees=(Answered,),
+    only=Only(requests=(Create,)),
+)
 def what_was_acknowledged_is_there(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.topics import Only
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration
 from wavetank.model.apiserver.requests import Patch
@@ -92,7 +93,7 @@ def _may_be_mutated(plane: ControlPlane) -> bool:
     )
 
 
-@transition("kube", source=UPDATES, sees=(ApiEvent,))
+@transition("kube", source=UPDATES, sees=(ApiEvent,), only=Only(requests=(Patch,)))
 def a_patch_changes_only_its_fields(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:

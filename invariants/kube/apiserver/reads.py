@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key, store_prefix
 from wavetank.model.apiserver.requests import Get, List, Response
 from wavetank.model.client.observed import Answered, Asked
@@ -54,7 +55,9 @@ class ReadLog:
     answered: FrozenMap[ReadKey, int] = FrozenMap()
 
 
-@ghost("kube", start=lambda plane: ReadLog(), sees=(Asked, Answered))
+@ghost(
+    "kube", start=lambda plane: ReadLog(), sees=(Asked, Answered), only=Only(requests=(Get, List))
+)
 def reads(
     so_far: ReadLog, before: ControlPlane, seen: Asked | Answered, after: ControlPlane
 ) -> ReadLog:
@@ -79,7 +82,13 @@ def reads(
     return ReadLog(left, so_far.answered.set(read, pending.since))
 
 
-@transition("kube", source=f"{CONCEPTS}, unset", sees=(Answered,), ghosts=(reads,))
+@transition(
+    "kube",
+    source=f"{CONCEPTS}, unset",
+    sees=(Answered,),
+    only=Only(requests=(Get,)),
+    ghosts=(reads,),
+)
 def a_get_shows_the_present(
     before: ControlPlane,
     action: Action,
@@ -121,7 +130,9 @@ def _versions_since(store: Store, key: str, since: int) -> tuple[int, ...]:
     return tuple(found) or (0 if now is None else now.mod_revision,)
 
 
-@transition("kube", source=f"{CONCEPTS}", sees=(Answered,), ghosts=(reads,))
+@transition(
+    "kube", source=f"{CONCEPTS}", sees=(Answered,), only=Only(requests=(List,)), ghosts=(reads,)
+)
 def a_list_is_as_new_as_was_asked(
     before: ControlPlane,
     action: Action,
@@ -150,7 +161,12 @@ def a_list_is_as_new_as_was_asked(
             )
 
 
-@transition("kube", source=f"{CONCEPTS}, the resourceVersion of a list", sees=(Answered,))
+@transition(
+    "kube",
+    source=f"{CONCEPTS}, the resourceVersion of a list",
+    sees=(Answered,),
+    only=Only(requests=(List,)),
+)
 def a_list_shows_one_state(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:

@@ -11,6 +11,7 @@ from collections.abc import Generator, Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.state import stored_keys
+from wavetank.invariants.topics import Only
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import KeyValue
@@ -71,7 +72,7 @@ def _initial_uids(plane: ControlPlane) -> UidSet:
     return uids
 
 
-@ghost("kube", start=_initial_uids, sees=(ApiEvent,))
+@ghost("kube", start=_initial_uids, sees=(ApiEvent,), only=Only(verbs=("created",)))
 def uids_given(given: UidSet, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> UidSet:
     """Every UID that an object has ever had."""
     return given.add(seen.uid) if seen.verb == "created" else given

@@ -13,15 +13,7 @@ from wavetank.invariants.kube.oracle.state import informers
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.work import Receive
-from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.same import recent
 from wavetank.model.world import Action
-
-
-@recent(64)
-def _events_between(store: Store, first: int, last: int) -> tuple[Event, ...]:
-    """Return the events strictly between two revisions. Many informers take the same step."""
-    return store.events_after(first, last - 1)
 
 
 @transition(
@@ -46,7 +38,7 @@ def a_watch_leaves_nothing_out(
     if was < before.store.compact_revision or now == was + 1:
         return
     kind, _, node = stream.partition("@")
-    for event in _events_between(before.store, was, now):
+    for event in before.store.events_after(was, now - 1):
         obj = event.current.value
         if obj.kind == kind and node in ("", obj.spec.node_name if kind == "Pod" else key_of(obj)):
             verb = "deletion" if event.kind == "delete" else "change"

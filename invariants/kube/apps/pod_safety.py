@@ -11,6 +11,7 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
@@ -57,6 +58,7 @@ def _revives_a_pod(plane: ControlPlane, event: WatchEvent) -> bool:
     anomaly="A1",
     unless=a_pod_may_outlive_its_object,
     sees=(PodStarted, PodStopped, ApiEvent),
+    only=Only(verbs=("deleted",)),
 )
 def one_pod_of_a_name_runs(
     running: RunningPods, seen: PodStarted | PodStopped | ApiEvent

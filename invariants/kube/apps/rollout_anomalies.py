@@ -61,7 +61,7 @@ def _rolled_deployment(plane: ControlPlane, seen: ApiEvent) -> Deployment | None
     return None if any(is_scaling(rs, owner) for rs in sets) else owner
 
 
-@ghost("kube", start=lambda plane: False, sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=(ReplicaSet.kind,))
 def scales_down_from_a_stale_cache(
     is_stale: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> bool:
@@ -84,6 +84,7 @@ def scales_down_from_a_stale_cache(
     "kube",
     source="rolling.go: reconcileOldReplicaSets",
     sees=(ApiEvent,),
+    of=(ReplicaSet.kind,),
     anomaly="B8",
     unless=scales_down_from_a_stale_cache,
 )

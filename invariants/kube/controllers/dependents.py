@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS, created_dependent
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.topics import Only
 from wavetank.model.api.batch import CronJob
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -182,6 +183,7 @@ def only_orphans_are_taken_in(nothing: None, seen: Asked) -> Iterator[str]:
     source="kubernetes/kubernetes: controller_ref_manager.go, RecheckDeletionTimestamp",
     start=FrozenMap(),
     sees=(ReconcileBegan, Asked, Answered),
+    only=Only(requests=(Get, Update)),
 )
 def who_takes_in_orphans_is_there(
     found: FrozenMap[str, tuple[str, ...]], seen: ReconcileBegan | Asked | Answered

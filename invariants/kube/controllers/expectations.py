@@ -12,6 +12,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Excused, Fired, trigger
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
@@ -79,7 +80,7 @@ def may_miss_a_pod(
     return owners if is_known else owners | {(owner.uid, seen.verb == "deleted")}
 
 
-@trigger("kube", sees=(Notified,), by=CONTROLLERS_WITH_EXPECTATIONS)
+@trigger("kube", sees=(Notified,), only=Only(streams=("Pod",)), by=CONTROLLERS_WITH_EXPECTATIONS)
 def relisted_pods(before: ControlPlane, seen: Notified, after: ControlPlane) -> Fired:
     """A controller with expectations has relisted its pods."""
     if seen.stream != Pod.kind or seen.process not in CONTROLLERS_WITH_EXPECTATIONS:

@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.kube.oracle.state import informers, no_state, was_fault_injected
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.index import Cache
@@ -184,7 +185,9 @@ def _caches_other_uid(plane: ControlPlane, key: str, uid: str) -> bool:
     return False
 
 
-@ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=("Pod",))
+@ghost(
+    "kube", start=lambda plane: False, sees=(ApiEvent,), only=Only(verbs=("created",)), of=("Pod",)
+)
 def a_name_was_taken_over(
     has_been: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> bool:
@@ -197,7 +200,7 @@ def a_name_was_taken_over(
     "kube",
     source="kubernetes/kubernetes pull request 133565: an object is recreated with a new UID",
     ghosts=(a_name_was_taken_over,),
-    when=lambda plane: None,
+    when=no_state,
 )
 def a_cache_shows_a_predecessor(plane: ControlPlane, taken_over: bool) -> bool:
     """A cache shows a deleted pod whose name a new pod now has."""

@@ -29,6 +29,7 @@ from wavetank.invariants.own.trial_sync import (
     is_built_in,
     keys_on_add,
 )
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Notified, ReconcileBegan
@@ -119,7 +120,12 @@ def _is_unhandled_upstream(role: str, event: WatchEvent) -> bool:
 Excuses = FrozenMap[ProcessName, frozenset[str]]
 
 
-@ghost("kube", start=lambda plane: Excuses(), sees=(Notified, ReconcileBegan, ApiEvent))
+@ghost(
+    "kube",
+    start=lambda plane: Excuses(),
+    sees=(Notified, ReconcileBegan, ApiEvent),
+    only=Only(verbs=("deleted",)),
+)
 def keys_with_unhandled_events(
     excuses: Excuses,
     before: ControlPlane,

@@ -13,6 +13,7 @@ from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.controllers.work_queues import CHECKED_CONTROLLERS
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS, KUBELET_PREFIX, TTL_CONTROLLER
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -86,6 +87,7 @@ BaseObjects = FrozenMap[str, Any]
     source="API conventions: concurrency control, unconditional updates",
     start=FrozenMap(),
     sees=(Asked, ApiEvent),
+    only=Only(requests=(Update,)),
 )
 def nobody_takes_back_what_he_has_not_seen(
     based: BaseObjects, seen: Asked | ApiEvent
@@ -148,7 +150,7 @@ DELETE_BY_UID = (KUBELET_PREFIX, TTL_CONTROLLER, *GARBAGE_COLLECTORS)
 """Name prefixes of the processes whose every deletion has a UID precondition upstream."""
 
 
-@trigger("kube", sees=(Asked,))
+@trigger("kube", sees=(Asked,), only=Only(requests=(Delete,)))
 def deletes_by_name(before: ControlPlane, seen: Asked, after: ControlPlane) -> Fired:
     """A process that need not send UID preconditions deletes an object by name only."""
     is_by_name = isinstance(seen.request, Delete) and not seen.request.uid
@@ -162,6 +164,7 @@ def deletes_by_name(before: ControlPlane, seen: Asked, after: ControlPlane) -> F
     anomaly="A9",
     unless=deletes_by_name,
     sees=(Asked, ApiEvent),
+    only=Only(requests=(Delete,)),
 )
 def delete_removes_the_observed_uid(
     wanted: FrozenMap[str, str], seen: Observation

@@ -123,6 +123,7 @@ def last_shortages(
     "kube",
     source="Kubernetes documentation: Node-pressure Eviction",
     sees=(Answered, Asked, ReconcileRan),
+    by=(KUBELET_PREFIX,),
     ghosts=(last_shortages,),
 )
 def a_node_says_what_it_is_short_of(

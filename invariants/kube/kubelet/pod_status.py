@@ -27,6 +27,7 @@ from wavetank.invariants.kube.oracle.state import (
     was_fault_injected,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import is_deleting, key_of
@@ -165,7 +166,13 @@ def a_pods_status_is_what_there_is(
             yield f"{seen.sentence()}: {difference}"
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(Answered,), by=(KUBELET_PREFIX,))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(Answered,),
+    only=Only(requests=(UpdateStatus,)),
+    by=(KUBELET_PREFIX,),
+)
 def statuses_in_doubt(
     uids: frozenset[str], before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> frozenset[str]:

@@ -24,6 +24,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.state import all_objects, no_state, processes, stored_keys
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -61,6 +62,7 @@ def owner_stopped_waiting(before: ControlPlane, seen: ApiEvent, after: ControlPl
     source="garbagecollector.go: attemptToDeleteItem, solid owners",
     unless=owner_stopped_waiting,
     sees=(ApiEvent,),
+    only=Only(requests=(Delete,)),
 )
 def what_an_owner_holds_is_not_collected(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
@@ -92,6 +94,7 @@ def what_an_owner_holds_is_not_collected(
     "kube",
     source="garbagecollector.go: classifyReferences",
     sees=(ApiEvent,),
+    only=Only(writers=GARBAGE_COLLECTORS),
     by=GARBAGE_COLLECTORS,
 )
 def a_dependent_keeps_the_owners_that_hold_it(
@@ -411,6 +414,7 @@ def left_behind(
     "kube",
     source="Kubernetes documentation: Garbage Collection, orphaned dependents",
     sees=(ApiEvent,),
+    only=Only(requests=(Delete,)),
     ghosts=(left_behind,),
 )
 def orphans_stay(
@@ -549,7 +553,7 @@ def a_pod_is_left_behind(key: str, kv: KeyValue) -> bool:
     return has_revision_label and not kv.value.metadata.owner_references
 
 
-@ghost("kube", start=lambda plane: False, sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: False, sees=(ApiEvent,), only=Only(verbs=("created",)))
 def an_owner_came_again(
     has_been: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> bool:
@@ -586,5 +590,6 @@ def an_owner_has_a_successor(nothing: None, came_again: bool) -> bool:
 )
 def an_owner_is_looked_for(name: str, process: Process) -> bool:
     """The garbage collector is reading an owner that it does not know from the API server."""
-    running = process.running.values() if name in GARBAGE_COLLECTORS else ()
-    return any(isinstance(each.waiting.asked, Get) for each in running)
+    if name not in GARBAGE_COLLECTORS:
+        return False
+    return any(isinstance(each.waiting.asked, Get) for each in process.running.values())

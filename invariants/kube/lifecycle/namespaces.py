@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER, SERVICE_
 from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
 from wavetank.invariants.kube.oracle.state import all_objects, runs_controllers
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import is_deleting, key_of
@@ -124,7 +125,7 @@ def only_terminating_namespaces_are_emptied(
                 yield f"{seen.sentence()}: it removed the finalizer {each} of another controller"
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), only=Only(verbs=("created",)))
 def admitted_before_termination_was_known(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Fired:
@@ -164,7 +165,12 @@ def a_namespace_goes_last(
             )
 
 
-@transition("kube", source="admission plugin NamespaceLifecycle", sees=(ApiEvent,))
+@transition(
+    "kube",
+    source="admission plugin NamespaceLifecycle",
+    sees=(ApiEvent,),
+    only=Only(verbs=("created",)),
+)
 def nothing_new_in_a_terminating_namespace(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
@@ -189,6 +195,7 @@ def nothing_new_in_a_terminating_namespace(
     "kube",
     source="namespaced_resources_deleter.go: OrderedNamespaceDeletion",
     sees=(ApiEvent,),
+    only=Only(writers=(NAMESPACE_CONTROLLER,)),
     unless=admitted_before_termination_was_known,
 )
 def what_guards_pods_outlives_them(

@@ -28,6 +28,7 @@ from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSli
 from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.same import once
 from wavetank.model.sorts import Uid
 
 EndpointCounts = Counter[tuple[str, str, EndpointConditions]]
@@ -197,8 +198,17 @@ def endpoint_moved_or_write_was_untracked(
 )
 def an_endpoint_is_in_one_slice(plane: ControlPlane) -> Iterator[str]:
     """No address is in two EndpointSlices of one Service at the same time."""
+    yield from _find_duplicates(plane.objects(EndpointSlice.kind))
+
+
+@once
+def _find_duplicates(slices: tuple[EndpointSlice, ...]) -> tuple[str, ...]:
+    return tuple(_describe_duplicates(slices))
+
+
+def _describe_duplicates(slices: tuple[EndpointSlice, ...]) -> Iterator[str]:
     found: dict[tuple[str, str], str] = {}
-    for each in plane.objects(EndpointSlice.kind):
+    for each in slices:
         meta, service = each.metadata, _service_key(each)
         for endpoint in each.endpoints:
             for address in endpoint.addresses:

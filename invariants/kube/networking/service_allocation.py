@@ -18,6 +18,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.requests_in_flight import requests_in_flight
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.model.api.service import Service
 from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS, PORTS, RangeAllocation
 from wavetank.model.apiserver.requests import Get, List, Patch, Update
@@ -59,6 +60,7 @@ AllocationTimes = FrozenMap[str, int]
     "kube",
     start=lambda plane: AllocationTimes(),
     sees=(ApiEvent,),
+    only=Only(requests=(Patch,)),
     of=(RangeAllocation.kind, Service.kind),
 )
 def patch_allocation_times(
@@ -80,6 +82,7 @@ def patch_allocation_times(
     source="kubernetes/kubernetes issues 37488, 54885; Service documentation",
     start=FrozenMap(),
     sees=(ApiEvent,),
+    of=(RangeAllocation.kind, Service.kind),
     ghosts=(patch_allocation_times,),
 )
 def each_service_has_an_address_of_its_own(

@@ -12,6 +12,7 @@ from typing import Any
 from wavetank.invariants.invariant import eventually, history, sometimes
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Delete, List, Update
@@ -145,6 +146,7 @@ def an_operator_asks_for_what_is_needed(nothing: None, seen: Asked) -> Iterator[
     source="Sieve, OSDI 2022: stale states; rabbitmq/cluster-operator issue 648",
     start=Uid(""),
     sees=(Asked, ApiEvent),
+    only=Only(requests=(Delete,)),
     by=(DATABASE_OPERATOR,),
 )
 def an_operator_deletes_for_the_owner_it_knows(

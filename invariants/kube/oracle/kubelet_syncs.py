@@ -13,6 +13,7 @@ from wavetank.invariants.kube.oracle.containers import is_static, must_stop
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.probes import ProbeTimeline, simulate_probes
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -30,7 +31,11 @@ SyncStart = tuple[str, str, int]
 
 
 @ghost(
-    "kube", start=lambda plane: ("", "", 0), sees=(ReconcileBegan, Notified), by=(KUBELET_PREFIX,)
+    "kube",
+    start=lambda plane: ("", "", 0),
+    sees=(ReconcileBegan, Notified),
+    only=Only(streams=("Pod",)),
+    by=(KUBELET_PREFIX,),
 )
 def last_look(
     look: SyncStart, before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane

@@ -26,6 +26,7 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Notified, ReconcileBegan
@@ -37,7 +38,12 @@ MissedKeys = frozenset[tuple[str, str]]
 """Pairs of (controller, work queue key)."""
 
 
-@ghost("kube", start=lambda plane: MissedKeys(), sees=(ApiEvent, Notified, ReconcileBegan))
+@ghost(
+    "kube",
+    start=lambda plane: MissedKeys(),
+    sees=(ApiEvent, Notified, ReconcileBegan),
+    only=Only(streams=("Pod",)),
+)
 def unwoken(
     keys: MissedKeys,
     before: ControlPlane,

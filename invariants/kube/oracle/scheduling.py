@@ -6,6 +6,7 @@ Sources: Kubernetes documentation (Kubernetes Scheduler; Assigning Pods to Nodes
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from functools import lru_cache
 from typing import Any
 
 from wavetank.invariants.kube.oracle.filters import NamespaceLabels, PlacedPods, find_unfit_reason
@@ -21,6 +22,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 
 
+@lru_cache(1024)
 def is_scheduler(process: str) -> bool:
     """Return whether the process is a scheduler or a standby replica of one."""
     return process.partition("#")[0] in (

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from operator import attrgetter
 from typing import Any
 
+from wavetank.invariants.step_diff import depends_on
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.same import once
@@ -30,6 +31,7 @@ informers = attrgetter("informers")
 """The informers, by stream and process."""
 
 
+@depends_on("config")
 def no_state(plane: ControlPlane) -> None:
     """Read no state, so that an invariant is checked only when its ghost variables change."""
 

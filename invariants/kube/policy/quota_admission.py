@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.quotas import (
 )
 from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
 from wavetank.invariants.kube.oracle.state import no_state
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.apiserver.requests import Create, Patch, Update, target_of
@@ -167,7 +168,12 @@ def _forbids(quota: ResourceQuota, old: Any, new: Any) -> bool:
     return (is_entering or has_new_deadline) and bool(unspecified_resources(quota, new))
 
 
-@transition("kube", source="Resource Quotas documentation", sees=(Answered,))
+@transition(
+    "kube",
+    source="Resource Quotas documentation",
+    sees=(Answered,),
+    only=Only(requests=(Create, Update)),
+)
 def quota_denies_only_what_does_not_fit(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:

@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.quotas import (
 )
 from wavetank.invariants.kube.oracle.requests_in_flight import requests_in_flight
 from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -154,7 +155,11 @@ def unused_charges(
 
 
 @transition(
-    "kube", source="Resource Quotas documentation", sees=(ApiEvent,), ghosts=(unused_charges,)
+    "kube",
+    source="Resource Quotas documentation",
+    sees=(ApiEvent,),
+    only=Only(verbs=("created",)),
+    ghosts=(unused_charges,),
 )
 def every_admitted_object_is_charged(
     before: ControlPlane,

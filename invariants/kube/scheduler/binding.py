@@ -14,6 +14,7 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler
 from wavetank.invariants.kube.oracle.state import no_state, processes, stored_keys
+from wavetank.invariants.topics import Only
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Answered, ReconcileRan
@@ -31,7 +32,7 @@ from wavetank.model.world import Action
 )
 def one_binding_a_pod_is_under_way(name: str, process: Process) -> Iterator[str]:
     """The scheduler sends no second binding for a pod while the first is in flight."""
-    if not is_scheduler(name) or len(process.running) < 2:
+    if len(process.running) < 2 or not is_scheduler(name):
         return
     requests = [each.waiting.asked for each in process.running.values()]
     binds = [each for each in requests if isinstance(each, Bind)]
@@ -87,7 +88,7 @@ def a_pod_is_bound(key: str, kv: KeyValue) -> bool:
     return kv.value.kind == "Pod" and bool(kv.value.spec.node_name)
 
 
-@ghost("kube", start=lambda plane: False, sees=(Answered,))
+@ghost("kube", start=lambda plane: False, sees=(Answered,), only=Only(requests=(Bind,)))
 def a_pod_was_not_bound(
     has_been: bool, before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> bool:

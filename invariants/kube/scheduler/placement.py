@@ -43,6 +43,8 @@ from wavetank.invariants.kube.oracle.volumes import (
     violates_volume_affinity,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.step_diff import depends_on
+from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node, NodeSpec
@@ -149,7 +151,13 @@ def _initially_prebound(plane: ControlPlane) -> frozenset[str]:
     return frozenset(pod.metadata.uid for pod in found if pod is not None)
 
 
-@ghost("kube", start=_initially_prebound, sees=(ApiEvent,), of=(Pod.kind,))
+@ghost(
+    "kube",
+    start=_initially_prebound,
+    sees=(ApiEvent,),
+    only=Only(verbs=("created",)),
+    of=(Pod.kind,),
+)
 def placed_by_hand(
     uids: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> frozenset[str]:
@@ -158,6 +166,7 @@ def placed_by_hand(
     return uids | {seen.uid} if is_prebound else uids
 
 
+@depends_on("processes")
 def _is_scheduler_up(plane: ControlPlane) -> bool:
     return SCHEDULER_PROCESS in plane.processes and plane.processes[SCHEDULER_PROCESS].up
 

@@ -24,6 +24,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
 from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.kube.scheduler.placement import unlabelled_on_the_way
 from wavetank.invariants.kube.scheduler.requeueing import waiting_for_the_flush
+from wavetank.invariants.topics import Only
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Get
 from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
@@ -218,7 +219,7 @@ def only_pods_that_wait_are_queued(
                 )
 
 
-@ghost("kube", start=lambda plane: False, sees=(Asked,))
+@ghost("kube", start=lambda plane: False, sees=(Asked,), only=Only(requests=(Bind,)))
 def a_bound_pod_was_assumed_elsewhere(
     has_been: bool, before: ControlPlane, seen: Asked, after: ControlPlane
 ) -> bool:

@@ -34,7 +34,7 @@ def _users(plane: ControlPlane, claim: Any) -> Users:
     return frozenset((uid, pod.metadata.uid) for pod in scheduled if key in claim_keys(pod))
 
 
-@ghost("kube", start=lambda plane: Users(), sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: Users(), sees=(ApiEvent,), of=(CLAIM,))
 def users_at_deletion(
     users: Users, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Users:
