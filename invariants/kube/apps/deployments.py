@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import eventually, history, sometimes
+from wavetank.invariants.kube.oracle.admission import has_quota_on, is_admissible
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit, rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import (
@@ -64,7 +65,8 @@ from wavetank.model.world import Observation
 def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
     """A Deployment whose pods can become ready eventually runs only its current template.
 
-    A rolling update creates the new ReplicaSet even if the pods cannot become ready.
+    A rolling update creates the new ReplicaSet even if the pods cannot become ready, unless a quota
+    on ReplicaSets is used up.
     """
     for deployment in plane.objects("Deployment"):
         if (
@@ -79,6 +81,10 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
         new = [rs for rs in owned if has_current_template(rs, deployment)]
         is_begun = new or deployment.spec.strategy.type == "Recreate"
         if is_begun and not can_be_ready(plane, deployment):
+            continue
+        namespace, pod = deployment.metadata.namespace, deployment.spec.template.spec
+        is_limited = not new and has_quota_on(plane, namespace, "count/replicasets.apps")
+        if is_limited and not is_admissible(plane, pod, namespace):
             continue
         count = sum(rs.spec.replicas for rs in new)
         if not new:

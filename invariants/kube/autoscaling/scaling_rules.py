@@ -30,6 +30,9 @@ from wavetank.model.world import Action
 HPA_DOCS = "Kubernetes documentation: Horizontal Pod Autoscaling"
 LOAD_PREFIX, USAGE_PREFIX = "load.wavetank.dev/", "usage.wavetank.dev/"
 
+FIRST_SAMPLE = 60
+"""Seconds from a pod's readiness until a sync has seen its first 30 s of CPU usage."""
+
 
 def _scale_request(seen: Asked) -> tuple[HorizontalPodAutoscaler, Any] | None:
     """Return (autoscaler, updated target) if the request scales a target, else None."""
@@ -179,6 +182,8 @@ def autoscaled_pods_bear_their_load(plane: ControlPlane) -> Iterator[str]:
             all(pod.status.ready for pod in selected) and len(selected) == target.spec.replicas
         )
         if used is None or not all_ready or any(map(is_deleting, selected)):
+            continue
+        if any(plane.clock - (pod.status.ready_since or 0) < FIRST_SAMPLE for pod in selected):
             continue
         if shares_target(plane.objects(HorizontalPodAutoscaler.kind), scaler):
             continue
