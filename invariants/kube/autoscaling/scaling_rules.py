@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.operations.workload_lifecycle import an_apply_takes_no_pod_away
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -94,13 +95,12 @@ def _cpu_requests(pod: Pod) -> list[int]:
 
 
 def _scales_up_promptly(scaler: HorizontalPodAutoscaler) -> bool:
-    """Return whether the autoscaler's ``behavior`` neither disables nor delays a scale-up."""
+    """Return whether the autoscaler's ``behavior`` lets it reach maxReplicas in five minutes."""
     rules = (scaler.spec.behavior or {}).get("scaleUp") or {}
-    return (
-        rules.get("selectPolicy") != "Disabled"
-        and not rules.get("stabilizationWindowSeconds")
-        and all(each["periodSeconds"] <= 15 for each in rules.get("policies") or ())
-    )
+    period = max((each["periodSeconds"] for each in rules.get("policies") or ()), default=0)
+    steps = scaler.spec.max_replicas - 1 if period > 15 else 0
+    delay = (rules.get("stabilizationWindowSeconds") or 0) + period * steps
+    return rules.get("selectPolicy") != "Disabled" and delay <= 300
 
 
 def shares_target(scalers: Iterable[Any], scaler: Any) -> bool:
@@ -157,13 +157,42 @@ def little_use_never_adds_pods(nothing: None, seen: Asked) -> Generator[str, Non
         )
 
 
-@eventually("kube", source=f"{HPA_DOCS}", within=rounds_to_converge)
+def _with_short_window(scalers: Iterable[Any]) -> list[str]:
+    """Return the keys of the autoscalers that may scale down before a new pod is sampled."""
+    return [
+        key_of(each)
+        for each in scalers
+        for rules in [(each.spec.behavior or {}).get("scaleDown") or {}]
+        if rules.get("stabilizationWindowSeconds", FIRST_SAMPLE) < FIRST_SAMPLE
+    ]
+
+
+@trigger(
+    "kube",
+    sees=(ApiEvent,),
+    initially=lambda plane: _with_short_window(plane.objects(HorizontalPodAutoscaler.kind)),
+)
+def downscale_window_is_short(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """An autoscaler's scale-down window is shorter than the wait for a pod's first CPU sample."""
+    return seen.kind == HorizontalPodAutoscaler.kind and _with_short_window((seen.obj,))
+
+
+@eventually(
+    "kube",
+    source=f"{HPA_DOCS}",
+    within=rounds_to_converge,
+    anomaly="L4",
+    unless=downscale_window_is_short,
+)
 def autoscaled_pods_bear_their_load(plane: ControlPlane) -> Iterator[str]:
     """CPU utilization eventually is within tolerance of the target, or the replicas are at a bound.
 
     The target has no more replicas than it needs. Targets with an unready pod, as during a rollout,
     are exempt: that pod is assumed to use nothing, which can prevent scaling. So is a target with
     two autoscalers, which both stand still (``AmbiguousSelector``).
+
+    With a short scale-down window the real autoscaler can flap: new pods take load before their CPU
+    usage counts (``groupPods`` in replica_calculator.go), so it removes them again.
     """
     if HPA_CONTROLLER not in plane.processes:
         return
@@ -183,8 +212,6 @@ def autoscaled_pods_bear_their_load(plane: ControlPlane) -> Iterator[str]:
         )
         if used is None or not all_ready or any(map(is_deleting, selected)):
             continue
-        if any(plane.clock - (pod.status.ready_since or 0) < FIRST_SAMPLE for pod in selected):
-            continue
         if shares_target(plane.objects(HorizontalPodAutoscaler.kind), scaler):
             continue
         replicas, spec = target.spec.replicas, scaler.spec
@@ -196,7 +223,8 @@ def autoscaled_pods_bear_their_load(plane: ControlPlane) -> Iterator[str]:
                 f"{reference.kind} {key} stays at {format_count(replicas, 'replica')} with "
                 f"{used}% CPU utilization"
             )
-            yield f"{what}, but HorizontalPodAutoscaler {key_of(scaler)} targets {goal}%"
+            key = key_of(scaler)
+            yield about(key, f"{what}, but HorizontalPodAutoscaler {key} targets {goal}%")
 
 
 DOWNSCALE_STABILIZATION = 300
