@@ -98,12 +98,14 @@ class _Row(Generic[W]):
 
     def enabled(self, world: W) -> Iterator[Action]:
         """Yield the enabled actions of this kind, in domain order."""
-        actions = None if self.candidates is None else self.candidates(world)
-        if actions is None:
-            actions = starmap(self.action, product(*self.domains(world)))
-        for action in actions:
+        for action in self.possible(world):
             if self.why_not(world, action) is None:
                 yield action
+
+    def possible(self, world: W) -> Iterable[Action]:
+        """Return a superset of the enabled actions, in domain order, without checking the guard."""
+        actions = None if self.candidates is None else self.candidates(world)
+        return starmap(self.action, product(*self.domains(world))) if actions is None else actions
 
     def pick(self, world: W, draws: Sequence[int]) -> Action | None:
         """Return the action that ``draws`` (one small integer per field) selects, enabled or not.

@@ -25,6 +25,7 @@ from wavetank.drivers.pool import RunPool
 from wavetank.drivers.random_walk import MAX_RARE_WEIGHT
 from wavetank.invariants.checker import CheckerState
 from wavetank.model.world import Action, Row, Rule, Schedule
+from wavetank.runs.guards import GuardCache
 from wavetank.runs.run import Run
 from wavetank.runs.step_failures import STEP_ERRORS, begin_step, end_step
 
@@ -117,6 +118,7 @@ class DelayScheduler(Generic[W]):
         )
         self._until: Callable[[], bool] = bool
         self._is_over = False
+        self._guards = GuardCache(self.run.layer)
         self._blocked: set[Action] = set()
 
     def take(self, row: Row[W], action: Action) -> None:
@@ -215,12 +217,10 @@ class DelayScheduler(Generic[W]):
         return self.made > made
 
     def _try(self, action: Action) -> bool:
-        row = self.run.layer.rule_of(action)
-        if self.alone and actor_of(action) != self.alone:
+        if self._is_over or (self.alone and actor_of(action) != self.alone):
             return False
-        if self._is_over or row is None or row.why_not(self.run.world, action) is not None:
-            return False
-        return self._make(row, action)
+        row = self._guards.rule_if_enabled(self.run.world, action)
+        return row is not None and self._make(row, action)
 
     def _make(self, row: Row[W], action: Action) -> bool:
         """Take an enabled action; return whether it ran to completion."""

@@ -20,7 +20,6 @@ from wavetank.hunts.configurations import ConfigConstraints, load_manifests
 from wavetank.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.model.raft.group.observed import Handled
 from wavetank.model.values import frozen
 from wavetank.model.world import Layer
 from wavetank.proofs.refinement import refinement_invariants
@@ -215,6 +214,8 @@ class HuntRequest:
             return tuple(dict.fromkeys((named, *refinements)))
         invariants = invariants_for(self.layer, self.defect.id if self.defect else "")
         if self.defect is not None and not is_user_defect(self.defect):
+            from wavetank.model.raft.group.observed import Handled  # slow to import
+
             invariants = tuple(inv for inv in invariants if inv.sees != (Handled,))
         if self.driver == "explore":
             invariants = tuple(inv for inv in invariants if inv.kind is not Kind.EVENTUALLY)

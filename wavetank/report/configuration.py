@@ -11,7 +11,6 @@ import attrs
 
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.raft.group.config import RaftConfig
 from wavetank.report.hunt_summary import describe_defect
 from wavetank.traces.trace import Trace
 from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
@@ -24,6 +23,8 @@ MAX_NAMED_OBJECTS = 4
 
 def format_configuration(trace: Trace) -> list[str]:
     """Return lines for the model and its size, the injected bug, and the limits of the run."""
+    from wavetank.model.raft.group.config import RaftConfig  # slow to import
+
     config, cluster = trace.config, cluster_config(trace.config)
     raft = getattr(config, "raft", config)
     parts = [f"model {trace.layer}"]

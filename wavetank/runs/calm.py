@@ -26,6 +26,7 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.canonical import OutlinedForm
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
+from wavetank.runs.guards import GuardCache
 from wavetank.runs.step_failures import (
     STEP_ERRORS,
     InvariantRaised,
@@ -72,7 +73,7 @@ def run_calm_phase(
 
     ``on_action`` is called with each action that violates nothing, and the state after it.
     """
-    layer = checker.layer
+    layer, guards = checker.layer, GuardCache(checker.layer)
     streaks = {inv.name: _Streak(inv) for inv in checker.invariants if inv.kind is Kind.EVENTUALLY}
     bounds = checker.bounds(world)
     actions: list[Action] = []
@@ -113,7 +114,7 @@ def run_calm_phase(
         if overdue:
             return CalmResult("not_reached", overdue, rounds, tuple(actions), world, tuple(ends))
         for action in layer.calm(world):
-            if layer.why_not(world, action) is not None:
+            if guards.rule_if_enabled(world, action) is None:
                 continue
             actions.append(action)
             begin_step(action)

@@ -62,6 +62,7 @@ from wavetank.model.cluster.work import (
 )
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Row
+from wavetank.runs.guards import GuardCache
 from wavetank.runs.run import Run, why_not_enabled
 from wavetank.runs.step_failures import STEP_ERRORS, running_step
 
@@ -90,6 +91,9 @@ def site_of(plane: ControlPlane, send: Send) -> str:
     kind = getattr(request, "kind", None) or getattr(getattr(request, "obj", None), "kind", "Pod")
     actor = "kubelet" if send.process.startswith(KUBELET) else send.process
     return f"{actor}:{type(request).__name__}:{kind}"
+
+
+_catch_up = lru_cache(maxsize=4096)(CatchUp)
 
 
 @lru_cache(maxsize=4096)
@@ -129,6 +133,7 @@ class Player:
         self.holds: tuple[str, ...] = ()
         self._rows = {row.name: row for row in run.layer.rules}
         self._delayed: frozenset[tuple[str, str]] = frozenset()
+        self._guards = GuardCache(run.layer)
         self._order = 0
         self._pending: tuple[Send, str] | None = None
         self._awaited: tuple[str, int] | None = None
@@ -232,8 +237,12 @@ class Player:
 
     def _act(self, row: Row[ControlPlane], words: list[str]) -> None:
         nth = int(words.pop()[1:]) if words and words[-1].startswith("@") else 0
-        enabled = row.enabled(self.run.world) if row.allowed(self.run.world) else ()
-        actions = [each for each in enabled if not words or _has_words(each, words)]
+        plane = self.run.world
+        actions = [
+            each
+            for each in (row.possible(plane) if row.allowed(plane) else ())
+            if (not words or _has_words(each, words)) and row.why_not(plane, each) is None
+        ]
         if actions:
             action = actions[nth % len(actions)]
             self._perform((action,))
@@ -290,9 +299,13 @@ class Player:
 
     def _give_turn(self, name: ProcessName) -> None:
         """Let a process catch up, step by step if something of it is held."""
-        action, run = CatchUp(name), self.run
+        action, run = _catch_up(name), self.run
         row: Any = self._rows["catch_up"]
-        if self._is_over or self._is_held(action) or row.why_not(run.world, action) is not None:
+        if (
+            self._is_over
+            or self._is_held(action)
+            or not self._guards.rule_if_enabled(run.world, action)
+        ):
             return
         length, before = len(run.actions), (run.world, run.readings)
         steps, world = row.steps(run.world, action), None
@@ -328,7 +341,7 @@ class Player:
                 return
 
     def _try(self, action: Action) -> bool:
-        if self._is_over or self.run.layer.why_not(self.run.world, action) is not None:
+        if self._is_over or not self._guards.rule_if_enabled(self.run.world, action):
             return False
         return self._take(action)
 

@@ -6,7 +6,7 @@ share one of these objects therefore share the work of finding what the step cha
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from operator import attrgetter
 from typing import Any
 
@@ -64,5 +64,9 @@ def updated_objects(observed: ApiEvents) -> tuple[tuple[ApiEvent, Any, Any], ...
 
 def was_fault_injected(plane: ControlPlane, *faults: str) -> bool:
     """Return whether any of these faults has been injected in the run so far."""
-    had, left = plane.config.faults, plane.faults.left
-    return any(left.get(each, 0) != had.get(each, 0) for each in faults)
+    return not _injected_faults(plane.config.faults, plane.faults.left).isdisjoint(faults)
+
+
+@once
+def _injected_faults(had: Mapping[str, int], left: Mapping[str, int]) -> frozenset[str]:
+    return frozenset(each for each in (*had, *left) if left.get(each, 0) != had.get(each, 0))
