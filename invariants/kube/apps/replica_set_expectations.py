@@ -11,7 +11,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
+from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER, SERVER_ERROR
 from wavetank.invariants.kube.oracle.ownership import has_orphans
 from wavetank.invariants.kube.oracle.pods import is_active_for
 from wavetank.invariants.plurals import format_count
@@ -40,8 +40,8 @@ class CreatedPods:
     """The pods that the ReplicaSet controller has created.
 
     ``owners`` maps each pod's key to its owner's UID. ``given_up`` holds the UIDs of ReplicaSets
-    whose expectations have ever expired. Late events for their earlier pods can fulfil newer
-    expectations, so they are no longer checked.
+    whose expectations have ever expired, or that got a server error for a pod that may exist. Late
+    events for such pods can fulfil other expectations, so they are no longer checked.
     """
 
     owners: FrozenMap[str, str] = FrozenMap()
@@ -103,7 +103,10 @@ def _check_creation(created: CreatedPods, seen: Observation) -> Generator[str, N
         and seen.process == REPLICA_SET_CONTROLLER
         and not seen.response.ok
     ):
-        return CreatedPods()
+        if isinstance(seen.request, Create) and seen.response.code >= SERVER_ERROR:
+            unsure = {*created.given_up, _controller_uid(seen.request.obj)}
+            return CreatedPods(given_up=tuple(sorted(unsure)))
+        return CreatedPods(given_up=created.given_up)
     if (
         isinstance(seen, ReconcileBegan)
         and seen.process == REPLICA_SET_CONTROLLER
