@@ -180,39 +180,27 @@ def place_of_start(name: str) -> str:
 
 
 class _Running:
-    """A cache of suspended generators, keyed by the identity of their value, oldest first.
-
-    Most programs are resumed at once, so the newest generator is held apart, which is cheaper.
-    """
+    """A cache of suspended generators, keyed by the identity of their value, oldest first."""
 
     def __init__(self, most: int) -> None:
         self._most = most
         self._kept: dict[int, tuple[ref[Any], Generator[Any, Any, Any]]] = {}
-        self._newest: tuple[Waiting[Any, Any, Any], Generator[Any, Any, Any]] | None = None
 
     def keep(self, waiting: Waiting[Any, Any, Any], running: Generator[Any, Any, Any]) -> None:
         """Cache a generator until its value is garbage-collected or the entry is evicted."""
-        older, self._newest = self._newest, (waiting, running)
-        if older is None:
-            return
-        kept, key = self._kept, id(older[0])
+        kept, key = self._kept, id(waiting)
         if len(kept) >= self._most:
             del kept[next(iter(kept))]
         # The callback must run no Python code, because an interrupt raised there would be lost.
-        kept[key] = (ref(older[0], partial(kept.pop, key)), older[1])
+        kept[key] = (ref(waiting, partial(kept.pop, key)), running)
 
     def take(self, waiting: Waiting[Any, Any, Any]) -> Generator[Any, Any, Any] | None:
         """Remove and return the generator of this exact value, or None."""
-        newest = self._newest
-        if newest is not None and newest[0] is waiting:
-            self._newest = None
-            return newest[1]
         found = self._kept.pop(id(waiting), None)
         return None if found is None else found[1]
 
     def cache_clear(self) -> None:
         """Drop all generators. Each program is re-run when it is next resumed."""
-        self._newest = None
         self._kept.clear()
 
 

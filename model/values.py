@@ -77,7 +77,7 @@ def _frozen_without_methods(cls: Any) -> Any:
     if hidden:
         made.__attrs_attrs__ = type(attrs.fields(made))(hidden)
         if "__match_args__" not in vars(cls):
-            made.__match_args__ = tuple([each.name for each in hidden])
+            made.__match_args__ = tuple([each.name for each in hidden])  # type: ignore[misc]
     return made
 
 
