@@ -8,6 +8,7 @@ from attrs import evolve, frozen
 
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.canonical import OutlinedForm
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
 from wavetank.runs.calm import CalmResult, run_calm_phase
 from wavetank.runs.run import Run
@@ -119,3 +120,18 @@ def test_what_goes_missing_only_while_another_is_waited_for_is_shrunk_too() -> N
     run.follow([Turn()] * 4)
     assert [each.invariant.name for each in run.settle()] == ["early"]
     assert len(shrink(run).run.actions) <= 1
+
+
+def test_an_outline_defers_forms_without_changing_the_result() -> None:
+    computed = []
+
+    def form(wheel: Wheel):
+        computed.append(wheel.turns)
+        return (wheel.turns % 3,)
+
+    layer = evolve(WHEEL, shape=OutlinedForm(form, lambda wheel: wheel.turns % 3 == 1))
+    invariant = Invariant("toy", "wheel", Kind.EVENTUALLY, "this test", never, "Doc.", within=20)
+    checker = Checker.of(layer, [invariant])
+    result = run_calm_phase(checker, checker.start(Wheel())[0], Wheel())
+    assert (result.verdict, result.rounds, result.cycle) == ("livelock", 3, 3)
+    assert computed == [0, 2, 3]

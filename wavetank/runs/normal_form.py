@@ -19,7 +19,6 @@ from typing import Any
 import attrs
 
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.renaming import renamed
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action, Layer
@@ -206,6 +205,8 @@ def drop_members(attempts: ShrinkAttempts[Any]) -> None:
     redundant.
     """
     best = attempts.best
+    from wavetank.model.raft.group.config import RaftConfig  # slow to import
+
     group = getattr(best.config, "raft", best.config)
     if attempts.calm or not isinstance(group, RaftConfig) or group.members == 1:
         return

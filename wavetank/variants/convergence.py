@@ -8,7 +8,6 @@ from typing import Any
 
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.raft.node import Role
 from wavetank.model.world import Layer
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.support.errors import BadInput
@@ -30,6 +29,8 @@ def pending_work(state: Any) -> list[str]:
     if isinstance(plane, ControlPlane):
         return [*_unavailable_workloads(plane), *_unsettled_pods(plane)]
     group = getattr(state, "group", state)
+    from wavetank.model.raft.node import Role  # slow to import
+
     has_leader = any(node and node.role is Role.LEADER for node in map(group.node, group.members))
     return [] if has_leader else ["no leader is elected"]
 

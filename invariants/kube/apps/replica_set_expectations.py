@@ -53,6 +53,7 @@ class CreatedPods:
     source="controller_utils.go: expectations",
     start=CreatedPods(),
     sees=CREATION_OBSERVATIONS,
+    of=("Pod",),
     by=(REPLICA_SET_CONTROLLER,),
 )
 def expectations_prevent_surplus_pods(

@@ -284,6 +284,8 @@ def an_event_that_creates_work_is_enqueued(
     name = seen.process
     if after.processes[name].queue not in IDLE_QUEUES or name not in excuses:
         return
+    if _role(name) != QUOTA_CONTROLLER and after.next_change(name, seen.stream) is not None:
+        return  # the usual reason why it is not checked
     if not _is_checked(after, name):
         return
     for work in _find_unqueued_work(after, name, excuses[name], asleep, seen.events):

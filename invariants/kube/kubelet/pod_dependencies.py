@@ -135,7 +135,12 @@ def _has_dependencies(
     )
 
 
-@ghost("kube", start=lambda plane: True, sees=(ReconcileBegan, Answered, ApiEvent))
+@ghost(
+    "kube",
+    start=lambda plane: True,
+    sees=(ReconcileBegan, Answered, ApiEvent),
+    of=("ConfigMap", "Secret"),
+)
 def reads_may_be_outdated(
     outdated: bool,
     before: ControlPlane,

@@ -102,6 +102,7 @@ def a_terminating_namespace_is_emptied(plane: ControlPlane) -> Iterator[str]:
     "kube",
     source="namespaced_resources_deleter.go: Delete, finalizeNamespace",
     sees=(ApiEvent,),
+    only=Only(writers=(NAMESPACE_CONTROLLER,)),
 )
 def only_terminating_namespaces_are_emptied(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]

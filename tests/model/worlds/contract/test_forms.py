@@ -15,6 +15,7 @@ from tests.model.worlds.contract.twins import twin_of
 from tests.model.worlds.contract.worlds import LAYERS, random_worlds
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
+from wavetank.model.canonical import OutlinedForm
 from wavetank.model.world import Layer
 from wavetank.model.worlds.fair_round import fair_round
 
@@ -64,3 +65,13 @@ def test_worlds_of_one_shape_have_followers_of_one_shape(layer: Layer[Any]) -> N
                 known = follower.setdefault(before, (shape, missing))
                 assert known == (shape, missing), differing(known[0], shape)
             before = shape
+
+
+def test_states_with_one_form_have_one_outline(layer: Layer[Any]) -> None:
+    if not isinstance(layer.shape, OutlinedForm):
+        pytest.skip("the model has no outline")
+    outlines: dict[Any, Any] = {}
+    for world in random_worlds(layer, seed=1, walks=2, every=40):
+        for now in (*fair_rounds(layer, world), *fair_rounds(layer, twin_of(layer, world))):
+            outline = layer.shape.outline(now)
+            assert outlines.setdefault(layer.shape(now), outline) == outline
