@@ -36,7 +36,8 @@ MAX_WAIT_FOR_UNMOUNT = 360
 Unneeded = FrozenMap[tuple[str, str], int]
 
 
-def _attached_volumes(node: Node) -> set[str]:
+def attached_volumes(node: Node) -> set[str]:
+    """Return the names in the node's volumesAttached status."""
     return {each["name"] for each in node.status.rest.get("volumesAttached") or ()}
 
 
@@ -73,18 +74,18 @@ def a_volume_is_where_its_pods_are(nothing: None, seen: Asked) -> Generator[str,
     if cached is None:
         return
     wanted = _needed_volumes(view.list(Pod), view).get(node.metadata.name, set())
-    for name in sorted(_attached_volumes(node) - _attached_volumes(cached)):
+    for name in sorted(attached_volumes(node) - attached_volumes(cached)):
         volume = view.get(PersistentVolume, name)
         modes = () if volume is None else volume.spec.rest.get("accessModes") or ()
         if name not in wanted:
             yield f"{prefix}: it attaches volume {name}, which no pod on that node needs"
         for other in view.list(Node) if not any(mode in MULTI_NODE_MODES for mode in modes) else ():
-            if other.metadata.name != node.metadata.name and name in _attached_volumes(other):
+            if other.metadata.name != node.metadata.name and name in attached_volumes(other):
                 yield (
                     f"{prefix}: it attaches single-node volume {name}, which is still attached to "
                     f"node {other.metadata.name}"
                 )
-    for name in sorted(_attached_volumes(cached) - _attached_volumes(node)):
+    for name in sorted(attached_volumes(cached) - attached_volumes(node)):
         if name in wanted:
             yield f"{prefix}: it detaches volume {name}, which a pod on that node still needs"
         elif (
@@ -107,7 +108,7 @@ def unneeded_since(
     pairs = (
         (node.metadata.name, volume)
         for node in view.list(Node)
-        for volume in _attached_volumes(node) - needed.get(node.metadata.name, set())
+        for volume in attached_volumes(node) - needed.get(node.metadata.name, set())
     )
     found: Unneeded = FrozenMap({pair: since.get(pair, view.now) for pair in pairs})
     return since if found == since else found
@@ -137,7 +138,7 @@ def a_mounted_volume_is_detached_after_six_minutes(
     if isinstance(last, Asked) and isinstance(last.request, UpdateStatus):
         node = last.request.obj
         cached = last.view.get(Node, node.metadata.name)
-        for volume in sorted(_attached_volumes(cached) - _attached_volumes(node)) if cached else ():
+        for volume in sorted(attached_volumes(cached) - attached_volumes(node)) if cached else ():
             waited = last.view.now - since.get((node.metadata.name, volume), last.view.now)
             is_mounted = volume in (node.status.rest.get("volumesInUse") or ())
             if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT:
@@ -188,9 +189,9 @@ def detached_while_mounted(
 ) -> Iterator[str]:
     """The volumes that were force-detached, or whose Node object was deleted."""
     if seen.kind == Node.kind and seen.verb == "deleted":
-        yield from _attached_volumes(seen.obj)
+        yield from attached_volumes(seen.obj)
     elif seen.kind == Node.kind and seen.before and seen.before.status.ready != "True":
-        yield from _attached_volumes(seen.before) - _attached_volumes(seen.obj)
+        yield from attached_volumes(seen.before) - attached_volumes(seen.obj)
 
 
 @always(
@@ -232,7 +233,7 @@ class _StoreView:
 def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterator[str]:
     """Yield evidence for volumes that are attached but unneeded, or needed but not attached."""
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
-    attachments = {name: _attached_volumes(node) for name, node in nodes.items()}
+    attachments = {name: attached_volumes(node) for name, node in nodes.items()}
     by_node = _needed_volumes(pods, _StoreView(plane))
     for name, attached in attachments.items():
         wanted = by_node.get(name, set())

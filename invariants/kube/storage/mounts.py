@@ -1,0 +1,141 @@
+"""Safe detach: the protocol between a kubelet and the attach/detach controller.
+
+Source: ``pkg/kubelet/volumemanager``. A kubelet lists a volume in its Node's ``volumesInUse``
+before it mounts it, mounts only what ``volumesAttached`` lists, and removes the volume from
+``volumesInUse`` after the unmount. The controller does not detach a volume that is listed there.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+
+from wavetank.invariants.invariant import always, eventually, transition
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.state import was_fault_injected
+from wavetank.invariants.kube.oracle.volumes import has_volume_binder
+from wavetank.invariants.kube.storage.attachments import (
+    ATTACH_DETACH_CONTROLLER,
+    attached_volumes,
+)
+from wavetank.invariants.triggers import about, trigger
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.node import Node
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.machines.machine import Machine
+from wavetank.model.world import Action
+
+SOURCE = "pkg/kubelet/volumemanager: GetVolumesInUse, MarkVolumesAsReportedInUse"
+
+
+def _volumes_in_use(node: Node) -> set[str]:
+    return set(node.status.rest.get("volumesInUse") or ())
+
+
+def _claimed_volumes(machine: Machine) -> set[str]:
+    """Return the volumes that the kubelet has mounted or is about to mount."""
+    return {name for sandbox in machine.pods.values() for name in sandbox.volumes}
+
+
+def _mounted_volumes(machine: Machine) -> dict[str, str]:
+    """Return the volumes of running containers, each with the key of one pod that uses it."""
+    return {
+        name: sandbox.key
+        for sandbox in machine.pods.values()
+        for name in sandbox.volumes
+        if any(run.state == "running" for run in sandbox.containers)
+    }
+
+
+@trigger("kube", sees=(ApiEvent,), of=(Node.kind,))
+def safe_detach_was_bypassed(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Iterator[str]:
+    """The volumes, as ``node/volume``, that left a Node's status outside of the protocol.
+
+    The Node was deleted, another client edited its status, or the volume was force-detached. Or a
+    kubelet's report of an unmount arrived after the next pod had claimed the volume. That last race
+    is a limit of the model: a real kubelet mounts only after its next status update.
+    """
+    if seen.kind != Node.kind or seen.verb == "created":
+        return
+    was, now = seen.before or seen.obj, seen.obj
+    detached = attached_volumes(was) - attached_volumes(now)
+    unlisted = _volumes_in_use(was) - _volumes_in_use(now)
+    if seen.verb == "deleted":
+        lost = attached_volumes(was) | _volumes_in_use(was)
+    elif seen.by.startswith(ATTACH_DETACH_CONTROLLER):
+        lost = set() if was.status.ready == "True" else detached
+    elif seen.by.startswith(KUBELET_PREFIX) and seen.key in after.machines:
+        lost = unlisted & _claimed_volumes(after.machines[seen.key])
+    else:
+        lost = detached | unlisted
+    yield from (f"{seen.key}/{name}" for name in lost)
+
+
+@always(
+    "kube",
+    source=SOURCE,
+    when=attrgetter("machines", "store"),
+    unless=safe_detach_was_bypassed,
+)
+def a_mounted_volume_is_attached_and_in_use(plane: ControlPlane) -> Iterator[str]:
+    """The volumes of a running container are in its Node's volumesAttached and volumesInUse."""
+    if not has_volume_binder(plane) or was_fault_injected(plane, "restore etcd"):
+        return
+    for name, machine in plane.machines.items():
+        mounted = _mounted_volumes(machine)
+        node = plane.object(Node.kind, name) if mounted else None
+        if node is None:
+            continue
+        lists = {"volumesAttached": attached_volumes(node), "volumesInUse": _volumes_in_use(node)}
+        for field, listed in lists.items():
+            for volume in sorted(mounted.keys() - listed):
+                yield about(
+                    f"{name}/{volume}",
+                    f"pod {mounted[volume]} is running with volume {volume} mounted, but the "
+                    f"volume is not in status.{field} of node {name}",
+                )
+
+
+@transition("kube", source=SOURCE, sees=(Asked,), by=(KUBELET_PREFIX,))
+def a_volume_is_in_use_until_it_is_unmounted(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
+) -> Iterator[str]:
+    """A kubelet does not remove a volume from volumesInUse while a running container has it.
+
+    An update of an outdated version of the Node is exempt, because it fails with a conflict.
+    """
+    for seen in observed:
+        request = seen.request
+        if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Node):
+            continue
+        name = request.obj.metadata.name
+        if seen.process != KUBELET_PREFIX + name or name not in after.machines:
+            continue
+        entry = after.store.keys.get(store_key(Node.kind, name))
+        if entry is None or request.resource_version not in (None, entry.mod_revision):
+            continue
+        mounted = _mounted_volumes(after.machines[name])
+        unlisted = _volumes_in_use(entry.value) - _volumes_in_use(request.obj)
+        for volume in sorted(unlisted & mounted.keys()):
+            yield (
+                f"{seen.sentence()}: it removes volume {volume} from volumesInUse, although pod "
+                f"{mounted[volume]} is still running with it"
+            )
+
+
+@eventually("kube", source=SOURCE, within=rounds_to_converge)
+def an_unmounted_volume_is_no_longer_in_use(plane: ControlPlane) -> Iterator[str]:
+    """A volume that no pod on a node has leaves its volumesInUse, so that it can be detached."""
+    for name, machine in plane.machines.items():
+        is_managed = (
+            machine.attaches and not machine.gone and KUBELET_PREFIX + name in plane.processes
+        )
+        node = plane.object(Node.kind, name) if is_managed else None
+        for volume in sorted(_volumes_in_use(node) - _claimed_volumes(machine)) if node else ():
+            yield f"volume {volume} is still in volumesInUse of node {name}, but is not mounted"
