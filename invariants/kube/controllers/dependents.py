@@ -137,22 +137,34 @@ def pods_are_made_slowly_at_first(
     return making.set(seen.process, SlowStart(asked, most))
 
 
+ADOPTED_KINDS = (Pod.kind, ReplicaSet.kind, "ControllerRevision")
+
+
 @history(
     "kube",
     source="controller_ref_manager.go: ClaimObject",
     sees=(Asked,),
-    by=("deployment-controller", "replicaset-controller", "daemonset-controller"),
+    by=(
+        "deployment-controller",
+        "replicaset-controller",
+        "daemonset-controller",
+        "statefulset-controller",
+        "job-controller",
+    ),
 )
 def only_orphans_are_taken_in(nothing: None, seen: Asked) -> Iterator[str]:
-    """A workload adopts only orphans that it selects, and releases only objects that it does
-    not.
+    """A workload adopts only orphans that it selects, and releases only objects that it does not.
+
+    It does neither while its cache shows that it is being deleted.
     """
     request, view = seen.request, seen.view
-    if not isinstance(request, Update) or request.obj.kind not in (Pod.kind, ReplicaSet.kind):
+    if not isinstance(request, Update) or request.obj.kind not in ADOPTED_KINDS:
         return
     cached = view.get(request.obj.kind, key_of(request.obj))
     if cached is None or controller_of(cached) == controller_of(request.obj):
         return
+    if request.resource_version not in (None, view.resource_version(cached)):
+        return  # based on a response, whose owner may differ from the cached one
     old, new = controller_of(cached), controller_of(request.obj)
     reference = new or old
     assert reference is not None
@@ -162,16 +174,12 @@ def only_orphans_are_taken_in(nothing: None, seen: Asked) -> Iterator[str]:
             f"{seen.sentence()} to adopt or release it for {reference.kind} {reference.name}, "
             "which is being deleted or is not in that namespace"
         )
-    elif new is None and selector_matches(owner.spec.selector, cached.metadata.labels):
+    elif new is None and _selects_object(owner, cached):
         yield (
             f"{seen.sentence()} to release it from {reference.kind} {reference.name}, although "
             "the selector still matches"
         )
-    elif new and (
-        old
-        or is_deleting(cached)
-        or not selector_matches(owner.spec.selector, cached.metadata.labels)
-    ):
+    elif new and (old or is_deleting(cached) or not _selects_object(owner, cached)):
         yield (
             f"{seen.sentence()} to adopt it for {reference.kind} {reference.name}, although it "
             "already has a controller, is being deleted or does not match the selector"
@@ -278,10 +286,10 @@ def _describe_owner(owner: Any) -> str:
 
 
 def _selects_object(owner: Any, obj: Any) -> bool:
-    """Return whether the owner selects the object. A StatefulSet also requires a matching name."""
+    """Return whether the owner selects the object. A StatefulSet also checks a pod's name."""
     if owner.metadata.namespace != obj.metadata.namespace:
         return False
-    if isinstance(owner, StatefulSet):
+    if isinstance(owner, StatefulSet) and isinstance(obj, Pod):
         name, _, number = obj.metadata.name.rpartition("-")
         if name != owner.metadata.name or not number.isdecimal():
             return False

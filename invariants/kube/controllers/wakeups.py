@@ -93,10 +93,21 @@ def _role(process: str) -> str:
     return process.partition("#")[0].removesuffix("-2").removesuffix("-3")
 
 
-def _is_unhandled_upstream(role: str, event: WatchEvent) -> bool:
-    """Return whether the real controller may ignore this event although its sync depends on it."""
+def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchEvent) -> bool:
+    """Return whether the real controller may ignore this event although its sync depends on it.
+
+    - Deployment: its only pod handler is for deletions (``deployment_controller.go``).
+    - StatefulSet: it has no handler for claims or revisions (``stateful_set.go``).
+    - DaemonSet: a node event enqueues it only to create or delete a pod, or to recount misscheduled
+      pods, and a node's deletion never does (``daemon_controller.go``, ``syncNodeUpdate``).
+    - EndpointSlice: a node event enqueues only the Services whose topology hints are overloaded
+      (``endpointslice_controller.go``).
+    - PersistentVolume binder: it has no node handler (``pv_controller_base.go``). The real one
+      makes up for that with a periodic resync of all claims, whose absence is a limit of the model.
+    - CronJob: a Job event enqueues only the Job's controller (``cronjob_controllerv2.go``).
+    """
     obj, old = event.obj, event.old
-    match role, event.kind:
+    match _role(name), event.kind:
         case "deployment-controller", "Pod":
             if event.type != "MODIFIED":
                 return False
@@ -113,8 +124,18 @@ def _is_unhandled_upstream(role: str, event: WatchEvent) -> bool:
                 return True
             return bool(obj.spec != old.spec or obj.metadata.labels != old.metadata.labels)
         case "cronjob-controller", "Job":  # a foreign Job may hold the name of its next Job
-            return event.type == "DELETED" or controller_of(obj) is None
+            may_free_name = event.type == "DELETED" or controller_of(obj) is None
+            return may_free_name and not _has_cached_cron_job(plane, name, old or obj)
     return False
+
+
+def _has_cached_cron_job(plane: ControlPlane, name: ProcessName, job: Any) -> bool:
+    """Return whether the Job's controller is a CronJob in the cache of this process."""
+    owner = controller_of(job)
+    if owner is None:
+        return False
+    cached = plane.informers["CronJob"][name].objects.get(f"{job.metadata.namespace}/{owner.name}")
+    return cached is not None and cached.obj.metadata.uid == owner.uid
 
 
 Excuses = FrozenMap[ProcessName, frozenset[str]]
@@ -155,7 +176,7 @@ def keys_with_unhandled_events(
             return excuses
         excuses = excuses.set(name, frozenset())
     for event in seen.events:
-        if _is_unhandled_upstream(role, event):
+        if _is_unhandled_upstream(after, name, event):
             return _excuse_all(excuses, after, name)
     return excuses
 

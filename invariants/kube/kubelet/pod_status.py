@@ -241,10 +241,16 @@ def a_pod_that_has_ended_stays_so(
 ) -> Iterator[str]:
     """No component changes a pod's phase once it is Succeeded or Failed.
 
-    There are three exceptions. A rebooted node may act on a stale list (kubernetes issue 59848).
-    It also runs its static pods again, and reports that in a mirror pod that it fails to replace.
-    And a kubelet's status write has only a UID precondition, so it may arrive after a user or the
-    pod garbage collector has failed the pod (``pkg/util/pod/pod.go``).
+    There are three exceptions:
+
+    - A rebooted node may act on a stale list (kubernetes issue 59848).
+    - A kubelet may overwrite the phase that a user or the pod garbage collector has set. It keeps a
+      terminal phase only if its cache shows it (``generateAPIPodStatus``); ``mergePodStatus`` in
+      ``status_manager.go`` does not protect the stored one.
+    - A rebooted node runs a finished static pod again, and reports that in the old mirror pod if it
+      fails to replace it. This is a limit of the model. A real kubelet keeps the mirror pod, and
+      the API server rejects a status that restarts a container against its restart policy
+      (``ValidateContainerStateTransition``).
     """
     for event, was, now in updated_objects(observed):
         if not is_terminal(was) or was.status.phase == now.status.phase:

@@ -83,7 +83,8 @@ def waiting_for_the_flush(
 ) -> frozenset[str]:
     """The unschedulable pods for which, since their last attempt, a change has had no hint.
 
-    As in Kubernetes, these changes requeue nothing:
+    As in Kubernetes (``eventhandlers.go``, and each plugin's ``EventsToRegister``), these changes
+    requeue nothing:
 
     - a pod starts terminating, and so leaves a spread count;
     - an assumed pod is relabelled, or turns out to be on another node;
