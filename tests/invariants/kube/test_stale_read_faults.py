@@ -1,0 +1,64 @@
+"""Faults planted in the safe-detach protocol and in the claiming of dependents."""
+
+from random import Random
+
+import pytest
+
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario
+
+ONE_VOLUME = {"subject": "volume_failover", "p1.rule": "on n1+lingers", "p2.start": "later"}
+ALL_VOLUMES = "for v in sandbox.volumes"
+
+FAULTS = {
+    "a_mounted_volume_is_attached_and_in_use": (
+        ("kubelet.mounting", "mount", "if unattached else", "if False else"),
+        ONE_VOLUME,
+        "hold attachdetach-controller; settle",
+    ),
+    "a_volume_is_in_use_until_it_is_unmounted": (
+        (
+            "kubelet.kubelet",
+            "heartbeat",
+            ALL_VOLUMES,
+            ALL_VOLUMES + ' if sandbox.state == "running"',
+        ),
+        ONE_VOLUME,
+        "settle; hold stop_container; delete_pod p1 False; settle; wait 1",
+    ),
+    "an_unmounted_volume_is_no_longer_in_use": (
+        ("kubelet.kubelet", "heartbeat", "if machine.attaches:", "if False:"),
+        ONE_VOLUME,
+        "settle; delete_pod p1 True",
+    ),
+    "only_orphans_are_taken_in": (
+        ("controllers.adoption", "claim", "elif owner_is_live:", "else:"),
+        {"subject": "stateful_set_adoption"},
+        "settle; hold *garbage-collector; patch_object ControllerRevision removes labels.app; "
+        "delete_with StatefulSet Orphan; settle",
+    ),
+    "an_event_that_creates_work_is_enqueued": (
+        (
+            "controllers.cron_job.controller",
+            "_keys",
+            "else owner_key",
+            'else () if event.type == "DELETED" else owner_key',
+        ),
+        {"subject": "cron_job_history"},
+        "settle; wait 2; delete_matching; settle",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_the_invariant_detects_the_fault_and_holds_without_it(name):
+    (module, *edit), recipe, script = FAULTS[name]
+    scenario = Scenario(recipe, tuple(script.split("; ")))
+    search = ScenarioSearch(Checker.of(KUBE, [invariant_named(KUBE, name)]), Random(0))
+    assert not search.play(scenario).run.findings
+    with apply_edits([SourceEdit(f"wavetank.model.{module}", *edit)]):
+        assert [each.invariant.name for each in search.play(scenario).run.findings][:1] == [name]
