@@ -28,7 +28,7 @@ from wavetank.scenarios.search import ScenarioSearch
 from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
 from wavetank.scenarios.shrink import shrink_scenario, simpler_recipes
 from wavetank.stateful.setup import Setup, starting_with
-from wavetank.strategies import generated_clusters
+from wavetank.strategies.definitions import generated_clusters
 from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import Restrictions
 

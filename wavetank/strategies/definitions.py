@@ -1,11 +1,4 @@
-"""Hypothesis strategies for Kubernetes clusters and their parts.
-
-They favour boundary values, scarce capacity and overlapping selectors, and shrink to the simplest
-cluster: one node, and a Deployment ``web`` with one replica. Hunts use the same generator::
-
-    class Budgets(KubeMachine):
-        clusters = strategies.clusters(workloads=strategies.workloads("StatefulSet"))
-"""
+"""The strategies, each of which runs a part of the cluster generator on Hypothesis's draws."""
 
 from __future__ import annotations
 
@@ -30,8 +23,6 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.worlds.kube import KUBE
 from wavetank.support.errors import did_you_mean
-
-__all__ = ["api_servers", "clusters", "nodes", "pods", "policies", "storage", "workloads"]
 
 Objects: TypeAlias = Sequence[KubeObject]
 
