@@ -19,7 +19,6 @@ from wavetank.model.apiserver.requests import Create, Delete, Patch, Update, Upd
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.suspension import may_suspend
 from wavetank.model.etcd.requests import Txn
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
@@ -106,7 +105,7 @@ def a_conflict_needs_a_precondition(
 @sometimes(
     "kube",
     source="apiserver/pkg/storage/etcd3: GuaranteedUpdate",
-    needs=may_suspend,
+    needs=lambda plane: plane.etcd is None and not plane.faults.is_spent("suspend handler"),
     when=stored,
 )
 def a_suspended_handler_loses_a_race(plane: ControlPlane) -> bool:

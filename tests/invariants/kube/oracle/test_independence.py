@@ -13,12 +13,16 @@ MODULES = [module for package in PACKAGES for module in invariant_modules(packag
 
 READS_A_FIELD = {
     "component_of",
+    "condition",
     "controller_of",
     "decode",
     "encode",
+    "encode_object",
     "evolve",
     "format_amount",
     "format_time",
+    "freeze",
+    "frozen",
     "is_deleting",
     "key_of",
     "kind_named",
@@ -26,8 +30,10 @@ READS_A_FIELD = {
     "parse_quantity",
     "parse_time",
     "process_and_stream",
+    "recent",
     "store_key",
     "store_prefix",
+    "target_of",
     "thaw",
 }
 """Functions that find, name, copy or remember something, and decide nothing."""
