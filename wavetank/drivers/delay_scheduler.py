@@ -112,7 +112,8 @@ class DelayScheduler(Generic[W]):
         self.alone: tuple[Any, ...] | None = None
         self.made = 0
         self._roles, self._pool, self._random = roles, pool, random
-        self._met: dict[Action, int] = {}
+        self._met: dict[str, int] = {}
+        self._last_usual: tuple[list[Action], list[Action]] = [], []
         self._priorities: dict[Action, float] | None = (
             {} if random.random() < REORDER_PROBABILITY else None
         )
@@ -191,9 +192,12 @@ class DelayScheduler(Generic[W]):
         roles, priorities = self._roles, self._priorities
         actions = self.run.layer.calm(self.run.world)
         calm = dict(zip(map(id, actions), actions, strict=True)).values()
-        usual = list(dict.fromkeys([each for each in calm if type(each) not in roles.rare]))
+        common = [each for each in calm if type(each) not in roles.rare]
+        if common != self._last_usual[0]:  # hashing actions is slow, and the list rarely changes
+            self._last_usual = common, list(dict.fromkeys(common))
+        usual = self._last_usual[1]
         if priorities is not None:
-            usual.sort(key=lambda action: priorities.setdefault(action, self._random.random()))
+            usual = sorted(usual, key=lambda it: priorities.setdefault(it, self._random.random()))
         return usual, [each for each in calm if type(each) in roles.repairs]
 
     def _try_all(self, actions: list[Action]) -> bool:
@@ -239,9 +243,12 @@ class DelayScheduler(Generic[W]):
     def _note(self, step: Action, world: W, readings: CheckerState) -> None:
         """Store a checkpoint from before the step just taken, if its site is worth one."""
         moments, observed = self._pool.moments, self.run.observed
-        labels = [self._cause + _lane_label(step)] if self._met.get(lane_of(step)) == 1 else []
+        lane = _lane_label(step)
+        labels = [self._cause + lane] if self._met.get(lane) == 1 else []
         if len(observed) > 1:
             labels.append(observed[-1].sentence())
+        if not labels:
+            return
         for place in moments.places_for(labels, len(self.disturbances) + len(self.held)):
             held = tuple(self.held.items())
             before = Checkpoint(Run.resume(self.run), self.disturbances, held, step)
@@ -256,11 +263,11 @@ class DelayScheduler(Generic[W]):
     def _is_held(self, row: Rule[W], action: Action) -> bool:
         if self.alone:
             return actor_of(action) != self.alone
-        lane = lane_of(action)
-        if self.held and lane in self.held:
+        if self.held and (lane := lane_of(action)) in self.held:
             only = self.held[lane]
             return only is None or action in (only, lane)
-        met = self._met[lane] = self._met.get(lane, 0) + 1
+        label = _lane_label(action)
+        met = self._met[label] = self._met.get(label, 0) + 1
         chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
         if self._random.random() * met >= chance:
             return False

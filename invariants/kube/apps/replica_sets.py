@@ -26,6 +26,7 @@ from wavetank.invariants.kube.oracle.pods import (
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -328,6 +329,7 @@ def pod_was_orphaned(before: ControlPlane, seen: ApiEvent, after: ControlPlane) 
     "kube",
     source="kubernetes/kubernetes pull request 138818",
     sees=(ApiEvent,),
+    only=Only(requests=(Delete,)),
     anomaly="B15",
     unless=pod_was_orphaned,
 )

@@ -170,6 +170,7 @@ def _with_short_window(scalers: Iterable[Any]) -> list[str]:
 @trigger(
     "kube",
     sees=(ApiEvent,),
+    of=(HorizontalPodAutoscaler.kind,),
     initially=lambda plane: _with_short_window(plane.objects(HorizontalPodAutoscaler.kind)),
 )
 def downscale_window_is_short(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:

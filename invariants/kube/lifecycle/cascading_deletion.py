@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
     owner_keys,
     waits_for_dependents,
 )
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import Delete, Get, Update
@@ -158,6 +159,7 @@ def an_unresolvable_owner_is_not_presumed_gone(nothing: None, seen: Asked) -> It
     "kube",
     source="garbagecollector/operations.go: removeFinalizer; patch.go",
     sees=(ApiEvent,),
+    only=Only(writers=GARBAGE_COLLECTORS),
     by=GARBAGE_COLLECTORS,
 )
 def the_collector_removes_only_its_own_finalizers(

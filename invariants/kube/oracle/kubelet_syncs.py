@@ -23,6 +23,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox
+from wavetank.model.same import once
 from wavetank.model.sorts import Moment, ProcessName
 from wavetank.model.values import frozen
 
@@ -116,11 +117,20 @@ def completed_syncs(
     look: SyncStart,
     *,
     deleted: bool = False,
-) -> Iterator[CompletedSync]:
-    """Yield the pod syncs that completed in a step, for pods that are not being deleted.
+) -> tuple[CompletedSync, ...]:
+    """Return the pod syncs that completed in a step, for pods that are not being deleted.
 
-    With ``deleted``, yield those of pods that are being deleted instead.
+    With ``deleted``, return those of pods that are being deleted instead.
     """
+    return _syncs_by_deletion(plane, observed, look)[deleted]
+
+
+@once
+def _syncs_by_deletion(
+    plane: ControlPlane, observed: tuple[ReconcileRan, ...], look: SyncStart
+) -> tuple[tuple[CompletedSync, ...], tuple[CompletedSync, ...]]:
+    """Return the completed syncs of live pods and of deleted pods. Many invariants read them."""
+    found: tuple[list[CompletedSync], list[CompletedSync]] = [], []
     for seen in observed:
         if not is_current_sync(look, plane, seen.process, seen.key):
             continue
@@ -134,6 +144,8 @@ def completed_syncs(
         if seen.key in process.queue:  # the pod changed during the sync
             continue
         pod = cached.obj
-        if is_deleting(pod) is deleted and not is_terminal(pod):
+        if not is_terminal(pod):
             sandbox = machine.pods.get(pod.metadata.uid)
-            yield CompletedSync(plane.now(process), process, machine, pod, sandbox)
+            sync = CompletedSync(plane.now(process), process, machine, pod, sandbox)
+            found[is_deleting(pod)].append(sync)
+    return tuple(found[False]), tuple(found[True])
