@@ -23,8 +23,9 @@ from wavetank.invariants.kube.oracle.quotas import (
 from wavetank.invariants.kube.oracle.requests_in_flight import requests_in_flight
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.kinds import kind_named
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
@@ -198,16 +199,33 @@ def _find_status_errors(quota: ResourceQuota, list_kind: Callable[[str], Any]) -
             yield f"{name} reports {entry}={reported} as used; the actual usage is {actual}{unit}"
 
 
+@trigger("kube", sees=(ApiEvent,), of=(ResourceQuota.kind,), only=Only(requests=(Create,)))
+def charged_for_a_taken_name(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A quota is charged for a dependent whose name is held by an object of another owner."""
+    if not isinstance(seen.request, Create) or _is_direct(seen.request):
+        return False
+    new = seen.request.obj
+    owner, holder = controller_of(new), before.stored_object(new.kind, key_of(new))
+    is_taken = owner is not None and holder is not None and controller_of(holder) != owner
+    return is_taken and (seen.key,)
+
+
 @eventually(
     "kube",
     source="Resource Quotas documentation",
     within=rounds_to_converge,
     needs=runs_controllers(QUOTA_CONTROLLER),
+    unless=charged_for_a_taken_name,
 )
 def a_quota_tells_what_is_used(plane: ControlPlane) -> Iterator[str]:
-    """A ResourceQuota's status eventually shows its hard limits and the actual usage."""
+    """A ResourceQuota's status eventually shows its hard limits and the actual usage.
+
+    Admission charges a quota before storage rejects a duplicate name, and refunds nothing
+    (``endpoints/handlers/create.go``). A controller that keeps retrying such a create therefore
+    inflates the usage again after each recalculation. That quota is exempt.
+    """
     for quota in plane.objects(ResourceQuota.kind):
-        yield from _find_status_errors(quota, plane.objects)
+        yield from (about(key_of(quota), why) for why in _find_status_errors(quota, plane.objects))
 
 
 @history(
