@@ -22,8 +22,8 @@ from wavetank.invariants.kube.oracle.names import (
     TERMINAL_PHASES,
 )
 from wavetank.invariants.kube.oracle.ownership import (
-    has_controller_uid,
     has_orphans,
+    is_controlled_by,
     selected_dependents,
 )
 from wavetank.invariants.kube.oracle.pod_health import can_be_ready
@@ -32,6 +32,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     has_progressed,
     is_fully_rolled_out,
     is_scaling,
+    kept_replica_sets,
     owned_replica_sets,
     rollout_bounds,
 )
@@ -171,6 +172,8 @@ def a_rollout_stays_within_its_surge(
         return sums
     if isinstance(request, Create) and owner.spec.paused:
         yield f"{seen.sentence()}, although the Deployment is paused"
+    if not is_controlled_by(request.obj, owner):
+        return sums  # it releases this ReplicaSet
     sizes = sums.sizes.set(request.obj.metadata.name, request.obj.spec.replicas)
     is_adopted = isinstance(request, Update) and request.obj.metadata.name not in sums.sizes
     adopted = request.obj.spec.replicas if is_adopted else 0
@@ -178,10 +181,7 @@ def a_rollout_stays_within_its_surge(
 
 
 def _initial_totals(view: View, owner: Deployment) -> SurgeTotals:
-    uid, spec = owner.metadata.uid, owner.spec
-    owned = [
-        rs for rs in view.list(ReplicaSet, owner.metadata.namespace) if has_controller_uid(rs, uid)
-    ]
+    spec, owned = owner.spec, selected_dependents(view, owner, ReplicaSet)
     sizes = {rs.metadata.name: rs.spec.replicas for rs in owned}
     rolls = spec.strategy.type == "RollingUpdate"
     surge = _resolve_surge(spec.strategy.max_surge, spec.replicas) if rolls else 0
@@ -221,9 +221,9 @@ def scale_down_never_counts_on_unavailable_pods(
         return resized
     if deployment.spec.strategy.type != "RollingUpdate":
         return resized
-    owned = {
-        rs.metadata.name: rs for rs in owned_replica_sets(deployment, seen.view.list(ReplicaSet))
-    }
+    if has_orphans(seen.view, deployment, ReplicaSet):
+        return resized
+    owned = {rs.metadata.name: rs for rs in kept_replica_sets(seen.view, deployment)}
     new = next((rs for rs in owned.values() if has_current_template(rs, deployment)), None)
     if new is None or any(is_scaling(rs, deployment) for rs in owned.values()):
         return resized
@@ -259,8 +259,8 @@ def recreate_waits_for_old_pods(nothing: None, seen: Asked) -> Generator[str, No
     now = seen.view.get(ReplicaSet, f"{wanted.metadata.namespace}/{wanted.metadata.name}")
     if now is not None and now.spec.replicas:
         return
-    for rs in seen.view.list(ReplicaSet, owner.metadata.namespace):
-        if has_controller_uid(rs, owner.metadata.uid) and rs.metadata.name != wanted.metadata.name:
+    for rs in selected_dependents(seen.view, owner, ReplicaSet):
+        if rs.metadata.name != wanted.metadata.name:
             for pod in seen.view.managed_by(Pod, rs.metadata.uid):
                 if pod.status.phase not in TERMINAL_PHASES:
                     yield (
@@ -366,7 +366,7 @@ def a_deployment_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
         return
     if is_deleting(owner) or has_orphans(seen.view, owner, ReplicaSet):
         return
-    sets = owned_replica_sets(owner, selected_dependents(seen.view, owner, ReplicaSet))
+    sets = kept_replica_sets(seen.view, owner)
     new = [rs for rs in sets if has_current_template(rs, owner)]
     creation_reasons = ("NewReplicaSetCreated", "ReplicaSetCreateError")
     if not new and any(each.reason in creation_reasons for each in owner.status.conditions):
@@ -432,7 +432,7 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
     if updated.status.collision_count != cached.status.collision_count:
         return  # this write updates nothing else
     if condition.reason in (CREATED, CREATE_FAILED):
-        sets = owned_replica_sets(cached, seen.view.list(ReplicaSet))
+        sets = kept_replica_sets(seen.view, cached)
         if not any(has_current_template(rs, cached) and not is_deleting(rs) for rs in sets):
             return
         if before is None or before.reason != condition.reason:

@@ -16,7 +16,11 @@ from wavetank.invariants.kube.oracle.names import (
     REVISION_HASH_LABEL,
 )
 from wavetank.invariants.kube.oracle.ownership import has_orphans, selected_dependents
-from wavetank.invariants.kube.oracle.rollouts import has_current_template, owned_replica_sets
+from wavetank.invariants.kube.oracle.rollouts import (
+    has_current_template,
+    kept_replica_sets,
+    owned_replica_sets,
+)
 from wavetank.invariants.kube.oracle.set_syncs import unseen_revisions
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.controller_revision import ControllerRevision
@@ -188,7 +192,7 @@ def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None,
         deployment = view.get(Deployment, str(seen.key))
         if rs is None or deployment is None or has_orphans(view, deployment, ReplicaSet):
             return
-        sets = owned_replica_sets(deployment, view.list(ReplicaSet, rs.metadata.namespace))
+        sets = kept_replica_sets(view, deployment)
         wanted = next((each for each in sets if has_current_template(each, deployment)), None)
         old = [each for each in sets if each is not wanted and not is_deleting(each)]
         limit = deployment.spec.revision_history_limit

@@ -27,8 +27,8 @@ from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.times import format_time, parse_time
-from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
-from wavetank.model.client.observed import Asked, ReconcileBegan
+from wavetank.model.apiserver.requests import Create, Delete, Get, UpdateStatus
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
@@ -195,16 +195,23 @@ def jobs_that_may_not_overlap_do_not(nothing: None, seen: Asked) -> Generator[st
     "kube",
     source=f"{DOCS}, concurrency policy",
     start=(),
-    sees=(ReconcileBegan, Asked),
+    sees=(ReconcileBegan, Asked, Answered),
     by=(CRON_JOB_CONTROLLER,),
 )
 def who_is_replaced_goes_first(
-    gone: tuple[str, ...], seen: ReconcileBegan | Asked
+    gone: tuple[str, ...], seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, tuple[str, ...]]:
-    """With concurrencyPolicy Replace, running Jobs are deleted before the next one is created."""
+    """With concurrencyPolicy Replace, running Jobs are deleted before the next one is created.
+
+    A cached Job needs no deletion if a live read shows that it is gone.
+    """
     if isinstance(seen, ReconcileBegan):
         return ()
     request = seen.request
+    if isinstance(seen, Answered):
+        return (
+            (*gone, request.key) if isinstance(request, Get) and seen.response.code == 404 else gone
+        )
     if isinstance(request, Delete):
         return (*gone, request.key)
     cron = seen.view.get(CronJob, str(seen.key))

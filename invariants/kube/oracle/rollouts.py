@@ -7,8 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from wavetank.invariants.kube.oracle.ownership import selected_dependents
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
+from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
@@ -62,6 +64,11 @@ def owned_replica_sets(deployment: Deployment, sets: Iterable[ReplicaSet]) -> li
     """Return the Deployment's ReplicaSets, oldest first, including those being deleted."""
     found = [rs for rs in sets if is_owned(rs, deployment)]
     return sorted(found, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
+
+
+def kept_replica_sets(view: View, owner: Deployment) -> list[ReplicaSet]:
+    """Return the Deployment's cached ReplicaSets, without those that its sync releases."""
+    return owned_replica_sets(owner, selected_dependents(view, owner, ReplicaSet))
 
 
 def is_scaling(rs: ReplicaSet, deployment: Deployment) -> bool:
