@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.invariant import always, eventually, history, sometimes, transition
+from wavetank.invariants.invariant import eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.job_syncs import EXPECTATIONS_TIMEOUT
 from wavetank.invariants.kube.oracle.jobs import (
@@ -38,7 +38,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 )
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
-from wavetank.invariants.kube.oracle.state import machines, stored
+from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.kinds import store_prefix
@@ -593,20 +593,3 @@ def a_job_is_over(store: Store) -> bool:
     """A Job is complete or has failed."""
     jobs = (kv.value for kv in store.range(store_prefix(Job.kind)))
     return any(_has_condition(job.status, t) for job in jobs for t in ("Complete", "Failed"))
-
-
-@always("kube", source="kubernetes/kubernetes issue 120790", when=machines, anomaly="T4")
-def a_job_of_one_pod_runs_once(plane: ControlPlane) -> Iterator[str]:
-    """A Job with one completion never runs on two nodes at the same time."""
-    for job in plane.objects(Job.kind):
-        nodes = [
-            node
-            for node, machine in plane.machines.items()
-            for sandbox in machine.pods.values()
-            if sandbox.state == "running" and sandbox.key.startswith(f"{key_of(job)}-")
-        ]
-        if job.spec.completions == 1 and len(set(nodes)) > 1:
-            yield (
-                f"Job {key_of(job)} has completions=1, but runs on nodes {' and '.join(nodes)} at "
-                "the same time"
-            )

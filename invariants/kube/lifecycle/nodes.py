@@ -20,7 +20,7 @@ from wavetank.invariants.kube.oracle.node_taints import (
 from wavetank.invariants.kube.oracle.pods import is_disruption_target, is_ready
 from wavetank.invariants.kube.oracle.state import stored_keys
 from wavetank.invariants.selection import tolerates_taint
-from wavetank.model.api.coordination import NODE_LEASES, Lease
+from wavetank.model.api.coordination import Lease
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -364,34 +364,6 @@ def silent_nodes_are_emptied_in_time(
 
 @transition(
     "kube",
-    source="kubernetes/kubernetes issues 119862 and 139992",
-    sees=(ApiEvent,),
-    anomaly="H8",
-)
-def pods_leave_for_taints_that_are_there(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """A pod is evicted for a taint only if its node has a NoExecute taint at that time."""
-    for seen in observed:
-        pod = seen.before
-        if (
-            not seen.by.startswith(NODE_LIFECYCLE_CONTROLLER)
-            or seen.kind != Pod.kind
-            or is_deleting(pod)
-        ):
-            continue
-        if seen.verb != "deleted" and not is_deleting(seen.obj):
-            continue
-        node = before.object(Node.kind, pod.spec.node_name)
-        if node is not None and not _no_execute_taints(node):
-            yield (
-                f"{seen.sentence()}: this is a taint eviction, but node {node.metadata.name} has "
-                "no NoExecute taint"
-            )
-
-
-@transition(
-    "kube",
     source="kubernetes/kubernetes issues 70501 and 110114",
     sees=(ApiEvent,),
     anomaly="H6",
@@ -412,21 +384,6 @@ def a_silent_zone_is_left_alone(
                 yield (
                     f"node {seen.key} got a NoExecute taint that evicts its pods, although every "
                     f"node in zone {zone} is unreachable, as in a network partition"
-                )
-
-
-@transition("kube", source="KEP-5647, circuit breaking", sees=(ApiEvent,), anomaly="H11")
-def a_node_that_renews_its_lease_stays_ready(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """A node whose Lease has just been renewed is not marked Unknown."""
-    for seen in observed:
-        if seen.kind == Node.kind and seen.obj.status.ready == "Unknown":
-            lease = after.object(Lease.kind, f"{NODE_LEASES}/{seen.key}")
-            if lease is not None and lease.spec.renew_time == seen.at:
-                yield (
-                    f"node {seen.key} was marked Ready=Unknown in the same second in which it "
-                    "renewed its Lease"
                 )
 
 

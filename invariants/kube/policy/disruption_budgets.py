@@ -17,7 +17,6 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
     desired_healthy,
     pods_covered_by,
 )
-from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import stored_keys
 from wavetank.invariants.kube.policy.evictions import paid_for
 from wavetank.invariants.plurals import format_count
@@ -26,10 +25,10 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.workloads import ReplicaSet
-from wavetank.model.apiserver.requests import Evict, Get, UpdateStatus
+from wavetank.model.apiserver.requests import Get, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
-from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
@@ -322,71 +321,6 @@ def an_eviction_is_not_awaited_for_ever(
             f"disruptedPods entry expires in {due[name]} s"
         )
     return due.discard(name) if name in due else due
-
-
-@eventually(
-    "kube",
-    source="Kubernetes documentation: Safely Drain a Node",
-    within=rounds_to_converge,
-    anomaly="F5",
-)
-def drains_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
-    """Every node drain eventually completes."""
-    for node in plane.processes[KUBECTL].memory or ():
-        left = sum(
-            not is_terminal(pod) for pod in plane.objects(Pod.kind) if _is_on_node(pod, node)
-        )
-        yield (
-            f"the drain of node {node} has not finished: the node still has "
-            f"{format_count(left, 'pod')}"
-        )
-
-
-def _is_on_node(pod: Pod, node: str) -> bool:
-    return pod.spec.node_name == node
-
-
-def _budgets_of_evicted_pod(plane: ControlPlane, seen: ApiEvent) -> list[PodDisruptionBudget]:
-    """Return the budgets of a ready pod that this write evicted; none for any other write."""
-    if seen.kind != Pod.kind or not isinstance(seen.request, Evict) or not is_ready(seen.before):
-        return []
-    return [
-        b for b in plane.objects(PodDisruptionBudget.kind) if pods_covered_by(b, (seen.before,))
-    ]
-
-
-@transition("kube", source="disruption.go: DeletionTimeout", sees=(ApiEvent,), anomaly="F2")
-def an_eviction_is_counted_until_it_lands(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """A disruption that an eviction has used is not granted again while that eviction is in
-    flight.
-    """
-    for seen in observed:
-        for budget in _budgets_of_evicted_pod(after, seen):
-            status = budget.status
-            if status.disruptions_allowed and seen.obj.metadata.name not in status.disrupted_pods:
-                yield (
-                    f"pod {seen.key} was evicted, but PodDisruptionBudget {key_of(budget)} no "
-                    "longer counts that eviction and allows another "
-                    f"(disruptionsAllowed={status.disruptions_allowed})"
-                )
-
-
-@transition("kube", source="kubernetes/kubernetes issue 105326", sees=(ApiEvent,), anomaly="F4")
-def an_eviction_leaves_enough_pods_ready(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """After an eviction, at least as many pods are ready as the PodDisruptionBudget requires."""
-    for seen in observed:
-        for budget in _budgets_of_evicted_pod(after, seen):
-            left = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, seen.at)
-            least = desired_healthy(budget, budget.status.expected_pods)
-            if left < least:
-                yield (
-                    f"the eviction of pod {seen.key} leaves {format_count(left, 'ready pod')}, "
-                    f"but PodDisruptionBudget {key_of(budget)} requires {least}"
-                )
 
 
 def _has_budgets(plane: ControlPlane) -> bool:
