@@ -7,6 +7,7 @@ controller could know (its cache and its own writes), not with the stored state.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
+from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
@@ -48,23 +49,35 @@ class CreatedPods:
     given_up: tuple[str, ...] = ()
 
 
+_has_consistency_gate = attrgetter("config.stale_controller_consistency")
+
+
+@ghost("kube", start=_has_consistency_gate, when=_has_consistency_gate)
+def waits_for_its_own_writes(
+    waits: bool, before: ControlPlane, seen: None, after: ControlPlane
+) -> bool:
+    """Whether a controller skips its syncs until its cache shows its own writes."""
+    return after.config.stale_controller_consistency
+
+
 @history(
     "kube",
     source="controller_utils.go: expectations",
     start=CreatedPods(),
+    ghosts=(waits_for_its_own_writes,),
     sees=CREATION_OBSERVATIONS,
     of=("Pod",),
     by=(REPLICA_SET_CONTROLLER,),
 )
 def expectations_prevent_surplus_pods(
-    unseen: CreatedPods, seen: Observation
+    unseen: CreatedPods, seen: Observation, waits: bool = False
 ) -> Generator[str, None, CreatedPods]:
     """A ReplicaSet creates no pod beyond spec.replicas, counting created pods not yet in its cache.
 
-    The controller cannot know that count after a crash or a failed create request. It also stops
-    waiting after five minutes (anomaly B2).
+    The controller cannot know that count after a crash or a failed create request. Without
+    ``stale_controller_consistency``, it also stops waiting after five minutes (anomaly B2).
     """
-    if isinstance(seen, ReconcileBegan) and seen.process == REPLICA_SET_CONTROLLER:
+    if not waits and isinstance(seen, ReconcileBegan) and seen.process == REPLICA_SET_CONTROLLER:
         rs = seen.view.get(ReplicaSet, str(seen.key))
         expected = None if rs is None else seen.memory.get(rs.metadata.uid)
         if rs is not None and expected is not None and _has_expired(expected, seen.view.now):
@@ -87,7 +100,11 @@ def expectations_prevent_surplus_pods(
 def expectations_hold_for_ever(
     unseen: CreatedPods, seen: Observation
 ) -> Generator[str, None, CreatedPods]:
-    """A ReplicaSet creates no pod beyond spec.replicas, however long its cache lags."""
+    """A ReplicaSet creates no pod beyond spec.replicas, however long its cache lags.
+
+    Outside a hunt for B2, ``expectations_prevent_surplus_pods`` checks this for every ReplicaSet
+    whose controller has not stopped waiting for its cache.
+    """
     return (yield from _check_creation(unseen, seen))
 
 

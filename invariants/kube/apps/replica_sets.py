@@ -304,7 +304,11 @@ def _is_scale_down_deletion(seen: ApiEvent) -> bool:
 def a_scale_down_keeps_pods_spread(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """When all pods are ready, a scale-down deletes a pod from a node that has the most pods."""
+    """When all pods are ready, a scale-down deletes a pod from a node that has the most pods.
+
+    Kubernetes ranks the pods only once per sync, and by other criteria first. Other hunts check
+    ``the_least_useful_pods_go_first`` instead.
+    """
     for seen in observed:
         pods = [pod for pod in before.objects(Pod.kind) if is_active(pod)]
         if _is_scale_down_deletion(seen) and all(map(is_ready, pods)):

@@ -115,7 +115,11 @@ def a_rollout_keeps_enough_pods_ready(
 def pods_on_their_way_out_count_as_surge(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A rollout never has more pods than maxSurge allows, including terminating pods."""
+    """A rollout never has more pods than maxSurge allows, including terminating pods.
+
+    Kubernetes does not count terminating pods in a rolling update. Other hunts check
+    ``a_rollout_stays_within_its_surge`` instead.
+    """
     for seen in observed:
         for each in after.objects(Deployment.kind) if seen.verb == "created" else ():
             pods, most = _selected_pods(after, each), rollout_bounds(each).most
@@ -134,7 +138,11 @@ def pods_on_their_way_out_count_as_surge(
     anomaly="B10",
 )
 def what_fits_can_be_rolled_out(plane: ControlPlane) -> Iterator[str]:
-    """A Deployment whose pods fit on the nodes can roll out pods with the same requests."""
+    """A Deployment whose pods fit on the nodes can roll out pods with the same requests.
+
+    Kubernetes does not promise that a surge pod can be scheduled. Other hunts check
+    ``rollout_completes`` instead.
+    """
     for each in plane.objects(Deployment.kind):
         pods = _selected_pods(plane, each)
         waiting = [pod for pod in pods if not pod.spec.node_name]

@@ -135,7 +135,11 @@ def _selected_pods(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
     by=(HPA_CONTROLLER,),
 )
 def little_use_never_adds_pods(nothing: None, seen: Asked) -> Generator[str, None, None]:
-    """An autoscaler does not scale up while CPU utilization is below its target."""
+    """An autoscaler does not scale up while CPU utilization is below its target.
+
+    Kubernetes multiplies the usage ratio by the number of pods, including surge pods. Other hunts
+    check ``an_autoscaler_follows_its_metrics`` instead.
+    """
     found = _scale_request(seen)
     if found is None:
         return
@@ -324,6 +328,10 @@ def an_autoscaler_is_cautious(
 def an_autoscaler_alone_decides_the_size(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """Reapplying an unchanged manifest does not reduce the replicas that an autoscaler has set."""
+    """Reapplying an unchanged manifest does not reduce the replicas that an autoscaler has set.
+
+    Kubernetes does not promise this in any run: a manifest that sets spec.replicas overwrites it.
+    ``wavetank check`` reports such manifests with ``an_apply_takes_no_pod_away``.
+    """
     for seen in observed:
         yield from an_apply_takes_no_pod_away(before, action, after, (seen,))

@@ -435,6 +435,9 @@ def a_forbidden_run_is_left_out(
 ) -> Iterator[str]:
     """With concurrencyPolicy Forbid, a time at which the previous Job was still running is
     skipped.
+
+    Kubernetes does not promise this: it delays the run until its starting deadline. Other hunts
+    check ``a_cron_job_starts_each_job_when_it_is_due`` instead.
     """
     for seen in observed:
         due = _scheduled_time(seen)

@@ -20,6 +20,7 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.machines.machine import Machine
 from wavetank.model.machines.observed import PodRejected, PodStarted
 from wavetank.model.world import Action
 
@@ -87,6 +88,13 @@ def job_pod_may_be_replaced_early(
     return was_over != is_over and not is_confirmed and (uid,)
 
 
+def _runs(machine: Machine, pod: Pod) -> bool:
+    sandbox = machine.pods.get(pod.metadata.uid)
+    if sandbox is None or sandbox.state != "running":
+        return False
+    return not is_terminal(pod) or any(run.state == "running" for run in sandbox.containers)
+
+
 @transition(
     "kube",
     source="kubernetes/kubernetes issue 120790",
@@ -102,12 +110,8 @@ def a_job_of_one_pod_runs_once(
     for job in after.objects(Job.kind) if started else ():
         if job.metadata.uid not in started or job.spec.completions != 1:
             continue
-        uids = {pod.metadata.uid for pod in _pods_of(after, job.metadata.uid)}
-        nodes = [
-            node
-            for node, machine in after.machines.items()
-            if any(each.state == "running" and each.uid in uids for each in machine.pods.values())
-        ]
+        pods = _pods_of(after, job.metadata.uid)
+        nodes = [name for name, each in after.machines.items() if any(_runs(each, p) for p in pods)]
         if len(nodes) > 1:
             yield about(
                 job.metadata.uid,

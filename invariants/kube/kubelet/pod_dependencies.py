@@ -385,7 +385,11 @@ def mounted_configuration_is_refreshed_every_minute(
     anomaly="H14",
 )
 def replicas_have_one_configuration(plane: ControlPlane) -> Iterator[str]:
-    """All pods of one controller see the same version of each mounted ConfigMap and Secret."""
+    """All pods of one controller see the same version of each mounted ConfigMap and Secret.
+
+    Kubernetes does not promise this for any update: each kubelet refreshes its volumes on its own
+    schedule. Other hunts check ``mounted_configuration_is_followed`` instead.
+    """
     seen: dict[tuple[str, str], tuple[int, str]] = {}
     for node, sandbox, pod in _pods_with_mounts(plane):
         owner = controller_of(pod)

@@ -246,7 +246,11 @@ def _has_readiness_probe(pod: Pod, name: str) -> bool:
 
 @always("kube", source="kubernetes/website issue 39911", when=machines, anomaly="H12")
 def one_failure_leaves_the_others_serving(plane: ControlPlane) -> Iterator[str]:
-    """When one of several pods fails, at least one pod stays ready."""
+    """When one of several pods fails, at least one pod stays ready.
+
+    Kubernetes does not promise this: a kubelet acts on each pod's probes without regard to the
+    other pods. Other hunts check ``probes_kill_only_at_their_threshold`` instead.
+    """
     pods = [each for machine in plane.machines.values() for each in machine.pods.values()]
     if len(pods) > 1 and not any(each.ready for each in pods):
         yield f"none of the {len(pods)} pods is ready; expected at least one to keep serving"

@@ -373,6 +373,9 @@ def a_silent_zone_is_left_alone(
 ) -> Iterator[str]:
     """No node gets a NoExecute taint while its whole zone is unreachable, as in a network
     partition.
+
+    Kubernetes stops evictions only if every zone is unreachable. Other hunts check
+    ``silent_nodes_are_emptied_in_time`` instead.
     """
     for seen in observed:
         if seen.kind == Node.kind and any(t.effect == "NoExecute" for t in seen.obj.spec.taints):

@@ -227,7 +227,11 @@ def _describe_duplicates(slices: tuple[EndpointSlice, ...]) -> Iterator[str]:
     anomaly="J6",
 )
 def no_request_goes_to_a_pod_that_has_stopped(plane: ControlPlane) -> Iterator[str]:
-    """A terminating pod is no longer a ready endpoint by the time its containers have stopped."""
+    """A terminating pod is no longer a ready endpoint by the time its containers have stopped.
+
+    Kubernetes does not promise this for any deletion: the kubelet does not wait for the
+    EndpointSlice controller. Other hunts check ``endpoints_converge`` instead.
+    """
     stopped = {
         sandbox.uid: node
         for node, machine in plane.machines.items()

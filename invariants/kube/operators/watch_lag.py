@@ -64,6 +64,10 @@ def an_operator_deletes_nothing_long_wanted(
 ) -> Iterator[str]:
     """The operator deletes no pod or claim of a member that was sent as desired a minute ago or
     more.
+
+    Kubernetes does not promise this in any run with such a lag, because an informer's delay has no
+    bound. Other hunts check ``informers_catch_up`` and
+    ``an_operator_deletes_for_the_owner_it_knows`` instead.
     """
     for seen in observed:
         request = seen.request

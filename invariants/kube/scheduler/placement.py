@@ -358,7 +358,11 @@ def one_scheduler_keeps_pods_apart(
 def whoever_leads_keeps_pods_apart(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
 ) -> Iterator[str]:
-    """Required anti-affinity holds even when a deposed scheduler binds alongside the new leader."""
+    """Required anti-affinity holds even when a deposed scheduler binds alongside the new leader.
+
+    Outside a hunt for G1, ``one_scheduler_keeps_pods_apart`` checks this for a single scheduler,
+    and ``the_scheduler_binds_where_the_pod_fits`` for each leader's own snapshot.
+    """
     schedulers = [each for each in leaders(after) if each.component == "scheduler"]
     if len(schedulers) > 1:
         old, *_, new = sorted(schedulers, key=lambda each: each.record.lease_transitions)
@@ -377,6 +381,9 @@ def schedulers_do_not_give_room_twice(
 ) -> Iterator[str]:
     """A pod is bound only to a node that has capacity for it, whichever scheduler bound the
     others.
+
+    Outside a hunt for G9, ``node_is_not_overcommitted`` checks this for a single scheduler, and
+    ``the_scheduler_binds_where_the_pod_fits`` for each scheduler's own snapshot.
     """
     yield from _check_bindings(after, observed, INSUFFICIENT_RESOURCES)
 

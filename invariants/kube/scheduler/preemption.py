@@ -343,7 +343,11 @@ def a_cascade_goes_down(so_far: Cascade, seen: MakesRoom) -> Generator[str, None
     anomaly="F11",
 )
 def one_arrival_drives_out_once(so_far: Cascade, seen: MakesRoom) -> Generator[str, None, Cascade]:
-    """The replacement of a preemption victim does not preempt other pods."""
+    """The replacement of a preemption victim does not preempt other pods.
+
+    Kubernetes does not promise this: a replacement preempts like any other pod. Other hunts check
+    ``a_cascade_goes_down`` instead.
+    """
     so_far, depth = _record_preemption(so_far, seen)
     if depth > 1:
         yield (
@@ -360,7 +364,11 @@ def one_arrival_drives_out_once(so_far: Cascade, seen: MakesRoom) -> Generator[s
     anomaly="F7",
 )
 def preemption_keeps_within_budgets(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
-    """Preemption evicts no more pods than their PodDisruptionBudgets allow."""
+    """Preemption evicts no more pods than their PodDisruptionBudgets allow.
+
+    Kubernetes only prefers victims whose eviction violates no budget. Other hunts check
+    ``room_is_made_where_it_costs_least`` instead.
+    """
     if PodDisruptionBudget.kind not in seen.view.kinds:
         return
     victims = [pod for pod in (seen.view.get(Pod, key) for key in seen.victims) if pod is not None]
@@ -386,7 +394,11 @@ def preemption_keeps_within_budgets(nothing: None, seen: MakesRoom) -> Generator
 def preempting_comes_to_an_end(
     victims: FrozenMap[str, frozenset[str]], seen: MakesRoom
 ) -> Generator[str, None, FrozenMap[str, frozenset[str]]]:
-    """The scheduler does not keep preempting new victims for the same pod."""
+    """The scheduler does not keep preempting new victims for the same pod.
+
+    Kubernetes reserves freed capacity only within one scheduler, and not against pods of higher
+    priority. Other hunts check ``room_that_is_made_is_kept`` instead.
+    """
     so_far = victims.get(seen.pod, frozenset()) | set(seen.victims[:1])
     if len(so_far) >= LOOP_THRESHOLD:
         yield (

@@ -70,7 +70,11 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
     anomaly="G6",
 )
 def pods_are_spread_after_a_rollout(plane: ControlPlane) -> Iterator[str]:
-    """After a rollout has removed the old pods, the new pods satisfy their ``maxSkew``."""
+    """After a rollout has removed the old pods, the new pods satisfy their ``maxSkew``.
+
+    Kubernetes promises ``maxSkew`` only at the time of each binding. Other hunts check
+    ``the_scheduler_binds_where_the_pod_fits`` instead.
+    """
     yield from _find_lasting_skew(plane, is_rolled_out=True)
 
 
@@ -81,7 +85,11 @@ def pods_are_spread_after_a_rollout(plane: ControlPlane) -> Iterator[str]:
     anomaly="G10",
 )
 def pods_are_spread_after_evictions(plane: ControlPlane) -> Iterator[str]:
-    """After evicted pods are replaced, all pods satisfy their ``maxSkew`` again."""
+    """After evicted pods are replaced, all pods satisfy their ``maxSkew`` again.
+
+    Kubernetes promises ``maxSkew`` only at the time of each binding. Other hunts check
+    ``the_scheduler_binds_where_the_pod_fits`` instead.
+    """
     yield from _find_lasting_skew(plane, is_rolled_out=False)
 
 
@@ -93,7 +101,11 @@ def pods_are_spread_after_evictions(plane: ControlPlane) -> Iterator[str]:
     anomaly="G7",
 )
 def spreading_leaves_a_node(plane: ControlPlane) -> Iterator[str]:
-    """No pod stays pending only because of its spread constraints while every node has capacity."""
+    """No pod stays pending only because of its spread constraints while every node has capacity.
+
+    This depends on the constraints alone, and Kubernetes does not promise that they can be met.
+    Other hunts check ``pods_are_bound_where_they_fit`` instead.
+    """
     names = [node.metadata.name for node in plane.objects(Node.kind)]
     for pod in filter(needs_scheduling, plane.objects(Pod.kind)):
         if {find_conflict(plane, pod, name) for name in names} == {MAX_SKEW_EXCEEDED}:
@@ -174,6 +186,9 @@ def descheduling_comes_to_an_end(
 ) -> Generator[str, None, FrozenMap[str, frozenset[str]]]:
     """The descheduler does not keep evicting pods from a node to which the scheduler returns
     them.
+
+    Nothing promises this: the descheduler has no influence on where a replacement is scheduled.
+    Other hunts check ``the_descheduler_evicts_from_the_fullest_domain`` instead.
     """
     pod = seen.view.get(Pod, getattr(seen.request, "key", ""))
     if pod is None:

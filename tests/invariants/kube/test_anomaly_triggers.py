@@ -1,0 +1,95 @@
+"""An anomaly's trigger excuses the anomaly, but not a fault with the same symptom."""
+
+from pathlib import Path
+
+import pytest
+from attrs import evolve
+
+from tests.invariants.kube.controllers.planted_faults import with_spec
+from wavetank.defects.bank import defect_named
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.generation.clusters import Cluster
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+from wavetank.scenarios.player import Player
+from wavetank.traces.trace_file import read_trace
+
+TRACES = Path(__file__).parents[3] / "traces"
+
+
+def start(anomaly, config, hunt):
+    (name,) = defect_named(anomaly).breaks
+    return Run(KUBE, config, Checker.of(KUBE, [invariant_named(KUBE, name, hunt)]))
+
+
+@pytest.mark.parametrize("anomaly", ["F2", "F4", "F5", "H8", "H11", "T4"])
+def test_an_anomaly_is_reported_only_in_its_own_hunt(anomaly):
+    trace = read_trace(min(TRACES.glob(f"kube-{anomaly}-*.json")))
+    for hunt in (anomaly, ""):
+        run = start(anomaly, trace.config, hunt)
+        run.follow(trace.actions)
+        if not run.findings:
+            run.settle()
+        assert bool(run.findings) == (hunt == anomaly)
+
+
+def budget_config(replicas):
+    config = defect_named("F2").config
+    workload, budget = config.objects
+    return evolve(config, objects=(with_spec(workload, replicas=replicas), budget), wishes=4)
+
+
+DRAIN_BOTH = "settle; hold replicaset-controller; drain n1; drain n2; wait 2"
+
+FAULTS = {
+    "F2": (
+        budget_config(4),
+        DRAIN_BOTH,
+        ("apiserver.eviction", "spent", ".set(pod.metadata.name, now)", ""),
+    ),
+    "F4": (
+        budget_config(2),
+        DRAIN_BOTH,
+        ("apiserver.eviction", "evict", "if not budgets:", "if budgets:"),
+    ),
+    "F5": (
+        budget_config(2),
+        "settle; drain n1; settle",
+        ("cluster.kubectl", "drain", "Reconciled(DRAIN_RETRY_SECONDS,", "Reconciled(None,"),
+    ),
+    "H8": (
+        evolve(defect_named("H8").config, nodes=defect_named("H8").config.edits),
+        "settle; cut_node n1; jump 60; wait 1; jump 310",
+        ("controllers.taint_eviction", "evictions_of", '== "NoExecute"', '== "NoSchedule"'),
+    ),
+    "H11": (
+        defect_named("H11").config,
+        "settle; hold node-lifecycle-controller; jump 60; release; settle",
+        ("controllers.node_lifecycle", "listen", "renewed > before", "renewed < before"),
+    ),
+    "T4": (
+        evolve(defect_named("T4").config, warm_up=0),
+        "settle",
+        ("controllers.job.pods", "wanted_active", "return max(", "return bool(of.active) + max("),
+    ),
+}
+
+
+@pytest.mark.parametrize("anomaly", FAULTS)
+def test_a_fault_without_the_trigger_is_reported(anomaly):
+    config, script, (module, *edit) = FAULTS[anomaly]
+
+    def findings():
+        run = start(anomaly, evolve(config, faults=config.faults.set("cut node", 1)), "")
+        player = Player(run, Cluster(config, {}))
+        for command in script.split("; "):
+            player.play(command)
+        if not run.findings:
+            run.settle()
+        return run.findings
+
+    assert not findings()
+    with apply_edits([SourceEdit(f"wavetank.model.{module}", *edit)]):
+        assert findings()
