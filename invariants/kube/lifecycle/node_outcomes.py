@@ -20,7 +20,11 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
+
+LEASE_RENEWAL_SECONDS = 10
+"""Seconds between two renewals of a node's Lease."""
 
 
 def _is_taint_eviction(seen: ApiEvent) -> bool:
@@ -83,12 +87,15 @@ def _marks_unknown(seen: ApiEvent) -> bool:
 
 @trigger("kube", sees=(ApiEvent,), of=(Node.kind,))
 def heartbeat_was_missed(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
-    """A node is marked Unknown from a cache without its latest Lease, or after a clock jump."""
+    """A node is marked Unknown from a cache without its latest Lease, or while clocks disagree."""
     if not _marks_unknown(seen):
         return False
     view, key = view_of_writer(before, seen), f"{NODE_LEASES}/{seen.key}"
-    is_stale = view is None or view.get(Lease, key) != after.object(Lease.kind, key)
-    return (is_stale or was_fault_injected(after, "skew clock")) and (seen.key,)
+    if view is None or view.get(Lease, key) != after.object(Lease.kind, key):
+        return (seen.key,)
+    heard = before.processes[ProcessName(seen.by)].memory.heard.get(seen.key)
+    is_postdated = heard is not None and heard.renew_time > heard.at
+    return (is_postdated or was_fault_injected(after, "skew clock")) and (seen.key,)
 
 
 @transition(
@@ -102,12 +109,13 @@ def heartbeat_was_missed(before: ControlPlane, seen: ApiEvent, after: ControlPla
 def a_node_that_renews_its_lease_stays_ready(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A node whose Lease has just been renewed is not marked Unknown."""
+    """A node is not marked Unknown within one renewal interval of renewing its Lease."""
     for seen in filter(_marks_unknown, observed):
         lease = after.object(Lease.kind, f"{NODE_LEASES}/{seen.key}")
-        if lease is not None and lease.spec.renew_time == seen.at:
+        grace = after.config.flags.get("node-monitor-grace-period", LEASE_RENEWAL_SECONDS)
+        age = -1 if lease is None else seen.at - lease.spec.renew_time
+        if 0 <= age <= min(grace, LEASE_RENEWAL_SECONDS):
+            when = f"only {age} s after" if age else "in the same second in which"
             yield about(
-                seen.key,
-                f"node {seen.key} was marked Ready=Unknown in the same second in which it "
-                "renewed its Lease",
+                seen.key, f"node {seen.key} was marked Ready=Unknown {when} it renewed its Lease"
             )
