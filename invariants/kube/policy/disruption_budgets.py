@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.state import stored_keys
 from wavetank.invariants.kube.policy.evictions import paid_for
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -253,9 +254,26 @@ def budgets_are_counted(plane: ControlPlane) -> Iterator[str]:
             yield f"{name}: {wrong}"
 
 
+@trigger("kube", sees=(ReconcileBegan,), by=(DISRUPTION_CONTROLLER,))
+def evicted_pod_is_not_cached(
+    before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> Fired:
+    """A sync starts whose cache lacks the pod of a disruptedPods entry among the budget's pods."""
+    if not seen.process.startswith(DISRUPTION_CONTROLLER):
+        return False
+    budget = seen.view.get(PodDisruptionBudget, str(seen.key))
+    if budget is None or not budget.status.disrupted_pods:
+        return False
+    pods = pods_covered_by(budget, seen.view.list(Pod, budget.metadata.namespace))
+    cached = {pod.metadata.name for pod in pods if not is_deleting(pod)}
+    entries = budget.status.disrupted_pods.items()
+    return [(budget.metadata.uid, name, at) for name, at in entries if name not in cached]
+
+
 @transition(
     "kube",
     source="disruption.go: buildDisruptedPodMap",
+    unless=evicted_pod_is_not_cached,
     sees=(ApiEvent,),
     of=(PodDisruptionBudget.kind,),
     ghosts=(paid_for,),
@@ -267,7 +285,11 @@ def evictions_are_not_forgotten(
     observed: tuple[ApiEvent, ...],
     paid: frozenset[str],
 ) -> Iterator[str]:
-    """An evicted pod stays in disruptedPods until it is terminating or two minutes have passed."""
+    """An evicted pod stays in disruptedPods until it is terminating or two minutes have passed.
+
+    The controller keeps only the entries of pods that the budget selects in its cache. An entry is
+    exempt if that cache lacks the pod, or shows earlier labels or a terminating predecessor.
+    """
     for seen in observed:
         if seen.kind != PodDisruptionBudget.kind or seen.verb != "updated":
             continue
@@ -279,9 +301,10 @@ def evictions_are_not_forgotten(
                 continue
             is_selected = selector_matches(seen.obj.spec.selector, pod.metadata.labels)
             if is_selected and key_of(pod) in paid and pod.metadata.creation_timestamp <= at:
-                yield (
+                yield about(
+                    (seen.uid, name, at),
                     f"{seen.sentence()}: pod {name} was dropped from disruptedPods only "
-                    f"{now - at} s after its eviction, although it is not terminating yet"
+                    f"{now - at} s after its eviction, although it is not terminating yet",
                 )
 
 
