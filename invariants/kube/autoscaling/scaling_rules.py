@@ -282,6 +282,10 @@ def an_autoscaler_is_cautious(
     or raises them to 4.
     """
     if isinstance(seen, ReconcileBegan):
+        synced = seen.view.get(HorizontalPodAutoscaler, str(seen.key))
+        if synced is not None and synced.spec.behavior is not None:
+            # a shorter window drops recommendations, which do not return with the default one
+            looks = evolve(looks, raised=looks.raised.discard(synced.metadata.uid))
         return evolve(looks, memory=seen.memory) if seen.memory else ScaleUpHistory()
     if isinstance(seen, Answered):
         if isinstance(seen.request, Get) and seen.response.ok:

@@ -100,6 +100,7 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
     - StatefulSet: it has no handler for claims or revisions (``stateful_set.go``).
     - DaemonSet: a node event enqueues it only to create or delete a pod, or to recount misscheduled
       pods, and a node's deletion never does (``daemon_controller.go``, ``syncNodeUpdate``).
+      Nor does the deletion of an orphaned revision, which may free a name (``deleteHistory``).
     - EndpointSlice: a node event enqueues only the Services whose topology hints are overloaded
       (``endpointslice_controller.go``).
     - PersistentVolume binder: it has no node handler (``pv_controller_base.go``). The real one
@@ -114,6 +115,9 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
             return is_terminal(obj) or controller_of(obj) != controller_of(old)
         case "statefulset-controller", "PersistentVolumeClaim" | "ControllerRevision":
             return True
+        case "daemonset-controller", "ControllerRevision":
+            is_deleted = event.type == "DELETED"
+            return is_deleted and not _has_cached_owner(plane, name, old or obj, "DaemonSet")
         case (
             "daemonset-controller"
             | "endpointslice-controller"
@@ -125,16 +129,16 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
             return bool(obj.spec != old.spec or obj.metadata.labels != old.metadata.labels)
         case "cronjob-controller", "Job":  # a foreign Job may hold the name of its next Job
             may_free_name = event.type == "DELETED" or controller_of(obj) is None
-            return may_free_name and not _has_cached_cron_job(plane, name, old or obj)
+            return may_free_name and not _has_cached_owner(plane, name, old or obj, "CronJob")
     return False
 
 
-def _has_cached_cron_job(plane: ControlPlane, name: ProcessName, job: Any) -> bool:
-    """Return whether the Job's controller is a CronJob in the cache of this process."""
-    owner = controller_of(job)
+def _has_cached_owner(plane: ControlPlane, name: ProcessName, obj: Any, kind: str) -> bool:
+    """Return whether the object's controller has this kind and is in the cache of this process."""
+    owner = controller_of(obj)
     if owner is None:
         return False
-    cached = plane.informers["CronJob"][name].objects.get(f"{job.metadata.namespace}/{owner.name}")
+    cached = plane.informers[kind][name].objects.get(f"{obj.metadata.namespace}/{owner.name}")
     return cached is not None and cached.obj.metadata.uid == owner.uid
 
 

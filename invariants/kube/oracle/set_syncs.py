@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selected
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
+from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
@@ -197,26 +198,38 @@ def current_revision(sync: Sync) -> ControllerRevision | None:
     return next(named, update_revision(sync))
 
 
+def _daemon_sets_with_freed_name(plane: ControlPlane, seen: ApiEvent) -> list[DaemonSet]:
+    """Return the DaemonSet that a deleted revision is named after, unless it controlled that."""
+    owner = plane.object(DaemonSet.kind, seen.key.rpartition("-")[0])
+    is_freed = seen.verb == "deleted" and owner and not is_controlled_by(seen.obj, owner)
+    return [owner] if is_freed else []
+
+
 @ghost(
     "kube",
     start=lambda plane: frozenset[str](),
     sees=(ReconcileBegan, ApiEvent),
-    by=(STATEFUL_SET_CONTROLLER,),
+    by=SET_CONTROLLERS,
     of=(ControllerRevision.kind,),
 )
 def unseen_revisions(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | ApiEvent, after: ControlPlane
 ) -> frozenset[str]:
-    """The UIDs of the StatefulSets whose last sync did not know all changes to the revisions.
+    """The UIDs of the workloads whose last sync did not know all changes to the revisions.
 
-    No ControllerRevision event enqueues a StatefulSet (``stateful_set.go``).
+    No ControllerRevision event enqueues a StatefulSet (``stateful_set.go``). A DaemonSet misses the
+    deletion of an orphan that had the name of its next revision (``deleteHistory``).
     """
     kind = ControllerRevision.kind
     if isinstance(seen, ApiEvent):
         is_own = seen.by.startswith(STATEFUL_SET_CONTROLLER) and not seen.by.endswith(GIVEN_UP)
         if seen.kind != kind or is_own:
             return uids
-        return uids.union(each.metadata.uid for each in after.objects(StatefulSet.kind))
+        missing = (*after.objects(StatefulSet.kind), *_daemon_sets_with_freed_name(after, seen))
+        return uids.union(each.metadata.uid for each in missing)
+    if uids and seen.process.startswith(DAEMON_SET_CONTROLLER):
+        synced = seen.view.get(DaemonSet, str(seen.key))
+        return uids if synced is None else uids - {synced.metadata.uid}
     if not seen.process.startswith(STATEFUL_SET_CONTROLLER):
         return uids
     owner = seen.view.get(StatefulSet, str(seen.key))
