@@ -80,7 +80,7 @@ def reported_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
         )
         status = evolve(status, conditions=tuple(conditions))
     is_set_up = any(
-        run.state != "waiting" or _waits(run, default_reason).reason != default_reason
+        not _is_new(run) or _waits(run, default_reason).reason != default_reason
         for run in runs.values()
     )
     return evolve(
