@@ -80,13 +80,13 @@ def _sync(
     if rs is None:
         return Reconciled(note="the object no longer exists")
     uid = rs.metadata.uid
+    memory: Memory = yield Recall()  # expectations that are met later say nothing about `view`
     active = yield from claim(view, rs, rs.spec.selector, Pod, is_active)
     if isinstance(active, Response):
         return again_after(active)
     missing = rs.spec.replicas - len(active)
     failed: Response | None = None
     reason = "FailedCreate"
-    memory: Memory = yield Recall()
     if not is_deleting(rs) and may_sync_pods(memory.get(uid), view.now):
         if missing > 0:
             failed = yield from create_pods(

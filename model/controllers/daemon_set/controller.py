@@ -19,6 +19,7 @@ from wavetank.model.api.pod import Pod, available_in
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.asks import (
     Ask,
+    Look,
     Recall,
     Reconciled,
     Reconciling,
@@ -39,7 +40,7 @@ from wavetank.model.controllers.expectations import (
     may_sync_pods,
     observe,
 )
-from wavetank.model.controllers.revisions import HASH, forget_old, versions_of
+from wavetank.model.controllers.revisions import HASH, Versions, forget_old, versions_of
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
@@ -78,13 +79,17 @@ def reconcile(view: View, key: str) -> Reconciling:
     if isinstance(versions, Response):
         return again_after(versions)
     hashed = versions.wanted.metadata.labels[HASH]
+    expected: Expectations | None = (yield Recall()).get(owner.metadata.uid)
     claimed = yield from claim(view, owner, owner.spec.selector, Pod)
     if isinstance(claimed, Response):
         return again_after(claimed)
     nodes, pods = view.list(Node), by_node(claimed)
     failed, wait = None, None
-    if (yield from _may_sync(owner, view.now)):
-        plan = to_place(owner, nodes, pods, hashed, view.now)
+    may_sync = may_sync_pods(expected, view.now)
+    plan = to_place(owner, nodes, pods, hashed, view.now)
+    if may_sync and expected and plan.nodes:
+        may_sync = not (yield from _has_missed_pods(view, owner, versions))
+    if may_sync:
         plan, wait = yield from without_hot_loop(owner, plan, view.now)
         failed = yield from _carry_out(owner, plan, hashed, view.now)
         rolls = owner.spec.update_strategy.type == "RollingUpdate"
@@ -117,6 +122,19 @@ def reconcile(view: View, key: str) -> Reconciling:
 def _may_sync(owner: DaemonSet, now: int) -> Program[Ask, Any, bool]:
     memory: Memory = yield Recall()
     return may_sync_pods(memory.get(owner.metadata.uid), now)
+
+
+def _has_missed_pods(view: View, owner: DaemonSet, versions: Versions) -> Program[Ask, Any, bool]:
+    """Return whether a new pod of the owner reached the cache while a revision was being written.
+
+    That pod has met an expectation, but ``view`` lacks it. Its event has enqueued the owner again.
+    The real controller lists pods only after it has checked its expectations.
+    """
+    if all(view.get(each.kind, key_of(each)) == each for each in versions.every):
+        return False
+    current: View = yield Look()
+    pods = current.managed_by(Pod, owner.metadata.uid)
+    return any(view.get(Pod, key_of(pod)) is None for pod in pods)
 
 
 def _carry_out(
