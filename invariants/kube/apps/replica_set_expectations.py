@@ -7,15 +7,16 @@ controller could know (its cache and its own writes), not with the stored state.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
-from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER, SERVER_ERROR
+from wavetank.invariants.kube.oracle.late_events import a_pod_may_arrive_unexpected
+from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import has_orphans
 from wavetank.invariants.kube.oracle.pods import is_active_for
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.triggers import about
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
@@ -38,54 +39,28 @@ CREATION_OBSERVATIONS = (ReconcileBegan, Asked, Answered, ApiEvent)
 
 @frozen
 class CreatedPods:
-    """The pods that the ReplicaSet controller has created.
-
-    ``owners`` maps each pod's key to its owner's UID. ``given_up`` holds the UIDs of ReplicaSets
-    whose expectations have ever expired, or that got a server error for a pod that may exist. Late
-    events for such pods can fulfil other expectations, so they are no longer checked.
-    """
+    """The pods that the ReplicaSet controller has created: their ``owners``, by pod key."""
 
     owners: FrozenMap[str, str] = FrozenMap()
-    given_up: tuple[str, ...] = ()
-
-
-_has_consistency_gate = attrgetter("config.stale_controller_consistency")
-
-
-@ghost("kube", start=_has_consistency_gate, when=_has_consistency_gate)
-def waits_for_its_own_writes(
-    waits: bool, before: ControlPlane, seen: None, after: ControlPlane
-) -> bool:
-    """Whether a controller skips its syncs until its cache shows its own writes."""
-    return after.config.stale_controller_consistency
 
 
 @history(
     "kube",
     source="controller_utils.go: expectations",
     start=CreatedPods(),
-    ghosts=(waits_for_its_own_writes,),
+    unless=a_pod_may_arrive_unexpected,
     sees=CREATION_OBSERVATIONS,
     of=("Pod",),
     by=(REPLICA_SET_CONTROLLER,),
 )
 def expectations_prevent_surplus_pods(
-    unseen: CreatedPods, seen: Observation, waits: bool = False
+    unseen: CreatedPods, seen: Observation
 ) -> Generator[str, None, CreatedPods]:
     """A ReplicaSet creates no pod beyond spec.replicas, counting created pods not yet in its cache.
 
     The controller cannot know that count after a crash or a failed create request. Without
     ``stale_controller_consistency``, it also stops waiting after five minutes (anomaly B2).
     """
-    if not waits and isinstance(seen, ReconcileBegan) and seen.process == REPLICA_SET_CONTROLLER:
-        rs = seen.view.get(ReplicaSet, str(seen.key))
-        expected = None if rs is None else seen.memory.get(rs.metadata.uid)
-        if rs is not None and expected is not None and _has_expired(expected, seen.view.now):
-            unseen = CreatedPods(unseen.owners, (*unseen.given_up, rs.metadata.uid))
-    if isinstance(seen, Asked) and seen.process == REPLICA_SET_CONTROLLER:
-        rs = seen.view.get(ReplicaSet, str(seen.key))
-        if rs is not None and rs.metadata.uid in unseen.given_up:
-            return unseen
     return (yield from _check_creation(unseen, seen))
 
 
@@ -108,11 +83,6 @@ def expectations_hold_for_ever(
     return (yield from _check_creation(unseen, seen))
 
 
-def _has_expired(expected: Any, now: int) -> bool:
-    waits = expected.creations > 0 or bool(expected.deletions)
-    return waits and now - int(expected.since) > EXPECTATIONS_TIMEOUT
-
-
 def _check_creation(created: CreatedPods, seen: Observation) -> Generator[str, None, CreatedPods]:
     if isinstance(seen, ApiEvent) and seen.kind == "Pod":
         return _record_pod_write(created, seen)
@@ -121,10 +91,7 @@ def _check_creation(created: CreatedPods, seen: Observation) -> Generator[str, N
         and seen.process == REPLICA_SET_CONTROLLER
         and not seen.response.ok
     ):
-        if isinstance(seen.request, Create) and seen.response.code >= SERVER_ERROR:
-            unsure = {*created.given_up, _controller_uid(seen.request.obj)}
-            return CreatedPods(given_up=tuple(sorted(unsure)))
-        return CreatedPods(given_up=created.given_up)
+        return CreatedPods()
     if (
         isinstance(seen, ReconcileBegan)
         and seen.process == REPLICA_SET_CONTROLLER
@@ -144,11 +111,13 @@ def _check_creation(created: CreatedPods, seen: Observation) -> Generator[str, N
         if uid == rs.metadata.uid and key not in shown and seen.view.get(Pod, key) is None
     ]
     if active + len(hidden) + 1 > rs.spec.replicas:
-        yield (
+        # a late event explains only an excess that the cache does not show
+        yield about(
+            rs.metadata.uid if active < rs.spec.replicas else None,
             f"{seen.process} creates a surplus pod for ReplicaSet {seen.key} "
             f"(spec.replicas={rs.spec.replicas}): its cache shows "
             f"{format_count(active, 'active pod')}, and it has created {len(hidden)} more that "
-            f"the cache does not show yet ({', '.join(hidden) or 'none'})"
+            f"the cache does not show yet ({', '.join(hidden) or 'none'})",
         )
     return created
 
@@ -156,9 +125,9 @@ def _check_creation(created: CreatedPods, seen: Observation) -> Generator[str, N
 def _record_pod_write(created: CreatedPods, seen: ApiEvent) -> CreatedPods:
     owner = controller_of(seen.obj)
     if seen.verb == "created" and seen.by == REPLICA_SET_CONTROLLER and owner is not None:
-        return CreatedPods(created.owners.set(seen.key, owner.uid), created.given_up)
+        return CreatedPods(created.owners.set(seen.key, owner.uid))
     if seen.key in created.owners and (seen.verb == "deleted" or is_deleting(seen.obj)):
-        return CreatedPods(created.owners.discard(seen.key), created.given_up)
+        return CreatedPods(created.owners.discard(seen.key))
     return created
 
 

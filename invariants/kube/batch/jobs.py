@@ -23,11 +23,11 @@ from wavetank.invariants.kube.oracle.jobs import (
     terminal_condition,
     true_condition,
 )
+from wavetank.invariants.kube.oracle.late_events import a_pod_may_arrive_unexpected
 from wavetank.invariants.kube.oracle.names import (
     COMPLETION_INDEX_ANNOTATION,
     JOB_CONTROLLER,
     JOB_TRACKING_FINALIZER,
-    SERVER_ERROR,
     TERMINAL_PHASES,
     TTL_CONTROLLER,
 )
@@ -41,7 +41,7 @@ from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import about
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -296,30 +296,10 @@ def a_job_ends_for_a_reason(
             yield f"{name} failed with reason DeadlineExceeded, but has no activeDeadlineSeconds"
 
 
-@trigger("kube", sees=(ReconcileBegan, Answered), by=(JOB_CONTROLLER,))
-def job_stopped_expecting_a_pod(
-    before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
-) -> Fired:
-    """A Job's expected creations expired, or it got a server error for a pod that may exist.
-
-    The late event for that pod then fulfils the expectation of another.
-    """
-    if isinstance(seen, Answered):
-        if not isinstance(seen.request, Create) or seen.response.code < SERVER_ERROR:
-            return False
-        owner = controller_of(seen.request.obj)
-        return owner is not None and (owner.uid,)
-    return [
-        uid
-        for uid, expected in (seen.memory or {}).items()
-        if expected.creations > 0 and seen.view.now - expected.since > EXPECTATIONS_TIMEOUT
-    ]
-
-
 @history(
     "kube",
     source="job_controller.go: manageJob, expectations",
-    unless=job_stopped_expecting_a_pod,
+    unless=a_pod_may_arrive_unexpected,
     start=FrozenMap(),
     sees=(ReconcileBegan, Asked, Answered, ApiEvent),
     by=(JOB_CONTROLLER,),
