@@ -5,7 +5,7 @@ import pytest
 from tests.shipped_traces import shipped_traces
 from wavetank.conditions.recording import record_conditions
 from wavetank.defects.bank import put_back
-from wavetank.extensions import invariants_for
+from wavetank.extensions import invariant_named
 from wavetank.traces.replay import defect_of, replay, run_enabled_steps
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named
@@ -27,7 +27,7 @@ def test_a_trace_replays_with_the_same_digests(trace, thorough):
 
 
 def test_a_defect_that_is_injected_before_the_recording_takes_effect(trace):
-    invariants = invariants_for(layer_named(trace.layer), trace.defect)
+    invariants = [invariant_named(layer_named(trace.layer), trace.invariant)]
     with put_back(defect_of(trace)), record_conditions(packages=PACKAGES) as probes:
         run = run_enabled_steps(trace, trace.config, invariants)
     assert trace.invariant in {finding.invariant.name for finding in run.findings}

@@ -64,7 +64,7 @@ def test_repeating_a_trace_by_hand_finds_its_violation_and_saves_it(tmp_path):
 
 
 def test_a_livelock_found_by_converging_is_saved_as_one(tmp_path):
-    trace = shipped("kube-C7-")
+    trace = shipped("kube-C1-")
     with Session(trace, tmp_path) as session:
         assert not session.converge(len(trace.actions))["page"]["held"]
         session.save(session.last)

@@ -40,10 +40,14 @@ def test_a_search_ends_if_no_cluster_meets_the_settings():
     assert list(search.explore()) == []
 
 
-@pytest.mark.parametrize("part", range(len(seed_slices())))
+def test_the_tasks_of_a_parallel_hunt_share_out_all_seeds():
+    assert tuple(seed for part in seed_slices() for seed in part) == shipped_seeds()
+
+
+@pytest.mark.parametrize("part", range(16))
 def test_the_shipped_seeds_hold_on_the_unmodified_model(part):
     search = ScenarioSearch(CHECKER, Random(0))
-    for seed in seed_slices()[part]:
+    for seed in shipped_seeds()[part::16]:
         outcome = search.play(seed)
         assert outcome is not None, search.rejected
         assert not outcome.run.findings, seed.to_json()

@@ -6,13 +6,14 @@ import json
 from typing import Any
 
 import pytest
-from attrs import evolve
 
+from wavetank.extensions import invariant_named
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.atomic import handle
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.clients import Call
+from wavetank.model.controllers.deployment import DEPLOYMENT
 from wavetank.serve.cluster import empty_cluster
 from wavetank.serve.session import Session
 from wavetank.traces.replay import replay
@@ -143,9 +144,14 @@ def test_a_controller_deletes_a_namespace_as_a_client_does(client: Client) -> No
     assert store.get("/registry/namespaces/x") is not None
 
 
-def test_what_does_not_come_true_in_the_end_is_told_as_that() -> None:
-    nobody_rolls_out = evolve(empty_cluster(), controllers=("scheduler", "clients"))
-    session = Session(nobody_rolls_out)
+def test_what_does_not_come_true_in_the_end_is_told_as_that(monkeypatch) -> None:
+    ignore_events = (lambda view, event: ()).__code__
+    monkeypatch.setattr(DEPLOYMENT.keys, "__code__", ignore_events)
+    monkeypatch.setattr(
+        "wavetank.serve.session.invariants_for",
+        lambda layer: [invariant_named(layer, "rollout_completes")],
+    )
+    session = Session(empty_cluster())
     labels = {"app": "web"}
     spec = {
         "selector": {"matchLabels": labels},

@@ -52,7 +52,7 @@ def _add_daemon_set(choices: Choices, draft: Draft, zones: tuple[str, ...]) -> M
     web = choices.within("web")
     limit = web.pick("limit", 1, 1, 1, 2, "50%", "10%")
     bounds = {"maxUnavailable": 0, "maxSurge": 0}
-    bounds["maxSurge" if web.flag("surge") else "maxUnavailable"] = limit  # type: ignore[assignment]
+    bounds["maxSurge" if web.flag("surge") else "maxUnavailable"] = limit
     strategy = {"type": "OnDelete" if web.flag("onDelete", 6) else "RollingUpdate"}
     spec = versioned_spec(web, draft) | {"updateStrategy": strategy | {"rollingUpdate": bounds}}
     return draft.add("DaemonSet", "web", metadata=change_cause(web), spec=spec)

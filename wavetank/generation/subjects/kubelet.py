@@ -35,7 +35,8 @@ def _add_node(choices: Choices, draft: Draft, n1: Manifest) -> None:
 
 def _restart_policy(choices: Choices) -> str | None:
     policies: tuple[str | None, ...] = (None, None, "OnFailure", "Never")
-    return choices.pick("restartPolicy", *policies)
+    policy: str | None = choices.pick("restartPolicy", *policies)
+    return policy
 
 
 def _lifetime(choices: Choices) -> int | None:

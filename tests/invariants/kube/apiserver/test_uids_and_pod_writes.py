@@ -86,13 +86,10 @@ def test_a_pod_that_comes_back_to_life() -> None:
 
 
 def test_a_node_with_too_much_on_it() -> None:
-    node = PLANE.object("Node", POD.spec.node_name)
-    small = evolve(
-        node, status=evolve(node.status, allocatable=node.status.allocatable.set("cpu", 1))
-    )
-    steps = Steps().put(small)
-    assert steps.said == {}
-    pod = named(POD, "more", "uid-7000")
+    (container,), steps = POD.spec.containers, Steps()
+    requests = evolve(container.resources, requests=container.requests.set("cpu", 2000))
+    large = evolve(POD.spec, containers=(evolve(container, resources=requests),))
+    pod = named(evolve(POD, spec=large), "more", "uid-7000")
     steps.put(evolve(pod, spec=evolve(pod.spec, node_name="")))
     bound = Bound(key_of(pod), "uid-7000", pod.spec.node_name, "scheduler")
     assert "node_is_not_overcommitted" in steps.put(pod, bound).said
