@@ -100,7 +100,8 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
     - StatefulSet: it has no handler for claims or revisions (``stateful_set.go``).
     - DaemonSet: a node event enqueues it only to create or delete a pod, or to recount misscheduled
       pods, and a node's deletion never does (``daemon_controller.go``, ``syncNodeUpdate``).
-      Nor does the deletion of an orphaned revision, which may free a name (``deleteHistory``).
+      Nor does the deletion of its revision, which frees that name, once it is orphaned or another
+      DaemonSet has adopted it (``deleteHistory``).
     - EndpointSlice: a node event enqueues only the Services whose topology hints are overloaded
       (``endpointslice_controller.go``).
     - PersistentVolume binder: it has no node handler (``pv_controller_base.go``). The real one
@@ -116,8 +117,12 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
         case "statefulset-controller", "PersistentVolumeClaim" | "ControllerRevision":
             return True
         case "daemonset-controller", "ControllerRevision":
-            is_deleted = event.type == "DELETED"
-            return is_deleted and not _has_cached_owner(plane, name, old or obj, "DaemonSet")
+            revision = old or obj
+            owner, named_for = controller_of(revision), revision.metadata.name.rpartition("-")[0]
+            is_foreign = owner is None or owner.name != named_for
+            return event.type == "DELETED" and (
+                is_foreign or not _has_cached_owner(plane, name, revision, "DaemonSet")
+            )
         case (
             "daemonset-controller"
             | "endpointslice-controller"
