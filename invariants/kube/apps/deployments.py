@@ -67,7 +67,7 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
     """A Deployment whose pods can become ready eventually runs only its current template.
 
     A rolling update creates the new ReplicaSet even if the pods cannot become ready, unless a quota
-    on ReplicaSets is used up.
+    on ReplicaSets is used up. A finalizer on a ReplicaSet or pod can stall a rollout.
     """
     for deployment in plane.objects("Deployment"):
         if (
@@ -82,6 +82,8 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
         new = [rs for rs in owned if has_current_template(rs, deployment)]
         is_begun = new or deployment.spec.strategy.type == "Recreate"
         if is_begun and not can_be_ready(plane, deployment):
+            continue
+        if _is_held_by_a_finalizer(plane, deployment, owned, new):
             continue
         namespace, pod = deployment.metadata.namespace, deployment.spec.template.spec
         is_limited = not new and has_quota_on(plane, namespace, "count/replicasets.apps")
@@ -99,6 +101,25 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
             if rs not in new and rs.spec.replicas:
                 replicas = format_count(rs.spec.replicas, "replica")
                 yield f"old ReplicaSet {key_of(rs)} still has {replicas}; expected 0"
+
+
+def _is_held_by_a_finalizer(
+    plane: ControlPlane, deployment: Deployment, owned: list[ReplicaSet], new: list[ReplicaSet]
+) -> bool:
+    """Return whether the rollout waits for a terminating object that a finalizer keeps.
+
+    A terminating ReplicaSet neither creates nor deletes pods (``syncReplicaSet``). Recreate waits
+    for every old pod to reach a terminal phase, which no kubelet reports for an unscheduled one.
+    """
+    if any(map(is_deleting, new)):
+        return len(owned) > 1
+    old = [rs for rs in owned if rs not in new]
+    return deployment.spec.strategy.type == "Recreate" and any(
+        is_deleting(rs) or (is_deleting(pod) and not pod.spec.node_name)
+        for rs in old
+        for pod in plane.objects(Pod.kind)
+        if is_controlled_by(pod, rs) and pod.status.phase not in TERMINAL_PHASES
+    )
 
 
 @sometimes("kube", source="Deployment documentation: rolling update", when=stored)
