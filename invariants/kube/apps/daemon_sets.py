@@ -52,7 +52,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.triggers import Fired, trigger
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.apiserver.requests import Create, Delete
@@ -60,6 +60,7 @@ from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
@@ -73,6 +74,18 @@ def _has_pod_by_owner_name(plane: ControlPlane, owner: DaemonSet, node: str) -> 
     """
     managers = (controller_of(pod) for pod in plane.objects(Pod.kind) if pod.spec.node_name == node)
     return (owner.kind, owner.metadata.name) in ((by.kind, by.name) for by in managers if by)
+
+
+def _rejects_surge_pod(plane: ControlPlane, owner: DaemonSet, pods: list[Pod]) -> bool:
+    """Return whether the template names a node that has no room for a pod beside the running one.
+
+    Such a pod bypasses the scheduler, so the kubelet rejects it and each of its replacements.
+    """
+    spec = owner.spec.template.spec
+    if not spec.node_name or not any(pod.status.phase == "Running" for pod in pods):
+        return False
+    surge = Pod(ObjectMeta("", owner.metadata.namespace), evolve(spec, node_name=""))
+    return spec.node_name not in feasible_nodes(plane, surge)
 
 
 @eventually(
@@ -97,9 +110,10 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
         never_ready = never_ready or any(
             not pod.spec.node_name and not feasible_nodes(plane, pod) for pod in pods
         )
+        surges = strategy.rolling_update is not None and strategy.rolling_update.max_surge
+        never_ready = never_ready or bool(surges and _rejects_surge_pod(plane, owner, pods))
         rolls = strategy.type == "RollingUpdate" and not never_ready and not held
         rolls = rolls and not may_have_missed_node_update(plane, owner)
-        surges = strategy.rolling_update is not None and strategy.rolling_update.max_surge
         for node in plane.objects(Node.kind):
             name = node.metadata.name
             node_pods = [
