@@ -30,7 +30,6 @@ from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import once
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Layer, Transition
 
@@ -70,11 +69,6 @@ _NO_SUBSCRIBERS = Subscribers()
 
 _ALL_CHANGED = -1
 """Change mask with all bits set, used for the initial state."""
-
-
-@once
-def _as_set(targets: tuple[Invariant, ...]) -> frozenset[Invariant]:
-    return frozenset(targets)
 
 
 @frozen
@@ -135,7 +129,7 @@ class Checker(Generic[W]):
         for seen, folded in zip(observed, subscribers.ghosts):  # noqa: B905  (equally long)
             ghost_history.append(ghosts)
             for name, fold, place in folded:
-                previous = ghosts[name]
+                previous = ghosts.get(name)  # faster than `[]` on a subclass of dict
                 if (value := fold(previous, was[place], seen, now[place])) is not previous:
                     ghosts = ghosts.set(name, value)
         for name, fold, place in turns.folded(changed):
@@ -143,7 +137,8 @@ class Checker(Generic[W]):
         if ghosts is not old_ghosts:
             changed |= turns.moved(old_ghosts, ghosts)
         evidence: EvidenceList = []
-        evaluate_groups(turns.asked(changed), sides, action, ghosts, evidence)
+        if due := turns.asked(changed):
+            evaluate_groups(due, sides, action, ghosts, evidence)
         rows = []
         for select in subscribers.shown:
             rows.append(select(observed))
@@ -185,8 +180,11 @@ class Checker(Generic[W]):
             return readings
         sides = turns.sides(before, world)
         changed = sides.changed if ghosts is had else sides.changed | turns.moved(had, ghosts)
-        sought = turns.sought(changed)
-        reached = find_reached_targets(sought, _as_set(unreached), sides, ghosts) if sought else ()
+        targets = turns.targets
+        if targets.unreached is not unreached:
+            targets = turns.seek(unreached)
+        sought = targets.due(changed & targets.mask)
+        reached = find_reached_targets(sought, targets.members, sides, ghosts) if sought else ()
         if not reached:
             return readings
         return evolve(readings, unreached=tuple(inv for inv in unreached if inv not in reached))

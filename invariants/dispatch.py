@@ -22,6 +22,9 @@ from wavetank.model.world import Observation
 _CACHE_SIZE = 4096
 """Maximum number of step patterns for which the selection is cached."""
 
+_TARGET_SETS = 256
+"""Maximum number of sets of unreached coverage targets for which the selection is cached."""
+
 IndexedGhosts = tuple[tuple[str, Callable[..., Any], int], ...]
 """Ghost variables, each as its name, its fold function and the view index of its component."""
 
@@ -44,6 +47,19 @@ class Subscribers:
     shown: tuple[Projection, ...] = ()
     seeing: tuple[tuple[Invariant, Callable[..., Any], int, int, Projection | None], ...] = ()
     histories: Deliveries = ()
+
+
+@frozen
+class Targets:
+    """The coverage targets that are still ``unreached``, also as the set ``members``.
+
+    ``due(changed)`` returns those to evaluate after a change. It reads only the bits in ``mask``.
+    """
+
+    unreached: tuple[Invariant, ...]
+    members: frozenset[Invariant]
+    mask: int
+    due: Callable[[int], tuple[InvariantGroup, ...]]
 
 
 def _tuple_getter(places: tuple[int, ...]) -> Projection:
@@ -72,8 +88,8 @@ class Dispatcher:
     """An index of invariants and their ``ghosts`` by the views of the ``parts`` that they read.
 
     Each view and each ghost variable has a bit. Given the mask of changed bits, ``asked`` returns
-    the invariants to evaluate, ``sought`` the coverage targets, and ``folded`` the ghost variables
-    to update.
+    the invariants to evaluate, and ``folded`` the ghost variables to update. ``targets`` is the
+    last result of ``seek``.
     """
 
     def __init__(self, parts: Mapping[str, Projection], invariants: tuple[Invariant, ...]) -> None:
@@ -120,7 +136,8 @@ class Dispatcher:
             for inv in invariants
             if inv.kind is Kind.ALWAYS or (inv.kind is Kind.TRANSITION and inv.sees is None)
         )
-        self.sought = self._by_change(inv for inv in invariants if inv.kind is Kind.SOMETIMES)
+        self._targets_of = lru_cache(_TARGET_SETS)(self._index_targets)
+        self.targets = self._targets_of(())
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
         self._of_type: Callable[[type], _Readers] = lru_cache(_CACHE_SIZE)(self._readers_of)
 
@@ -138,14 +155,28 @@ class Dispatcher:
         self._last = last = StepDiff(self._branches, before, was, after)
         return last
 
+    def seek(self, unreached: tuple[Invariant, ...]) -> Targets:
+        """Return the index of these coverage targets."""
+        found = self._targets_of(unreached)
+        self.targets = Targets(unreached, found.members, found.mask, found.due)
+        return self.targets
+
+    def _index_targets(self, unreached: tuple[Invariant, ...]) -> Targets:
+        members, mask = frozenset(unreached), 0
+        sought = [inv for inv in self.of_kind[Kind.SOMETIMES] if inv in members]
+        for inv in sought:
+            mask |= self._needs[inv] | self._woken_by[inv]
+        return Targets(unreached, members, mask, self._by_change(sought))
+
     def moved(self, had: NamedValues | None, ghosts: NamedValues) -> int:
         """Return the mask of ghost variables that differ from ``had``, or of all if it is None."""
         last_had, last_ghosts, bits = self._last_moved
         if last_had is had and last_ghosts is ghosts:
             return bits
-        bits = 0
-        for name, bit in self._bits.items():
-            if had is None or had[name] is not ghosts[name]:
+        bits, changed = 0, None if had is None else ghosts.keys_changed(had)
+        for name in self._bits if changed is None else changed:
+            bit = self._bits.get(name)
+            if bit and (had is None or had[name] is not ghosts[name]):
                 bits |= bit
         self._last_moved = had, ghosts, bits
         return bits

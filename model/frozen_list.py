@@ -108,6 +108,11 @@ class FrozenList(Sequence[T], Generic[T]):
         if self._size > 1 and len(last := chunks[-1].items) > 1 and key(last[-2]) <= value:
             newest = key(last[-1])  # fast path: most callers want only the newest item
             return last[-1:] if newest > value and (until is None or newest <= until) else ()
+        if len(chunks) == 1:
+            items = chunks[0].items
+            start = bisect_right(items, value, self._dropped, key=key)
+            end = len(items) if until is None else bisect_right(items, until, start, key=key)
+            return items[start:end]
         first = max(len(chunks) - 1, 0)
         if first and key(chunks[first].items[0]) > value:
             first = bisect_right(chunks, value, key=lambda chunk: key(chunk.items[-1]))

@@ -9,11 +9,13 @@ methods differ:
 - Methods are compiled once for each number of fields, not for each class, which halves the time
   that it takes to import the model.
 
-A class with options or fields that these methods do not support keeps those of attrs.
+``plain_classes.py`` builds most classes without running attrs. A class with options or fields
+that these methods do not support keeps those of attrs.
 """
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Sequence
 from functools import cache, partial, update_wrapper
 from itertools import zip_longest
@@ -22,11 +24,10 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
+from wavetank.model.plain_classes import CACHED_HASH, plain_fields, with_slots
+
 WRITABLE_COPIERS: dict[type, Callable[[Any], Any]] = {}
 """By class, a function that returns a writable copy of an instance, for ``evolve`` to freeze."""
-
-_CACHED_HASH = "_attrs_cached_hash"
-"""The slot in which attrs keeps the hash of a class with ``cache_hash``."""
 
 _FEW_SLOTS = 2
 """Up to this many slots are set faster through their descriptors than by changing the class."""
@@ -40,21 +41,27 @@ def _frozen(cls: Any = None, /, **options: Any) -> Any:
     """Turn a class into a frozen attrs class. The options are those of ``attrs.frozen``."""
     if cls is None:
         return partial(_frozen, **options)
+    caches_hash = options.get("cache_hash", False)
     if options.keys() - {"cache_hash"} or not _GENERATED.isdisjoint(vars(cls)):
         made = attrs.frozen(cls, **options)
+    elif (fields := plain_fields(cls)) is not None:
+        made = with_slots(cls, fields, caches_hash)
+        made.__repr__ = _repr
+        _add_comparison(made, [each.name for each in fields if each.eq], caches_hash)
+        _add_construction(made, fields)
+        return made
     else:
-        caches_hash = options.get("cache_hash", False)
         if caches_hash:
             made = attrs.frozen(cls, eq=False, repr=False, unsafe_hash=True, cache_hash=True)
         else:
             made = _frozen_without_methods(cls)
-        _add_comparison(made, caches_hash)
+        _add_comparison(made, _compared_fields(made), caches_hash)
         made.__repr__ = _repr
-    is_own = "__init__" in vars(cls) or hasattr(made, _CACHED_HASH) != bool(
+    is_own = "__init__" in vars(cls) or hasattr(made, CACHED_HASH) != bool(
         options.get("cache_hash")
     )
     if not is_own and not made.__dictoffset__ and _is_plain(made, attrs.fields(made)):
-        _add_construction(made)
+        _add_construction(made, attrs.fields(made))
     return made
 
 
@@ -68,7 +75,7 @@ def _frozen_without_methods(cls: Any) -> Any:
     def hide(_: type, fields: list[Any]) -> list[Any]:
         has_default = [each.default is not attrs.NOTHING for each in fields]
         is_valid = has_default == sorted(has_default)
-        if not is_valid or hasattr(cls, _CACHED_HASH) or not _is_plain(cls, fields):
+        if not is_valid or hasattr(cls, CACHED_HASH) or not _is_plain(cls, fields):
             return fields
         hidden.extend(each if each.alias else each.evolve(alias=each.name) for each in fields)
         return [_field_without_argument(each.name, each.inherited) for each in fields]
@@ -104,15 +111,17 @@ def _repr(self: Any) -> str:
     return f"{type(self).__qualname__.rpartition('>.')[2]}({', '.join(shown)})"
 
 
-def _add_comparison(cls: Any, caches_hash: bool) -> None:
+def _compared_fields(cls: Any) -> list[str]:
     fields = attrs.fields(cls)
     if any(each.eq_key or each.hash is not None for each in fields):
         raise TypeError(f"{cls.__name__} customizes how a field is compared; use attrs.frozen")
-    names = [each.name for each in fields if each.eq]
-    scope = {"_salt": hash(cls.__qualname__)}
+    return [each.name for each in fields if each.eq]
+
+
+def _add_comparison(cls: Any, names: list[str], caches_hash: bool) -> None:
+    scope = {"_salt": hash(cls.__qualname__), "_set": object.__setattr__}
     cls.__eq__ = _method(cls, _eq_source, names, scope)
-    if not caches_hash:
-        cls.__hash__ = _method(cls, _hash_source, names, scope)
+    cls.__hash__ = _method(cls, _cached_hash_source if caches_hash else _hash_source, names, scope)
 
 
 def _is_plain(cls: Any, fields: Sequence[Any]) -> bool:
@@ -131,10 +140,10 @@ def _is_plain(cls: Any, fields: Sequence[Any]) -> bool:
     )
 
 
-def _add_construction(cls: Any) -> None:
-    fields, caches_hash = attrs.fields(cls), hasattr(cls, _CACHED_HASH)
+def _add_construction(cls: Any, fields: Sequence[Any]) -> None:
+    caches_hash = hasattr(cls, CACHED_HASH)
     names = [each.name for each in fields]
-    slots = [*names, _CACHED_HASH] if caches_hash else names
+    slots = [*names, CACHED_HASH] if caches_hash else names
     unguarded = {"__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
     scope = {
         "_frozen": cls,
@@ -152,7 +161,7 @@ def _add_construction(cls: Any) -> None:
             scope[f"_store_{number}"] = getattr(cls, name).__set__
         init = _method(cls, _short_init_source, names, scope, caches_hash)
     # For introspection: the same signature, with the globals in which its annotations resolve.
-    declared = FunctionType(init.__code__, cls.__init__.__globals__)
+    declared = FunctionType(init.__code__, getattr(sys.modules.get(cls.__module__), "__dict__", {}))
     declared.__module__ = cls.__module__
     declared.__annotations__ = {f.name: f.type for f in fields if f.type} | {"return": None}
     defaults = tuple([each.default for each in fields if each.default is not attrs.NOTHING])
@@ -181,13 +190,22 @@ def _hash_source(fields: Sequence[str]) -> str:
     return f"def __hash__(self): return hash((_salt, {''.join(f'self.{f}, ' for f in fields)}))"
 
 
+def _cached_hash_source(fields: Sequence[str]) -> str:
+    return f"""def __hash__(self):
+        value = self.{CACHED_HASH}
+        if value is None:
+            value = hash((_salt, {"".join(f"self.{f}, " for f in fields)}))
+            _set(self, "{CACHED_HASH}", value)
+        return value"""
+
+
 def _init_source(fields: Sequence[str], caches_hash: bool) -> str:
     return f"""def __init__(self, {", ".join(fields)}):
         if _type(self) is not _frozen:
             return _general(self, {", ".join(fields)})
         _set_class(self, _writable)
         {"; ".join(f"self.{f} = {f}" for f in fields)}
-        {f"self.{_CACHED_HASH} = None" if caches_hash else ""}
+        {f"self.{CACHED_HASH} = None" if caches_hash else ""}
         self.__class__ = _frozen"""
 
 
@@ -201,7 +219,7 @@ def _copy_source(fields: Sequence[str], caches_hash: bool) -> str:
     return f"""def writable_copy(self):
         copy = _new(_writable)
         {"; ".join(f"copy.{f} = self.{f}" for f in fields)}
-        {f"copy.{_CACHED_HASH} = None" if caches_hash else ""}
+        {f"copy.{CACHED_HASH} = None" if caches_hash else ""}
         return copy"""
 
 

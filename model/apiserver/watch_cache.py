@@ -146,6 +146,8 @@ class WatchCache:
         recent = window.changes
         if recent and recent[-1].resource_version <= position:  # by far the most common case
             return None
+        if len(recent) > 1 and recent[-2].resource_version <= position:
+            return recent[-1]
         return window.after(position)
 
     def behind(self, stream: str, position: int) -> int:

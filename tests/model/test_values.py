@@ -3,6 +3,8 @@
 import copy
 import inspect
 import pickle
+from operator import attrgetter
+from typing import ClassVar
 
 import attrs
 import pytest
@@ -84,3 +86,39 @@ def test_converters_and_validators_still_run():
 def test_evolve_rejects_an_unknown_field():
     with pytest.raises(TypeError, match="colour"):
         evolve(Ours(1), colour="red")
+
+
+def test_inherited_fields_are_those_of_attrs():
+    def declare_child(decorator, parent):
+        @decorator(cache_hash=True)
+        class Child(parent):
+            limit: ClassVar[int] = 3
+            zone: str = field(default="a", metadata={"digest": False})
+
+        return Child
+
+    def described(cls):
+        names = ("name", "alias", "type", "default", "eq", "order", "repr", "metadata", "inherited")
+        return [attrgetter(*names)(each) for each in attrs.fields(cls)]
+
+    ours, theirs = declare_child(frozen, Ours), declare_child(attrs.frozen, Theirs)
+    assert described(ours) == described(theirs)
+    assert (ours.__slots__, ours.__match_args__) == (theirs.__slots__, theirs.__match_args__)
+    assert (attrs.fields(ours).zone.default, ours.limit) == ("a", 3)
+
+
+def test_a_required_field_cannot_follow_a_default():
+    with pytest.raises(ValueError, match="No mandatory attributes"):
+
+        @frozen
+        class Wrong(Ours):
+            zone: str
+
+
+def test_a_method_can_call_super():
+    @frozen
+    class Child(Ours):
+        def __str__(self):
+            return super().__repr__().lower()
+
+    assert str(Child(1)).startswith("child(size=1")

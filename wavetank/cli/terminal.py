@@ -10,6 +10,7 @@ imported on first use, since not every command needs it.
 
 from __future__ import annotations
 
+import os
 import re
 import sys
 import textwrap
@@ -91,12 +92,23 @@ def wrap_line(line: str, width: int) -> str:
     )
 
 
+def _is_printed_verbatim(text: str) -> bool:
+    """Return whether rich would add no style and change nothing, so that its import is needless."""
+    is_styled = sys.stdout.isatty() or os.environ.keys() & {"FORCE_COLOR", "TTY_COMPATIBLE"}
+    is_plain = text.isascii() and text.isprintable() and not text.endswith(" ")
+    return is_plain and not is_styled and "rich.console" not in sys.modules
+
+
 def print_result(text: str = "", style: str | None = None) -> None:
     """Print plain text to standard output at every level. Use it for the verdict.
 
     In a terminal, long lines wrap between words. In a pipe or file they are not wrapped.
     """
-    console, text = _console(), text.translate(CONTROL_ESCAPES)
+    text = text.translate(CONTROL_ESCAPES)
+    if _is_printed_verbatim(text):
+        print(text, flush=True)
+        return
+    console = _console()
     if sys.stdout.isatty():
         text = "\n".join(wrap_line(line, console.width) for line in text.split("\n"))
     console.print(text, style=style)

@@ -108,6 +108,7 @@ class DelayScheduler(Generic[W]):
         self.run, self.holds = Run.resume(moment.run), holds
         self.held, self.disturbances = dict(moment.held), moment.disturbances
         self._cause = ""
+        self._lane = ""  # the label of the current step's lane, if it has been computed
         self.last: Action | None = None
         self.alone: tuple[Any, ...] | None = None
         self.made = 0
@@ -118,6 +119,7 @@ class DelayScheduler(Generic[W]):
             {} if random.random() < REORDER_PROBABILITY else None
         )
         self._until: Callable[[], bool] = bool
+        self._most = 0
         self._is_over = False
         self._guards = GuardCache(self.run.layer)
         self._blocked: set[Action] = set()
@@ -155,7 +157,7 @@ class DelayScheduler(Generic[W]):
         after a step.
         """
         most += self.made
-        self._until = lambda: self.made >= most or until()
+        self._most, self._until = most, until
         self._is_over = bool(self.run.findings) or self.made == most
         while True:
             self._come_to_rest()
@@ -201,11 +203,14 @@ class DelayScheduler(Generic[W]):
         return usual, [each for each in calm if type(each) in roles.repairs]
 
     def _try_all(self, actions: list[Action]) -> bool:
-        made = self.made
+        made, run, rule_if_enabled = self.made, self.run, self._guards.rule_if_enabled
         for action in actions:
             if self._is_over:
                 break
-            self._try(action)
+            if self.alone:
+                self._try(action)
+            elif (row := rule_if_enabled(run.world, action)) is not None:
+                self._make(row, action)
         return self.made > made
 
     def _go_around(self) -> bool:
@@ -237,13 +242,13 @@ class DelayScheduler(Generic[W]):
         self.take(row, action)
         if not self.run.findings:
             self._note(action, world, readings)
-        self._is_over = bool(self.run.findings) or self._until()
+        self._is_over = bool(self.run.findings) or self.made >= self._most or self._until()
         return True
 
     def _note(self, step: Action, world: W, readings: CheckerState) -> None:
         """Store a checkpoint from before the step just taken, if its site is worth one."""
         moments, observed = self._pool.moments, self.run.observed
-        lane = _lane_label(step)
+        lane = self._lane or _lane_label(step)
         labels = [self._cause + lane] if self._met.get(lane) == 1 else []
         if len(observed) > 1:
             labels.append(observed[-1].sentence())
@@ -261,12 +266,13 @@ class DelayScheduler(Generic[W]):
         self.held[lane_of(step)] = self._random.choice((None, step))
 
     def _is_held(self, row: Rule[W], action: Action) -> bool:
+        self._lane = ""
         if self.alone:
             return actor_of(action) != self.alone
         if self.held and (lane := lane_of(action)) in self.held:
             only = self.held[lane]
             return only is None or action in (only, lane)
-        label = _lane_label(action)
+        label = self._lane = _lane_label(action)
         met = self._met[label] = self._met.get(label, 0) + 1
         chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
         if self._random.random() * met >= chance:

@@ -260,7 +260,8 @@ class PacedWalk(Generic[W]):
         for row in () if work.run.findings else kinds:
             actions = list(row.enabled(work.run.world))
             if whom is not None:
-                actions = [each for each in actions if actor_of(each) == actor_of(whom)]
+                actor = actor_of(whom)
+                actions = [each for each in actions if actor_of(each) == actor]
             elif (
                 work.last is not None
                 and row.fault

@@ -1,0 +1,170 @@
+"""Builds a frozen attrs class directly when its constructor only stores the arguments.
+
+attrs takes about half a millisecond for each class, and the model has hundreds. Most need only
+slots. Their ``attrs.Attribute`` objects are created when ``attrs.fields`` first asks for them.
+``values.py`` adds the constructor and the comparison methods.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+from operator import attrgetter, itemgetter
+from typing import Any, NamedTuple
+
+import attrs
+
+CACHED_HASH = "_attrs_cached_hash"
+"""The slot in which attrs keeps the hash of a class with ``cache_hash``."""
+
+
+class PlainField(NamedTuple):
+    """A field that the constructor only stores. The names are those of ``attrs.Attribute``."""
+
+    name: str
+    type: Any
+    default: Any
+    eq: bool = True
+    order: bool = True
+    repr: Any = True
+    metadata: Any = None
+    inherited: bool = False
+
+
+_Prototype = attrs.make_class("Prototype", ["field"], frozen=True, slots=True)
+
+_SHARED_MEMBERS = {
+    name: member
+    for name, member in vars(_Prototype).items()
+    if name in ("__setattr__", "__delattr__", "__replace__", "__attrs_props__")
+}
+"""The members that attrs gives every frozen class. Some exist only in recent versions."""
+
+_Declaration: type = type(attrs.field())
+
+_other_options = attrgetter(
+    "_validator", "alias", "converter", "eq_key", "kw_only", "on_setattr", "order_key", "type"
+)
+
+_NEEDS_ATTRS = (_Declaration, type(attrs.Factory(tuple)), cached_property)
+
+_HOOKS = ("__attrs_pre_init__", "__attrs_post_init__", "__attrs_init_subclass__")
+
+_RESERVED = frozenset({"__slots__", "__getstate__", "__setstate__", *_SHARED_MEMBERS, *_HOOKS})
+
+
+_INHERITABLE: dict[type, list[PlainField]] = {}
+"""The fields of each class built here that has no other slots."""
+
+
+def plain_fields(cls: type) -> list[PlainField] | None:
+    """Return the inherited and declared fields, or None if only attrs can build the class."""
+    members, fields = vars(cls), _inherited_fields(cls)
+    if fields is None or not _RESERVED.isdisjoint(members):
+        return None
+    inherited = {each.name for each in fields}
+    declared = {
+        name: annotation
+        for name, annotation in cls.__annotations__.items()
+        if not str(annotation).startswith(("ClassVar", "typing.ClassVar"))
+    }
+    for name, member in members.items():
+        if name not in declared and (isinstance(member, _NEEDS_ATTRS) or _has_closure(member)):
+            return None
+    for name, annotation in declared.items():
+        if name[0] == "_" or name in inherited or "ClassVar" in str(annotation):
+            return None
+        field = _declared_field(name, annotation, members.get(name, attrs.NOTHING))
+        if field is None or isinstance(field.default, _NEEDS_ATTRS):
+            return None
+        if field.default is attrs.NOTHING and fields and fields[-1].default is not attrs.NOTHING:
+            return None
+        fields.append(field)
+    return fields
+
+
+def _declared_field(name: str, annotation: Any, value: Any) -> PlainField | None:
+    """Return the field for a default value or an ``attrs.field()``, if it is only stored."""
+    if not isinstance(value, _Declaration):
+        return PlainField(name, annotation, value)
+    it: Any = value
+    if not it.init or it.hash is not None or any(_other_options(it)):
+        return None
+    return PlainField(name, annotation, it._default, it.eq, it.order, it.repr, it.metadata)
+
+
+def _inherited_fields(cls: type) -> list[PlainField] | None:
+    """Return the fields of the base classes, or None if these have other slots or hooks."""
+    fields: list[PlainField] = []
+    for base in reversed(cls.__mro__[1:-1]):
+        members = vars(base)
+        if base in _INHERITABLE:
+            own = [each for each in _INHERITABLE[base] if not each.inherited]
+            fields += [each._replace(inherited=True) for each in own]
+            continue
+        adds_slots = members.get("__slots__") not in ((), ("__weakref__",))
+        if adds_slots or members.keys() & _HOOKS or members.get("__attrs_attrs__"):
+            return None
+    return fields
+
+
+def _has_closure(member: Any) -> bool:
+    """Return whether a method may refer to its class by a closure, as ``super()`` does."""
+    function = member.fget if isinstance(member, property) else getattr(member, "__func__", member)
+    return getattr(function, "__closure__", None) is not None
+
+
+def with_slots(cls: Any, fields: list[PlainField], caches_hash: bool) -> Any:
+    """Return a frozen copy of the class that has a slot for each field."""
+    names = tuple([each.name for each in fields])
+    dropped = {*names, "__dict__", "__weakref__"}
+    slots = [each.name for each in fields if not each.inherited]
+    if not any(base.__weakrefoffset__ for base in cls.__bases__):
+        slots.append("__weakref__")
+    members = {
+        "__match_args__": names,
+        **{name: member for name, member in vars(cls).items() if name not in dropped},
+        **_SHARED_MEMBERS,
+        "__slots__": (*slots, CACHED_HASH) if caches_hash else tuple(slots),
+        "__qualname__": cls.__qualname__,
+        "__attrs_attrs__": _LazyAttributes(fields),
+        "__getstate__": _get_state,
+        "__setstate__": _set_state,
+    }
+    made = type(cls)(cls.__name__, cls.__bases__, members)
+    if not caches_hash:
+        _INHERITABLE[made] = fields
+    return made
+
+
+def _get_state(self: Any) -> dict[str, Any]:
+    return {each.name: getattr(self, each.name) for each in self.__attrs_attrs__}
+
+
+def _set_state(self: Any, state: dict[str, Any]) -> None:
+    for name, value in state.items():
+        object.__setattr__(self, name, value)
+    if hasattr(type(self), CACHED_HASH):
+        object.__setattr__(self, CACHED_HASH, None)
+
+
+class _LazyAttributes:
+    """A descriptor that replaces itself with the value of ``attrs.fields`` on first access."""
+
+    def __init__(self, fields: list[PlainField]) -> None:
+        self._fields = fields
+
+    def __set_name__(self, owner: Any, name: str) -> None:
+        self._owner = owner
+
+    def __get__(self, instance: Any, owner: type | None = None) -> Any:
+        getters = {each.name: property(itemgetter(at)) for at, each in enumerate(self._fields)}
+        by_name = type(f"{self._owner.__name__}Attributes", (tuple,), getters)
+        self._owner.__attrs_attrs__ = attributes = by_name(map(_as_attribute, self._fields))
+        return attributes
+
+
+def _as_attribute(field: PlainField) -> Any:
+    attribute: Any = attrs.Attribute
+    return attribute(
+        **field._asdict(), alias=field.name, validator=None, cmp=None, hash=None, init=True
+    )
