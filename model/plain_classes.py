@@ -45,7 +45,7 @@ _other_options = attrgetter(
     "_validator", "alias", "converter", "eq_key", "kw_only", "on_setattr", "order_key", "type"
 )
 
-_NEEDS_ATTRS = (_Declaration, type(attrs.Factory(tuple)), cached_property)
+_NEEDS_ATTRS: tuple[type, ...] = (_Declaration, type(attrs.Factory(tuple)), cached_property)
 
 _HOOKS = ("__attrs_pre_init__", "__attrs_post_init__", "__attrs_init_subclass__")
 
@@ -141,8 +141,9 @@ def _get_state(self: Any) -> dict[str, Any]:
 
 
 def _set_state(self: Any, state: dict[str, Any]) -> None:
-    for name, value in state.items():
-        object.__setattr__(self, name, value)
+    for each in self.__attrs_attrs__:
+        if each.name in state:
+            object.__setattr__(self, each.name, state[each.name])
     if hasattr(type(self), CACHED_HASH):
         object.__setattr__(self, CACHED_HASH, None)
 
