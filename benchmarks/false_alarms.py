@@ -16,11 +16,18 @@ from attrs import evolve
 
 from wavetank.cli import GC_THRESHOLD
 from wavetank.cli.options import DEFAULT_TRACE_DIR
+from wavetank.hunts.hunt import HuntProgress
 from wavetank.hunts.request import HuntRequest
 from wavetank.hunts.scenario_runs import seed_slices
 from wavetank.traces.saving import save_traces
 
 MAX_FINDINGS = 10
+
+
+def report_finding(now: HuntProgress) -> None:
+    if now.found is not None and not now.is_raw:
+        (path,) = save_traces([now.found], DEFAULT_TRACE_DIR).paths
+        print(f"after {now.steps:,} actions: {path}", flush=True)
 
 
 def main() -> int:
@@ -36,9 +43,7 @@ def main() -> int:
         request = HuntRequest.of(world=options.model, budget=options.steps, seed=seed)
         if options.generated and request.scenarios:
             request = evolve(request, scenarios=evolve(request.scenarios, part=len(seed_slices())))
-        result = request.carry_out(MAX_FINDINGS)
-        for path in save_traces(result.traces, DEFAULT_TRACE_DIR).paths:
-            print(f"seed {seed}: {path}")
+        result = request.carry_out(MAX_FINDINGS, report_finding)
         small_steps, alarms = small_steps + result.small_steps, alarms + len(result.traces)
         peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024
         print(
