@@ -1,0 +1,1 @@
+"""Benchmark bugs, each of which reverts the fix of one kubernetes/kubernetes pull request."""

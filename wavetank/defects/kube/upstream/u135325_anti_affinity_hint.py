@@ -1,0 +1,23 @@
+"""U135325: A pending pod is not requeued when the pod whose anti-affinity blocked it is deleted."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U135325",
+    name="scheduler-anti-affinity-hint",
+    title="A pending pod is not requeued when the pod whose anti-affinity blocked it is deleted.",
+    source="kubernetes/kubernetes pull 135325",
+    layer="kube",
+    breaks=(),
+    faults="deletion of a pod with required anti-affinity",
+    edits=(
+        SourceEdit(
+            "wavetank.model.scheduler.hints",
+            "neighbours_change",
+            "(pod, other), (other, pod)",
+            "((pod, other),)",
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,23 @@
+"""U22626: A deleted mirror pod is never replaced, and stays Terminating."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U22626",
+    name="kubelet-mirror-pod-stuck-terminating",
+    title="A deleted mirror pod is never replaced, and stays Terminating.",
+    source="kubernetes/kubernetes pull 22626",
+    layer="kube",
+    breaks=(),
+    faults="graceful deletion of a mirror pod",
+    edits=(
+        SourceEdit(
+            "wavetank.model.kubelet.static_pods",
+            "is_outdated",
+            " or is_deleting(mirror)",
+            "",
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,23 @@
+"""U45286: The volume of a finished pod stays attached, so no other node can use it."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U45286",
+    name="volumes-finished-pod-stays-attached",
+    title="The volume of a finished pod stays attached, so no other node can use it.",
+    source="kubernetes/kubernetes pull 45286",
+    layer="kube",
+    breaks=(),
+    faults="a pod with a volume finishes and is not deleted",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.attach_detach",
+            "_wanted",
+            "if is_terminal(pod):",
+            "if False:",
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,23 @@
+"""U48189: the DaemonSet controller deletes a running pod when its node gets a NoSchedule taint."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U48189",
+    name="daemonset-evicts-on-noschedule",
+    title="The DaemonSet controller deletes a running pod when its node gets a NoSchedule taint.",
+    source="kubernetes/kubernetes pull 48189",
+    layer="kube",
+    breaks=(),
+    faults="a node gets a NoSchedule taint",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.daemon_set.nodes",
+            "should_run",
+            'untolerated(node.spec.taints, tolerations, ("NoExecute",)) is None',
+            "False",
+        ),
+    ),
+    is_benchmark=True,
+)

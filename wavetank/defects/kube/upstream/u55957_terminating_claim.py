@@ -1,0 +1,23 @@
+"""U55957: The scheduler binds a pod whose PersistentVolumeClaim is being deleted."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U55957",
+    name="scheduler-terminating-claim",
+    title="The scheduler binds a pod whose PersistentVolumeClaim is being deleted.",
+    source="kubernetes/kubernetes pull 55957",
+    layer="kube",
+    breaks=(),
+    faults="a new pod uses a terminating claim",
+    edits=(
+        SourceEdit(
+            "wavetank.model.scheduler.volumes",
+            "storage_for",
+            "claim is None or is_deleting(claim)",
+            "claim is None",
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,26 @@
+"""U67062: The PersistentVolume controller releases and deletes a volume whose claim is not yet in
+its cache.
+"""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U67062",
+    name="volumes-released-on-cache-miss",
+    title="The PersistentVolume controller releases and deletes a volume whose claim is not "
+    "yet in its cache.",
+    source="kubernetes/kubernetes pull 67062",
+    layer="kube",
+    breaks=(),
+    faults="the binder's claim informer lags behind its volume informer",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.binding",
+            "_release",
+            "response: Response = yield Get(PersistentVolumeClaim.kind, key)",
+            "response: Response = Response(404)",
+        ),
+    ),
+    is_benchmark=True,
+)

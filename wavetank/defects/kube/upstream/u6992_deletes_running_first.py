@@ -1,0 +1,23 @@
+"""U6992: a ReplicaSet that scales down deletes running pods and keeps pending ones."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U6992",
+    name="replicaset-deletes-running-first",
+    title="A ReplicaSet that scales down deletes running pods and keeps pending ones.",
+    source="kubernetes/kubernetes pull 6992",
+    layer="kube",
+    breaks=(),
+    faults="a scale-down while some pods are pending or not ready",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.replica_set",
+            "victims",
+            "ranked(active, related, now)[:count]",
+            "active[:count]",
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,26 @@
+"""U86015: An update that an informer learns of by relisting is treated as a resync and reaches no
+handler.
+"""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U86015",
+    name="informer-relist-update-not-delivered",
+    title="An update that an informer learns of by relisting is treated as a resync and "
+    "reaches no handler.",
+    source="kubernetes/kubernetes pull 86015",
+    layer="kube",
+    breaks=(),
+    faults="an object changes while a watch is broken",
+    edits=(
+        SourceEdit(
+            "wavetank.model.cluster.informers",
+            "relist",
+            "tuple(events)",
+            'tuple(each for each in events if each.type != "MODIFIED")',
+        ),
+    ),
+    is_benchmark=True,
+)
