@@ -116,5 +116,7 @@ def test_every_bug_of_etcd_has_a_trace_and_eight_are_seen_from_kubernetes() -> N
 
 
 def test_every_entry_of_the_bank_has_a_trace() -> None:
+    """A benchmark bug has a written run instead, which ``test_upstream.py`` plays."""
     traced = {path.name.split("-")[1] for path in shipped_traces()}
-    assert {defect.id for defect in all_defects() if not is_user_defect(defect)} <= traced
+    prepared = (each for each in all_defects() if not (is_user_defect(each) or each.is_benchmark))
+    assert {each.id for each in prepared} <= traced

@@ -9,7 +9,7 @@ DEFECT = Defect(
     title="A StatefulSet's status is not updated while the creation of a pod fails.",
     source="kubernetes/kubernetes pull 109694",
     layer="kube",
-    breaks=(),
+    breaks=("a_sync_leaves_the_status_up_to_date",),
     faults="pod creation keeps failing",
     edits=(
         SourceEdit(

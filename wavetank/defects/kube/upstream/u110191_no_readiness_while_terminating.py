@@ -12,7 +12,7 @@ DEFECT = Defect(
     "stopped responding.",
     source="kubernetes/kubernetes pull 110191",
     layer="kube",
-    breaks=(),
+    breaks=("readiness_probes_continue_during_termination",),
     faults="a readiness probe fails during the grace period",
     edits=(
         SourceEdit(

@@ -12,7 +12,7 @@ DEFECT = Defect(
     "so its Job waits forever.",
     source="kubernetes/kubernetes pull 115331",
     layer="kube",
-    breaks=(),
+    breaks=("synced_pods_match_the_store",),
     faults="deletion of a pending pod that has a finalizer",
     edits=(
         SourceEdit(

@@ -12,7 +12,7 @@ DEFECT = Defect(
     "scope's quota.",
     source="kubernetes/kubernetes pull 130060",
     layer="kube",
-    breaks=(),
+    breaks=("admission_charges_what_an_object_adds",),
     faults="activeDeadlineSeconds is added to a pod under a scoped quota",
     edits=(
         SourceEdit(

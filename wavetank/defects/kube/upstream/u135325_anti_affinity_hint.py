@@ -9,7 +9,7 @@ DEFECT = Defect(
     title="A pending pod is not requeued when the pod whose anti-affinity blocked it is deleted.",
     source="kubernetes/kubernetes pull 135325",
     layer="kube",
-    breaks=(),
+    breaks=("a_pod_that_fits_again_is_requeued",),
     faults="deletion of a pod with required anti-affinity",
     edits=(
         SourceEdit(

@@ -9,7 +9,7 @@ DEFECT = Defect(
     title="A failed removal of the tracking finalizer from a deleted Job's pod is never retried.",
     source="kubernetes/kubernetes pull 141329",
     layer="kube",
-    breaks=(),
+    breaks=("who_was_refused_tries_again",),
     faults="a deleted Job and a rejected write",
     edits=(
         SourceEdit(

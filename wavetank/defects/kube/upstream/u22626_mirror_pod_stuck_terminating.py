@@ -9,7 +9,7 @@ DEFECT = Defect(
     title="A deleted mirror pod is never replaced, and stays Terminating.",
     source="kubernetes/kubernetes pull 22626",
     layer="kube",
-    breaks=(),
+    breaks=("mirror_pods_are_replaced_when_outdated",),
     faults="graceful deletion of a mirror pod",
     edits=(
         SourceEdit(

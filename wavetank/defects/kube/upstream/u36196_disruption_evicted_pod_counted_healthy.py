@@ -12,7 +12,7 @@ DEFECT = Defect(
     "granted again.",
     source="kubernetes/kubernetes pull 36196",
     layer="kube",
-    breaks=(),
+    breaks=("an_eviction_is_paid_for",),
     faults="two evictions, with a budget sync between them",
     edits=(
         SourceEdit(

@@ -12,7 +12,7 @@ DEFECT = Defect(
     " that dependent.",
     source="kubernetes/kubernetes pull 47000",
     layer="kube",
-    breaks=(),
+    breaks=("an_owner_stays_until_its_orphans_are_free",),
     faults="orphan deletion and a rejected write",
     edits=(
         SourceEdit(

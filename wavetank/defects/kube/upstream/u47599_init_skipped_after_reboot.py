@@ -10,7 +10,7 @@ DEFECT = Defect(
     " again.",
     source="kubernetes/kubernetes pull 47599",
     layer="kube",
-    breaks=(),
+    breaks=("pods_resume_from_their_status",),
     faults="a node with an initialized pod loses power",
     edits=(
         SourceEdit(

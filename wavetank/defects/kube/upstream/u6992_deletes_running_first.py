@@ -9,7 +9,7 @@ DEFECT = Defect(
     title="A ReplicaSet that scales down deletes running pods and keeps pending ones.",
     source="kubernetes/kubernetes pull 6992",
     layer="kube",
-    breaks=(),
+    breaks=("the_least_useful_pods_go_first",),
     faults="a scale-down while some pods are pending or not ready",
     edits=(
         SourceEdit(

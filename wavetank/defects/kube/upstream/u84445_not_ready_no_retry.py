@@ -12,7 +12,7 @@ DEFECT = Defect(
     "node stays Ready.",
     source="kubernetes/kubernetes pull 84445",
     layer="kube",
-    breaks=(),
+    breaks=("silent_nodes_are_emptied_in_time",),
     faults="a node is lost, and one pod status write fails",
     edits=(
         SourceEdit(

@@ -12,7 +12,7 @@ DEFECT = Defect(
     " deleted.",
     source="kubernetes/kubernetes pull 85703",
     layer="kube",
-    breaks=(),
+    breaks=("an_event_that_creates_work_is_enqueued",),
     faults="an EndpointSlice is deleted or edited by another client",
     edits=(
         SourceEdit(

@@ -12,7 +12,7 @@ DEFECT = Defect(
     "the garbage collector.",
     source="kubernetes/kubernetes pull 91311",
     layer="kube",
-    breaks=(),
+    breaks=("slice_writes_follow_the_service",),
     faults="foreground deletion of a Service",
     edits=(
         SourceEdit(

@@ -12,7 +12,7 @@ DEFECT = Defect(
     "healthy pods.",
     source="kubernetes/kubernetes pull 94381",
     layer="kube",
-    breaks=(),
+    breaks=("evictions_follow_the_budget",),
     faults="a drain of an unready pod, with no disruption allowed",
     edits=(
         SourceEdit(
