@@ -128,6 +128,8 @@ def stop(
     if now >= deadline or sandbox.state == "stopped":
         yield KillPod(uid, "the grace period expired")
         return sandbox
+    if sandbox.overdue and has_done_its_work(pod, sandbox) and not still_runs(sandbox):
+        return sandbox  # it fails with DeadlineExceeded, whatever its exit codes are
     if now < since + hook:
         deadline = since + hook
     else:

@@ -64,6 +64,21 @@ def _named_paths(request: Patch, before: Any) -> Iterator[Path]:
                 yield from filter(None, _owned_paths(entry.get("fieldsV1") or {}))
 
 
+def _is_pruned(request: Patch, before: Any, path: Path, new: Any) -> bool:
+    """Return whether an apply removes a field that nobody owns, along with its emptied parent."""
+    if request.type != "apply" or new is not None:
+        return False
+    entries = before.metadata.rest.get("managedFields") or ()
+    owners = {
+        entry.get("manager")
+        for entry in entries
+        for owned in _owned_paths(entry.get("fieldsV1") or {})
+        if owned[:-1] == path[:-1]
+    }
+    is_applied = any(each[: len(path) - 1] == path[:-1] for each in _merged_paths(request.body))
+    return owners == {request.manager} and not is_applied
+
+
 def _changes(old: Any, new: Any, at: Path = ()) -> Iterator[tuple[Path, Any, Any]]:
     """Yield (field, old value, new value) for each difference. An absent value is None."""
     if old == new:
@@ -100,8 +115,9 @@ def a_patch_changes_only_its_fields(
     """A patch changes only the fields that it names, so it never undoes a concurrent update.
 
     The API server may also add defaults, and adjust a Service to a new type or policy. A strategic
-    patch replaces a PodDisruptionBudget's selector as a whole. A cluster with a mutating admission
-    webhook is exempt.
+    patch replaces a PodDisruptionBudget's selector as a whole. An apply that gives up the last
+    owned key of a map removes the map, and the model's controllers own none of the keys that they
+    set. A cluster with a mutating admission webhook is exempt.
     """
     for event in observed:
         request = event.request
@@ -116,7 +132,8 @@ def a_patch_changes_only_its_fields(
             named += [("spec", "selector")] * ("selector" in (request.body.get("spec") or ()))
         for path, old, new in _changes(encode_object(event.before), encode_object(event.obj)):
             is_named = any(path[: len(each)] == each[: len(path)] for each in named)
-            if not is_named and not _is_defaulted(event.kind, path, old, new):
+            is_explained = is_named or _is_defaulted(event.kind, path, old, new)
+            if not is_explained and not _is_pruned(request, event.before, path, new):
                 yield (
                     f"{event.sentence()}: {'.'.join(path)} changed from {old!r:.80} to "
                     f"{new!r:.80}, although the patch does not name that field"
