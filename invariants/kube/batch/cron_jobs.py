@@ -363,7 +363,10 @@ def cron_jobs_keep_up(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("kube", source=f"{DOCS}", within=rounds_to_converge)
 def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
-    """Each scheduled time soon gets a Job, and Jobs beyond the history limits are deleted."""
+    """Each scheduled time soon gets a Job, and Jobs beyond the history limits are deleted.
+
+    A time whose ``startingDeadlineSeconds`` have passed is skipped.
+    """
     if CRON_JOB_CONTROLLER not in plane.processes:
         return
     now = plane.now(plane.processes[CRON_JOB_CONTROLLER])
@@ -389,7 +392,7 @@ def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
             continue
         since = status.last_schedule_time or cron.metadata.creation_timestamp
         due = latest_scheduled_time(spec.schedule, spec.time_zone, since, now - MAX_START_DELAY)
-        if due is None:
+        if due is None or (deadline is not None and now - due >= deadline):
             continue
         existing = plane.object(Job.kind, f"{key_of(cron)}-{due // 60}")
         is_taken = existing is not None and not is_controlled_by(existing, cron)
