@@ -76,7 +76,8 @@ def render_bugs() -> str:
         "a historical bug or a variation of one; `wavetank hunt --defect ID` injects it into the "
         "model and searches for it. An *anomaly* is behaviour that Kubernetes or etcd has today, "
         "so nothing is injected: the option enables the invariant that it violates. `wavetank "
-        "defects ID` shows one entry in full. Each is listed "
+        "defects ID` shows one entry in full. A bug whose ID starts with U is from the detection "
+        "benchmark, and has no prepared configuration. Each is listed "
         "under the smallest model that has it.\n",
     ]
     for world in all_worlds():
