@@ -462,13 +462,15 @@ def _has_owner_of_kind(claim: PersistentVolumeClaim, kind: str) -> bool:
     within=rounds_to_converge,
     needs=runs_controllers(STATEFUL_SET_CONTROLLER),
     ghosts=(lost_claims,),
+    unless=pod_was_not_created_by_its_set,
 )
 def stateful_pods_have_their_claims(plane: ControlPlane, gone: frozenset[str]) -> Iterator[str]:
     """The claims of every StatefulSet pod eventually exist.
 
     A claim that is deleted under a running pod stays missing until the pod is recreated. So claims
     that a user may delete are exempt, as are garbage-collected claims of an earlier StatefulSet or
-    pod of the same name.
+    pod of the same name. So is an adopted pod: the controller creates missing claims only for a
+    pending pod that it keeps (``processReplica`` in ``stateful_set_control.go``).
     """
     configured = {key_of(obj) for obj in (*plane.config.objects, *plane.config.edits)}
     for owner in plane.objects(StatefulSet.kind):
@@ -478,4 +480,7 @@ def stateful_pods_have_their_claims(plane: ControlPlane, gone: frozenset[str]) -
                 key = f"{pod.metadata.namespace}/{name}-{pod.metadata.name}"
                 is_there = plane.object(PersistentVolumeClaim.kind, key) is not None
                 if not is_there and key not in configured | gone and not is_deleting(pod):
-                    yield f"pod {key_of(pod)} exists, but its PersistentVolumeClaim {key} does not"
+                    yield about(
+                        pod.metadata.uid,
+                        f"pod {key_of(pod)} exists, but its PersistentVolumeClaim {key} does not",
+                    )
