@@ -30,7 +30,7 @@ class PlainField(NamedTuple):
     inherited: bool = False
 
 
-_Prototype = attrs.make_class("Prototype", ["field"], frozen=True, slots=True)
+_Prototype = attrs.make_class("Prototype", ["_field"], frozen=True, slots=True)
 
 _SHARED_MEMBERS = {
     name: member

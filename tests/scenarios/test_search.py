@@ -59,7 +59,16 @@ def test_a_seed_survives_its_file_format():
 
 
 def test_a_bug_is_found_without_its_configuration_in_a_simplified_cluster():
-    request = HuntRequest.of(defect="T1", hints=False, budget="20000")
+    request = HuntRequest.of(defect="U120649", budget="20000")
     (trace,) = evolve(request, polishes=False).carry_out().traces
-    assert trace.config != request.defect.config
-    assert [each.kind for each in trace.config.objects] in (["Job"], ["CronJob"])
+    assert trace.invariant in request.defect.breaks
+    assert "CronJob" in {each.kind for each in trace.config.objects}
+    assert len(trace.config.objects) <= 2
+    assert len(trace.config.nodes) <= 1
+
+
+def test_without_hints_a_prepared_configuration_is_not_used():
+    prepared, unknown = HuntRequest.of(defect="T1"), HuntRequest.of(defect="T1", hints=False)
+    assert (prepared.config, prepared.scenarios) == (prepared.defect.config, None)
+    assert unknown.config == KUBE.config()
+    assert unknown.scenarios is not None

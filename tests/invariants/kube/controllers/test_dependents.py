@@ -198,7 +198,8 @@ def test_a_status_tells_what_there_is() -> None:
 
 def test_versions_in_use_are_kept() -> None:
     monitor = versions_in_use_are_kept
-    old = ReplicaSet(ObjectMeta("web-1", uid="web-1", owner_references=(owner_of(WEB),)))
+    labels, owners = WEB.spec.selector.match_labels, (owner_of(WEB),)
+    old = ReplicaSet(ObjectMeta("web-1", uid="web-1", labels=labels, owner_references=owners))
     keeps_none = evolve(WEB, spec=evolve(WEB.spec, revision_history_limit=0, paused=True))
     gone = Delete(old.kind, key_of(old))
     assert said_of(monitor, gone, keeps_none, evolve(old, spec=evolve(old.spec, replicas=0))) == []
