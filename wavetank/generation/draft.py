@@ -10,6 +10,7 @@ from attrs import define, field
 from wavetank.model.api.codec import decode, filled
 from wavetank.model.api.rows import KINDS
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.suspension import SUSPEND_HANDLER
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.worlds.kube import ON_REQUEST, STOCK
@@ -28,7 +29,7 @@ FAULTS = {
     "reconnect": 4,
     "refuse write": 8,
     "slow answer": 4,
-    "suspend handler": 4,
+    SUSPEND_HANDLER: 4,
     "unwell pod": 8,
 }
 """The fault limits of a generated cluster."""

@@ -13,6 +13,7 @@ from random import Random
 
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.suspension import SUSPEND_HANDLER
 from wavetank.model.cluster.users import configured
 from wavetank.scenarios.player import Player
 
@@ -54,6 +55,12 @@ EVENT_WEIGHTS = {
 WAITS = ("wait 1", "wait 1", "wait 2", "wait 7", "timer 1", "timer 3", "jump 60", "jump 310")
 
 CONTAINER_LANES = ("become_ready", "stop_container", "finish_container")
+
+REQUEST_TREATMENTS: tuple[str, ...] = (
+    *("refuse_write", "lose_answer", "crash"),
+    *("race", "race", "delay", "slow_answer"),
+)
+"""What may happen to the request that a script stops at. A repeated entry is more likely."""
 
 Phrase = Iterator[str]
 
@@ -217,17 +224,9 @@ class PhraseWriter:
 
     def _at_one_of(self, sites: Counter[str]) -> Phrase:
         random = self._random
-        treatments = (
-            "refuse_write",
-            "lose_answer",
-            "crash",
-            "race",
-            "race",
-            "delay",
-            "slow_answer",
-        )
-        if self._player.cluster.config.faults.get("suspend handler"):
-            treatments += ("suspend_handler",)  # type: ignore[assignment]
+        treatments = REQUEST_TREATMENTS
+        if self._player.cluster.config.faults.get(SUSPEND_HANDLER):
+            treatments += ("suspend_handler",)
         pairs = [(site, each) for site in sites for each in treatments]
         weights = [1 / (1 + self._tried[f"{site}:{each}"]) ** 2 for site, each in pairs]
         ((site, treatment),) = random.choices(pairs, weights)

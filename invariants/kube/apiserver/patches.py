@@ -65,7 +65,7 @@ def _named_paths(request: Patch, before: Any) -> Iterator[Path]:
 
 
 def _is_pruned(request: Patch, before: Any, path: Path, new: Any) -> bool:
-    """Return whether an apply removes a field that nobody owns, along with its emptied parent."""
+    """Return whether an apply removes an unmanaged field along with its emptied parent."""
     if request.type != "apply" or new is not None:
         return False
     entries = before.metadata.rest.get("managedFields") or ()

@@ -118,7 +118,7 @@ def a_forbidden_creation_is_retried(
 ) -> Iterator[str]:
     """A sync is retried soon if admission control rejected its pod or ReplicaSet.
 
-    No event tells the controller that a quota has room again.
+    The controller receives no event when a quota has room again.
     """
     sync = syncs.get(seen.process)
     if sync is None or (seen.requeue_after is not None and seen.requeue_after <= MAX_RETRY_DELAY):

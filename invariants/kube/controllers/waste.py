@@ -59,7 +59,7 @@ REACTIVE_CONTROLLERS = frozenset(
         *GARBAGE_COLLECTORS,
     }
 )
-"""The built-in controllers that come to rest unless something else writes."""
+"""The built-in controllers that become idle unless something else writes."""
 
 OTHER_CONTROLLERS = frozenset(
     {"cronjob-controller", "horizontal-pod-autoscaler", "pod-garbage-collector"}

@@ -87,5 +87,5 @@ def describe_requeue(seen: ReconcileRan) -> str:
 
 
 def is_requeued_within(seen: ReconcileRan, seconds: int) -> bool:
-    """Return whether the key is synced again after at most so many seconds."""
+    """Return whether the key is synced again within this number of seconds."""
     return seen.requeue_after is not None and seen.requeue_after <= seconds

@@ -1,7 +1,7 @@
 """The ConfigMaps and Secrets that a pod requires in order to start.
 
 A reference is a tuple (kind, name, key). An empty key refers to the whole object. Optional
-references are skipped unless they are asked for.
+references are skipped unless they are requested.
 """
 
 from __future__ import annotations

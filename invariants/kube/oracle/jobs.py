@@ -147,5 +147,5 @@ def finish_time(pod: Pod) -> int:
 
 
 def backoff_seconds(failures: int) -> int:
-    """Return the delay after so many consecutive failures: 10 s, 20 s, 40 s and so on."""
+    """Return the delay after this number of consecutive failures: 10 s, 20 s, 40 s and so on."""
     return min(MAX_BACKOFF, INITIAL_BACKOFF << min(failures - 1, 10)) if failures > 0 else 0

@@ -216,7 +216,7 @@ def a_preemption_is_carried_out(
             continue
         key, process = str(seen.key), after.processes[seen.process]
         if process.memory.plugins or after.config.controller_replicas > 1:
-            continue  # the ghost variable does not tell two leaders apart
+            continue  # the ghost variable does not distinguish two leaders
         if isinstance(seen, Asked):
             request = seen.request
             if isinstance(request, Delete) and (key, request.key) not in work.victims:
