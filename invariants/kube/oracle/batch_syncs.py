@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER, TTL_CONTROLLER
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
+from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
@@ -67,7 +68,7 @@ def batch_syncs(
     if not name.startswith(_RECORDED):
         return syncs
     if isinstance(seen, ReconcileBegan):
-        if seen.view.kinds != _WATCHES.get(name.partition("#")[0]):
+        if seen.view.kinds != _WATCHES.get(component_of(name)):
             return syncs
         return syncs.set(name, Sync(str(seen.key), seen.view, seen.memory))
     sync = syncs.get(name)

@@ -25,6 +25,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Get, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
+from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
@@ -61,7 +62,7 @@ def workload_syncs(
     if not name.startswith(_RECORDED):
         return syncs
     if isinstance(seen, ReconcileBegan):
-        controller = name.partition("#")[0]
+        controller = component_of(name)
         if controller not in _RECORDED:
             return syncs
         return syncs.set(name, Sync(controller, str(seen.key), seen.view, seen.memory))
