@@ -6,7 +6,7 @@ Run ``python -m tests.docs.linters`` or ``make docs``.
 from collections.abc import Iterator
 
 from tests.paths import ROOT
-from wavetank.checks.finding_types import FINDING_TYPES, finding_type
+from wavetank.checks.finding_types import all_finding_types, finding_type
 from wavetank.checks.linters import (
     CHECKS_BY_FINDING,
     HARMLESS_CHECKS,
@@ -59,7 +59,7 @@ def _row(label: str, headline: str, name: str) -> str:
 def _lines() -> Iterator[str]:
     yield INTRODUCTION
     linted = (finding_type(name) for name in CHECKS_BY_FINDING if name != INVALID_MANIFEST)
-    for each in sorted({*FINDING_TYPES, *linted}):
+    for each in sorted({*all_finding_types(), *linted}):
         yield _row(f"`{each.id}`", each.headline, each.name)
     yield _row("none (exit code 2)", "API validation rejects the manifest", INVALID_MANIFEST)
     for heading, checks in ((HARMLESS, HARMLESS_CHECKS), (POLICY, POLICY_CHECKS)):

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import NamedTuple
+
+from wavetank.checks.rules import declared
 
 GENERATED_NODES_SUFFIX = ", on the nodes that were made up"
 """Ends the name of a finding that depends on generated nodes."""
@@ -16,16 +19,17 @@ class FindingType(NamedTuple):
 
     - ``id``: its stable identifier, for ``--accept``, SARIF and JUnit.
     - ``headline``: what reports print. It may be reworded.
-    - ``name``: its original headline, which ``ManifestFinding.name`` and JSON keep.
+    - ``name``: its original headline, which ``ManifestFinding.name`` and JSON keep. A new type
+      has none, and its findings are named by its id.
     """
 
     id: str
     headline: str
-    name: str
+    name: str = ""
 
     def is_called(self, text: str) -> bool:
         """Return whether ``text`` is its id, headline, name or former SARIF rule id."""
-        return _slug(text) in map(_slug, self)
+        return _slug(text) in map(_slug, filter(None, self))
 
 
 FINDING_TYPES = (
@@ -239,7 +243,15 @@ FINDING_TYPES = (
     ),
 )
 
-_BY_NAME = {each.name: each for each in FINDING_TYPES}
+
+def all_finding_types() -> tuple[FindingType, ...]:
+    """Return the types above and those that the modules in ``rules`` declare."""
+    return (*FINDING_TYPES, *declared("FINDING_TYPES"))
+
+
+@cache
+def _by_name() -> dict[str, FindingType]:
+    return {key: each for each in all_finding_types() for key in (each.id, each.name) if key}
 
 
 def finding_type(name: str) -> FindingType:
@@ -250,7 +262,7 @@ def finding_type(name: str) -> FindingType:
     if name.endswith(VIOLATION_SUFFIX):
         invariant = name.removesuffix(VIOLATION_SUFFIX).replace(" ", "_")
         return FindingType(_slug(invariant), f"Invariant {invariant} is violated", name)
-    return _BY_NAME.get(name) or FindingType(_slug(name), name, name)
+    return _by_name().get(name) or FindingType(_slug(name), name, name)
 
 
 def _slug(text: str) -> str:

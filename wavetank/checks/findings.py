@@ -14,18 +14,25 @@ from wavetank.traces.trace import Trace
 
 
 class Severity(Enum):
-    """The severity of a finding: a definite problem, undecided, or possibly intended."""
+    """The severity of a finding, in the order of a report.
+
+    - ``WRONG``: an error. The install, upgrade or drain fails, or traffic stops. It exits 1.
+    - ``UNDECIDED``: the check reached no verdict.
+    - ``WARNING``: specific to these manifests and probably unintended, but no certain failure.
+    - ``NOTE``: routine or informative. All notes of one type are printed as one line.
+    """
 
     WRONG = "wrong"
     UNDECIDED = "undecided"
     WARNING = "warning"
+    NOTE = "note"
 
 
 @frozen
 class ManifestFinding:
     """One finding.
 
-    - ``name``: the key of its type, which has the id and the headline (see :attr:`type`).
+    - ``name``: the id or name of its type (see :attr:`type`).
     - ``story``: the explanation, one line each.
     - ``suggestion``: how to fix it.
     - ``weight``: its severity.
@@ -34,6 +41,8 @@ class ManifestFinding:
     - ``shown``, ``happened``: the trace that reproduces it, if any, and a summary of its events.
     - ``blames``: the fields or kinds responsible, where several can cause this finding.
     - ``experiment``: how to obtain such a trace.
+    - ``field_path``: the field to change within ``about`` (``spec.ports[0].targetPort``), which
+      gives the line number. For a field that is not set, its nearest parent is used.
     """
 
     name: str
@@ -46,6 +55,7 @@ class ManifestFinding:
     happened: tuple[str, ...] = ()
     blames: tuple[str, ...] = ()
     experiment: Experiment | None = field(default=None, eq=False, repr=False)
+    field_path: str = ""
 
     @property
     def type(self) -> FindingType:

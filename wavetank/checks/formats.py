@@ -19,7 +19,12 @@ from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.traces.trace import Trace
 from wavetank.version import __version__
 
-SARIF_LEVELS = {Severity.WRONG: "error", Severity.WARNING: "warning", Severity.UNDECIDED: "note"}
+SARIF_LEVELS = {
+    Severity.WRONG: "error",
+    Severity.WARNING: "warning",
+    Severity.UNDECIDED: "note",
+    Severity.NOTE: "note",
+}
 """The SARIF level of each severity."""
 
 

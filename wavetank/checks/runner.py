@@ -38,6 +38,7 @@ from wavetank.checks.rollouts import (
     check_slow_rollouts,
 )
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
+from wavetank.checks.rules import declared
 from wavetank.checks.selectors import check_selectors
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.extensions import invariants_for
@@ -114,7 +115,7 @@ def run_static_checks(
     yield from (
         about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
     )
-    for causes in STATIC_CHECKS:
+    for causes in (*STATIC_CHECKS, *declared("STATIC_CHECKS")):
         yield from causes(manifests)
 
 
@@ -225,8 +226,10 @@ def check(
     days, result = OperationsResult(), HuntResult(MANIFESTS_WORLD, seed, limit, None, 0, 0, 0.0, ())
     with time_limit(share(EXPERIMENT_SHARE)) as suspecting, hang_watchdog():
         causes += adjust_for_generated_nodes(
-            _keep_confirmed(suspect_misconfigurations(manifests), config), manifests
+            _keep_confirmed(_suspect(manifests), config), manifests
         )
+        for simulate in declared("SIMULATED_CHECKS"):
+            causes += adjust_for_generated_nodes(simulate(manifests, config), manifests)
     with time_limit(share(EXPERIMENT_SHARE)), hang_watchdog():
         _reproduce_findings(causes, config)
     if not not_hunted:
@@ -289,6 +292,11 @@ def _restrict(
         # healthy nodes can miss heartbeats.
         config = evolve(config, timely_heartbeats=timely_heartbeats)
     return config, why
+
+
+def _suspect(manifests: Manifests) -> Iterator[ManifestFinding]:
+    for suspect in (suspect_misconfigurations, *declared("CONFIRMED_CHECKS")):
+        yield from suspect(manifests)
 
 
 def _keep_confirmed(

@@ -1,4 +1,4 @@
-"""Discovery of the built-in invariants by folder, so that a new file needs no registration."""
+"""Discovery of the built-in invariants and checks by folder: a new file needs no registration."""
 
 from __future__ import annotations
 
@@ -17,11 +17,14 @@ _BUILT_IN = "wavetank.invariants."
 def invariant_modules(name: str) -> tuple[str, ...]:
     """Return every module in and below the built-in invariant package ``name``, sorted.
 
-    Any other name, such as a user's module, is returned alone. Subfolders need no ``__init__.py``.
+    Any other name, such as a user's module, is returned alone.
     """
-    if not name.startswith(_BUILT_IN):
-        return (name,)
-    modules = [name]
+    return (name, *modules_below(name)) if name.startswith(_BUILT_IN) else (name,)
+
+
+def modules_below(name: str) -> tuple[str, ...]:
+    """Return every module below the package ``name``, sorted. Subfolders need no ``__init__``."""
+    modules = []
     for folder in getattr(import_module(name), "__path__", ()):
         for path in sorted(Path(folder).rglob("*.py")):
             parts = path.relative_to(folder).with_suffix("").parts
