@@ -56,6 +56,7 @@ from wavetank.inventory.kinds import (
 )
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests, read_manifests
+from wavetank.manifests.ordering import in_canonical_order
 from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.step_failures import hang_watchdog
@@ -211,7 +212,7 @@ def check(
     """
     limit = HuntBudget.parse(budget)
     ends = time.monotonic() + (float("inf") if limit.seconds is None else limit.seconds)
-    manifests = as_installed(read_manifests(paths))
+    manifests = as_installed(in_canonical_order(read_manifests(paths)))
     config, made_up = build_kube_config(manifests)
     config = conditions.of(config)
     layer, restrictions = layer_named(MANIFESTS_WORLD), conditions.restrictions

@@ -249,9 +249,13 @@ def _run(arguments: Sequence[str]) -> int:
 def _dispatch(options: argparse.Namespace) -> int:
     """Run the command. An ``exit()`` call in a user's extension is reported as invalid input."""
     from wavetank.cli.terminal import Verbosity, verbosity
+    from wavetank.support.namespaces import default_namespace
 
     try:
-        with verbosity(Verbosity(options.verbose - options.quiet)):
+        with (
+            verbosity(Verbosity(options.verbose - options.quiet)),
+            default_namespace(getattr(options, "namespace", None)),
+        ):
             code: int = options.run(options)
     except SystemExit as error:
         place = _extension_location(error)

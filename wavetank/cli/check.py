@@ -23,6 +23,7 @@ from wavetank.cli.options import (
     add_extension_option,
     add_format_option,
     add_limit_options,
+    add_namespace_option,
     add_restriction_options,
     add_save_options,
     add_seed_option,
@@ -94,6 +95,7 @@ def add_to(commands: Any) -> None:
         metavar="ID[=OBJECT]",
         help="Suppress findings with this id, for all objects or for one (repeatable)",
     )
+    add_namespace_option(parser)
     parser.set_defaults(run=run)
 
 

@@ -15,7 +15,7 @@ from rich.table import Table
 
 from wavetank.checks.placement import PlacementReport, decide_placement, read_demand
 from wavetank.checks.placing.questions import ALL_WORKLOADS, Question
-from wavetank.cli.options import add_format_option, add_timeout_option
+from wavetank.cli.options import add_format_option, add_namespace_option, add_timeout_option
 from wavetank.cli.terminal import print_line, print_result, print_table, status
 from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided
 from wavetank.invariants.feasibility.deadline import OutOfTime, start_deadline
@@ -96,6 +96,7 @@ def add_to(commands: Any) -> None:
         f"(default: {DEFAULT_TIMEOUT_SECONDS:g}s after reading)",
     )
     add_format_option(parser)
+    add_namespace_option(parser)
     parser.set_defaults(run=run)
 
 

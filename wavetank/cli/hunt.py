@@ -24,6 +24,7 @@ from wavetank.cli.options import (
     add_jobs_option,
     add_limit_options,
     add_model_option,
+    add_namespace_option,
     add_refine_option,
     add_restriction_options,
     add_save_options,
@@ -151,6 +152,7 @@ def add_to(commands: Any) -> None:
     add_restriction_options(parser)
     add_alias(parser, "--without", action="append", default=[])
     _add_search_options(parser.add_argument_group("search"))
+    add_namespace_option(parser)
     parser.set_defaults(run=run)
 
 
@@ -337,6 +339,7 @@ def _request_arguments(options: argparse.Namespace) -> dict[str, Any]:
         "driver": options.driver or WALK,
         "settings": tuple(settings),
         "restrictions": restrictions_of(options),
+        "namespace": options.namespace,
         "manifests": tuple(paths),
         "variant": options.variant,
         "refine": options.refine,

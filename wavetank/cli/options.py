@@ -150,6 +150,17 @@ def add_seed_option(
     parser.add_argument("--seed", type=int, default=0, metavar="N", help=help)
 
 
+def add_namespace_option(parser: argparse.ArgumentParser, also: str = "") -> None:
+    """Add ``--namespace`` and ``-n``. ``main`` applies it to all manifests that a command reads."""
+    parser.add_argument(
+        "-n",
+        "--namespace",
+        default="",
+        metavar="NAME",
+        help=f"Namespace of the objects whose manifest names none{also} (default: default)",
+    )
+
+
 def add_restriction_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that restrict what happens in a run. Read them with :func:`restrictions_of`.
 

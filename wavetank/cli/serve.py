@@ -15,6 +15,7 @@ from wavetank.cli.options import (
     add_alias,
     add_extension_option,
     add_model_option,
+    add_namespace_option,
     add_save_options,
     parse_fault_kinds,
     trace_folder_of,
@@ -95,6 +96,7 @@ def add_to(commands: Any) -> None:
     )
     add_extension_option(parser)
     add_save_options(parser)
+    add_namespace_option(parser)
     parser.set_defaults(run=run, after_dashes=[])
 
 

@@ -10,6 +10,7 @@ from typing import Any
 from wavetank.cli.options import (
     add_extension_option,
     add_model_option,
+    add_namespace_option,
     add_output_option,
     add_restriction_options,
     add_save_options,
@@ -81,6 +82,7 @@ def add_to(commands: Any) -> None:
     add_save_options(parser)
     add_restriction_options(parser)
     add_extension_option(parser)
+    add_namespace_option(parser)
     parser.set_defaults(run=run)
 
 

@@ -16,6 +16,7 @@ from wavetank.cli.options import (
     add_alias,
     add_extension_option,
     add_format_option,
+    add_namespace_option,
     add_save_options,
     add_timeout_option,
     trace_folder_of,
@@ -26,6 +27,7 @@ from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.files import SUFFIXES
+from wavetank.manifests.ordering import in_canonical_order
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.memory import DEFAULT
@@ -108,7 +110,7 @@ def add_to(commands: Any) -> None:
         help="Add this many replacement nodes before each wave",
     )
     add("--like", default="", metavar="NODE", help="Use this node as the template for added nodes")
-    add("-n", "--namespace", default="", help="Namespace of the workloads to scale")
+    add_namespace_option(parser, ", and of the workloads to scale")
     add("--replicas", default="", metavar="N", help="Scale to this number of replicas")
     add("--force", action="store_true", help="Let a drain delete pods that have no controller")
     add("--scheduler-config", metavar="FILE", type=Path, help="Use this KubeSchedulerConfiguration")
@@ -144,9 +146,10 @@ def run(options: argparse.Namespace) -> int:
         )
     paths = options.filename or list(filter(_is_path, options.words))
     verb, *words = [each for each in options.words if options.filename or each not in paths] or [""]
-    question = WhatIfQuestion(
-        verb, tuple(words), **{name: getattr(options, name) for name in VERBS_BY_OPTION}
-    )
+    given = {name: getattr(options, name) for name in VERBS_BY_OPTION}
+    if verb not in VERBS_BY_OPTION["namespace"]:
+        del given["namespace"]  # it applies only to reading
+    question = WhatIfQuestion(verb, tuple(words), **given)
     validate_question(question)
     if not paths:
         raise BadInput(
@@ -191,7 +194,7 @@ def _evaluate(
     assumed: dict[str, list[str]] = {}
     with deadline(options.timeout) as limit, logged_status("reading the cluster") as set_status:
         try:
-            base = load_cluster(read_dump(paths), config)
+            base = load_cluster(in_canonical_order(read_dump(paths)), config)
             assumed, nodes = base.facts.assumptions, len(base.snapshot.nodes)
             size = f"{format_count(nodes, 'node')}, {format_count(len(base.facts.pods), 'pod')}"
             set_status(str(question))

@@ -26,6 +26,7 @@ from wavetank.proofs.refinement import refinement_invariants
 from wavetank.runs.run import Run
 from wavetank.support.bundled_files import is_existing_path
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.support.namespaces import default_namespace
 from wavetank.support.round_robin import interleave
 from wavetank.traces.trace import Trace
 from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
@@ -110,6 +111,7 @@ class HuntRequest:
         refine: bool = False,
         hints: bool = True,
         coverage: bool = False,
+        namespace: str | None = None,
     ) -> HuntRequest:
         """Build a request from the user's options. Raises ``BadInput``.
 
@@ -119,6 +121,7 @@ class HuntRequest:
         - ``settings``: configuration such as ``members=5``.
         - ``restrictions``: limits on faults and user operations.
         - ``manifests``: paths of manifests that describe the cluster.
+        - ``namespace``: the namespace of the manifests that name none.
         - ``variant``: the name of the only variant to use.
         - ``hints``: if False, a defect is hunted as an unknown bug, without its configuration.
 
@@ -132,9 +135,10 @@ class HuntRequest:
         layer = layer_named(
             world or (MANIFESTS_WORLD if manifests else _choose_model(bug, invariant))
         )
-        config, made_up, left_out = (
-            load_manifests(layer, manifests) if manifests else (layer.config(), (), ())
-        )
+        with default_namespace(namespace):
+            config, made_up, left_out = (
+                load_manifests(layer, manifests) if manifests else (layer.config(), (), ())
+            )
         if bug is not None and not is_applicable_to(bug, layer):
             raise BadInput(
                 f"defect {bug.id} needs the {bug.layer} model, not {layer.name}; "

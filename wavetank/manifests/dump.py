@@ -37,6 +37,7 @@ from wavetank.model.api.objects import as_stored, decode_object
 from wavetank.model.api.pod import Pod, PodSpec, PodStatus
 from wavetank.model.api.schema import openapi
 from wavetank.model.evolve import evolve
+from wavetank.support.namespaces import current_namespace
 
 LARGE_DUMP_CHARS = 200_000
 """Minimum length, in characters, at which a text is read as a dump."""
@@ -137,7 +138,7 @@ class _Dump:
         if meta_key not in self._metadata:
             if any(openapi.check({"metadata": meta}, openapi.struct_of("v1", "Pod") or "")):
                 raise UnsupportedSyntax
-            namespace = meta.get("namespace") or "default"
+            namespace = meta.get("namespace") or current_namespace()
             self._metadata[meta_key] = decode(ObjectMeta, {**meta, "namespace": namespace})
         return Pod(
             evolve(self._metadata[meta_key], name=name, uid=uid),
@@ -198,7 +199,7 @@ def _decode_builtin(data: dict[str, Any]) -> Any:
     if struct is not None and not all(map(_is_ignorable, openapi.check(data, struct))):
         raise UnsupportedSyntax
     obj: Any = decode_object(data)
-    namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
+    namespace = (obj.metadata.namespace or current_namespace()) if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
     if not all(map(_is_ignorable, causes_of(obj))):
         raise UnsupportedSyntax

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from attrs import field
 
 from wavetank.model.values import frozen
 from wavetank.support.errors import BadInput
@@ -40,13 +41,19 @@ def _printable(text: str, limit: int = 80) -> str:
 
 @frozen
 class SourceLocation:
-    """The source location of a value: file, document number, line, field path and object."""
+    """The source location of a value: file, document number, line, field path and object.
+
+    ``template`` is the Helm template that the document names in a ``# Source:`` comment. ``tree``
+    is the parsed object, for the lines of its fields.
+    """
 
     file: str
     document: int
     line: int
     path: str = ""
     object: str = ""
+    template: str = ""
+    tree: Located | None = field(default=None, eq=False, repr=False)
 
     def error(self, message: str) -> BadInput:
         """Return a ``BadInput`` with this location prefixed to ``message``."""

@@ -19,6 +19,7 @@ from wavetank.manifests.approximations import (
     keda_min_replicas,
 )
 from wavetank.manifests.files import read_texts, render_hint
+from wavetank.manifests.helm_sources import HelmSources
 from wavetank.manifests.located_yaml import Located, SourceLocation, parse_documents
 from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS, may_create_pods
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
@@ -41,6 +42,7 @@ from wavetank.model.values import frozen
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.cel import cel_rules
 from wavetank.support.errors import BadInput
+from wavetank.support.namespaces import current_namespace
 
 ErrorFilter = Callable[[Cause], bool]
 """A predicate that returns True for a validation error that should be tolerated."""
@@ -161,8 +163,9 @@ def read_manifests_text(
 ) -> Manifests:
     """Read manifests from (file name, text) pairs."""
     items = [
-        (item, place)
+        (item, evolve(place, template=sources.template_at(place.line)))
         for name, text in texts
+        for sources in (HelmSources(text),)
         for number, document in parse_documents(text, name)
         for item, place in _expand_lists(document, SourceLocation(name, number, document.line))
     ]
@@ -354,7 +357,7 @@ def _read_object(
         name = _string_of(metadata.value.get("name")) or _string_of(
             metadata.value.get("generateName")
         )
-    place = evolve(place, path="", object=f"{row.kind} {name}".strip())
+    place = evolve(place, path="", object=f"{row.kind} {name}".strip(), tree=item)
     for path, number in item.not_json():
         message = f"expected a valid JSON number, found {number.text}"
         raise _located_error(Cause(path, INVALID, message), item, place)
@@ -376,7 +379,7 @@ def _read_object(
         obj = decode_object(data, defined)
     except Undecodable as error:
         raise _located_error(Cause(error.path, error.reason, error.message), item, place) from None
-    namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
+    namespace = (obj.metadata.namespace or current_namespace()) if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
     if is_event:
         return obj, place

@@ -1,0 +1,24 @@
+"""The ``# Source:`` comments with which ``helm template`` names the template of each document."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+
+_MARK = re.compile(r"^(?:---(?!\S)|# Source: (\S+))", re.MULTILINE)
+
+
+class HelmSources:
+    """An index of one text's comments. Each applies until the end of its document."""
+
+    def __init__(self, text: str) -> None:
+        self._lines, self._templates = [0], [""]
+        line, counted = 1, 0
+        for mark in _MARK.finditer(text) if "# Source: " in text else ():
+            line, counted = line + text.count("\n", counted, mark.start()), mark.start()
+            self._lines.append(line)
+            self._templates.append(mark[1] or "")
+
+    def template_at(self, line: int) -> str:
+        """Return the template that this line was rendered from, or ""."""
+        return self._templates[bisect_right(self._lines, line) - 1]

@@ -1,0 +1,37 @@
+"""The namespace of objects whose manifest names none, as set by ``--namespace``.
+
+As with ``helm install -n``, an object that names a namespace keeps it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+
+from wavetank.support.errors import BadInput, truncate_name
+
+_DNS_LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
+
+_current = ContextVar("namespace", default="default")
+
+
+def current_namespace() -> str:
+    """Return the namespace that readers give to objects without one."""
+    return _current.get()
+
+
+@contextmanager
+def default_namespace(name: str | None) -> Iterator[None]:
+    """Within the block, read objects without a namespace into ``name``. None changes nothing."""
+    if name and not _DNS_LABEL.fullmatch(name):
+        raise BadInput(
+            f"--namespace {truncate_name(name)!r}: expected at most 63 lowercase letters, digits "
+            "and hyphens, starting and ending with a letter or digit"
+        )
+    token = _current.set(name or current_namespace())
+    try:
+        yield
+    finally:
+        _current.reset(token)
