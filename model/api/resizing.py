@@ -13,6 +13,7 @@ from wavetank.model.api.carried import text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
+from wavetank.model.api.pod_sizes import allocated_spec, sizes_of, with_sizes
 from wavetank.model.api.wire import NOTHING
 from wavetank.model.evolve import evolve
 
@@ -25,13 +26,18 @@ _FIELDS = (("containers", "containers"), ("init_containers", "initContainers"))
 def resized(pod: Pod, wanted: Pod) -> Pod:
     """Return ``pod`` with only its resources and resize policies taken from ``wanted``.
 
-    If the container names differ, return ``wanted`` unchanged, so that validation rejects it.
+    If the container names differ, return ``wanted`` unchanged, so that validation rejects it. The
+    status gets the present resources, which the model's kubelet omits until a pod is resized.
     """
     old_spec, spec = pod.spec, wanted.spec
     if _names(old_spec) != _names(spec):
         return wanted
+    status = pod.status
+    if status.container_statuses and sizes_of(spec) != sizes_of(old_spec):
+        status = with_sizes(status, old_spec, sizes_of(allocated_spec(pod)))
     return evolve(
         pod,
+        status=status,
         spec=evolve(
             old_spec,
             resources=spec.resources,

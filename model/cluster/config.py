@@ -161,6 +161,8 @@ class KubeConfig:
       including those that controllers create (``edits.py``).
     - ``apply_with``: how users apply a manifest: as an ``update`` of the whole object, as a
       client-side ``merge`` or ``strategic`` patch, or as a server-side ``apply``.
+    - ``extra_controllers``: optional controllers to run in addition to ``controllers``.
+    - ``quorums``: by image, how many pods must run and find each other before one becomes ready.
     """
 
     nodes: tuple[Node, ...] = (
@@ -203,3 +205,5 @@ class KubeConfig:
     apply_with: str = field(
         default="update", validator=one_of("update", "merge", "strategic", "apply")
     )
+    extra_controllers: tuple[str, ...] = ()
+    quorums: FrozenMap[str, int] = FrozenMap()

@@ -17,6 +17,7 @@ from wavetank.model.client.process import enqueue
 from wavetank.model.cluster.cast import KUBELET, component_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.quorums import lacks_quorum
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.kubelet.kubelet import kubelet_of
@@ -233,6 +234,17 @@ def _can_get_ready(sandbox: Sandbox) -> bool:
     )
 
 
+_why_not_startable = _why_not(
+    _can_get_ready, "the pod is not running, cannot become ready, or is already ready"
+)
+
+
+def _why_not_ready(plane: ControlPlane, action: OfPod) -> str | None:
+    if plane.config.quorums and lacks_quorum(plane, action.pod):
+        return "the pod finds too few peers for a quorum"
+    return _why_not_startable(plane, action)
+
+
 def _can_finish(sandbox: Sandbox) -> bool:
     return sandbox.state == "running" and any(map(_runs_to_its_end, sandbox.containers))
 
@@ -301,9 +313,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             BecomeReady,
             _changes(_can_get_ready, lambda sandbox, now: _with_readiness(sandbox, True, now)),
             _pods,
-            _why_not(
-                _can_get_ready, "the pod is not running, cannot become ready, or is already ready"
-            ),
+            _why_not_ready,
             weight=10,
             candidates=_there(BecomeReady),
         ),

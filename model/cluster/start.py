@@ -91,7 +91,7 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
         faults=Faults(config.faults),
     )
     kinds = {obj.kind for obj in (*config.objects, *config.edits)}
-    further = NAMES[1 : len(config.schedulers)]
+    further = (*NAMES[1 : len(config.schedulers)], *config.extra_controllers)
     for name in cast.playing(config.controllers, config.controller_replicas, kinds, further):
         plane = _add_process(plane, cast, name, kinds)
     for node in config.nodes:

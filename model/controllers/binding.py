@@ -6,7 +6,7 @@ provisioned volume has the size that the claim requests.
 
 With ``WaitForFirstConsumer``, a claim stays unbound until the scheduler selects a node for a pod
 that uses it (or, if the scheduler ignores claims, until such a pod has a node). The volume is then
-provisioned in that node's zone.
+provisioned in that node's zone, unless it is a shared file system.
 
 The controller runs in served clusters, and when the initial state has a StorageClass or a
 PersistentVolume. Otherwise claims are not managed here.
@@ -137,7 +137,8 @@ def provisioned(
 ) -> PersistentVolume:
     """Return the volume that the storage class's provisioner creates for the claim.
 
-    If ``node`` is given, node affinity pins the volume to that node's zone.
+    If ``node`` is given, node affinity pins the volume to that node's zone. A ReadWriteMany file
+    system is served over the network, so only ``allowedTopologies`` gives it a zone.
     """
     name = f"pvc-{claim.metadata.uid}"
     rest = {
@@ -147,7 +148,8 @@ def provisioned(
     }
     rest["volumeMode"] = claim.spec.rest.get("volumeMode", "Filesystem")
     zone = "" if node is None else node.metadata.labels.get(ZONE, "")
-    if zone:
+    is_shared = "ReadWriteMany" in modes_of(claim) and rest["volumeMode"] == "Filesystem"
+    if zone and (not is_shared or of.rest.get("allowedTopologies")):
         in_zone = {"key": ZONE, "operator": "In", "values": [zone]}
         rest["nodeAffinity"] = freeze(
             {"required": {"nodeSelectorTerms": [{"matchExpressions": [in_zone]}]}}

@@ -17,6 +17,7 @@ from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.pod_sizes import counted_spec, sizes_of
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
@@ -97,6 +98,13 @@ def _changes_scope(event: WatchEvent) -> bool:
     return isinstance(event.old, Pod) and has_deadline(event.old) != has_deadline(event.obj)
 
 
+def _changes_size(event: WatchEvent) -> bool:
+    """Return whether a resize has changed what a pod is charged."""
+    if not isinstance(event.old, Pod) or event.obj.metadata.generation < 2:
+        return False
+    return sizes_of(counted_spec(event.old)) != sizes_of(counted_spec(event.obj))
+
+
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the quotas whose usage may have dropped, or whose spec changed."""
     if event.kind == ResourceQuota.kind:
@@ -104,6 +112,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         return (event.key,) if is_new else ()
     ended = isinstance(event.obj, Pod) and is_terminal(event.obj)
     ended = ended or _changes_scope(event)  # for the quotas of its old scope
+    ended = ended or _changes_size(event)
     service_changed = event.kind == Service.kind and event.old is not None
     if event.type != "DELETED" and not ended and not service_changed:
         return ()

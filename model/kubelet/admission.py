@@ -3,7 +3,7 @@
 Models ``HandlePodAdditions`` (pkg/kubelet/kubelet.go) and ``generalFilter``
 (pkg/kubelet/lifecycle/predicate.go). A restarted kubelet has no record of earlier admissions. It
 admits all of its node's pods again, oldest first, and rejects a pod that no longer fits even if it
-is running.
+is running. A pod with a pending resize is admitted at its allocated size.
 
 The cached node labels may be stale, so the kubelet rereads the node before it rejects a pod for
 node affinity. It restores the readiness of running containers from the pod status in the API, if
@@ -19,6 +19,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_sizes import allocated_spec, sizes_of, with_sizes
 from wavetank.model.api.selectors import node_affinity_matches
 from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.asks import Ask, Recall, Remember
@@ -40,7 +41,7 @@ def admission_refusal(machine: Machine, pod: Pod, node: Node) -> str | None:
 
     ``machine`` must contain all pods that already use the node's capacity.
     """
-    resource = lacking(machine, requests_of(pod.spec))
+    resource = lacking(machine, requests_of(allocated_spec(pod)))
     if resource is not None:
         return f"OutOf{resource}"
     return None if has_its_labels(pod, node) else AFFINITY
@@ -108,12 +109,14 @@ def admit_all(view: View, memory: Memory) -> Program[Ask, Any, None]:
             key_of(pod) == key_of(static_pod) for static_pod in machine.static
         ):
             continue
+        sandbox = machine.pods.get(pod.metadata.uid)
+        if sandbox is not None and sandbox.allocated not in ((), sizes_of(pod.spec)):
+            pod = evolve(pod, status=with_sizes(pod.status, pod.spec, sandbox.allocated))
         reason = admission_refusal(admitted, pod, node)
         if reason is None:
             admitted = admitted.with_pod(_room_of(pod))
         else:
             rejected[pod.metadata.uid] = reason
-        sandbox = machine.pods.get(pod.metadata.uid)
         if sandbox is not None and not sandbox.is_known:
             yield from take_over_readiness(pod, sandbox, view.now)
     yield Remember(evolve(memory, has_begun=True, refused=FrozenMap(rejected)))
@@ -124,7 +127,7 @@ def _age(pod: Pod) -> tuple[int, str]:
 
 
 def _room_of(pod: Pod) -> Sandbox:
-    return Sandbox(key_of(pod), pod.metadata.uid, requests_of(pod.spec))
+    return Sandbox(key_of(pod), pod.metadata.uid, requests_of(allocated_spec(pod)))
 
 
 def take_over_readiness(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, None]:

@@ -1,7 +1,7 @@
 """Duration of container lifecycle hooks (postStart and preStop).
 
-Models ``lifecycle`` (core/v1 ``types.go``) and ``pkg/kubelet/lifecycle``. A ``sleep`` action, or a
-sleep in an exec command, gives the duration. For any other hook it comes from the container's
+Models ``lifecycle`` (core/v1 ``types.go``) and ``pkg/kubelet/lifecycle``. A ``sleep`` action, or
+the sleeps in an exec command, give the duration. For any other hook it comes from the container's
 :class:`Behaviour`. Hooks never fail.
 """
 
@@ -14,7 +14,10 @@ from wavetank.model.machines.behaviour import Behaviour
 
 PRE_STOP, POST_START = "preStop", "postStart"
 
-_SLEEP = re.compile(r"\bsleep\s+(\d{1,6})s?\b")
+_SLEEP = re.compile(r"\bsleep\s+[\"']?(\d{1,6}(?:\.\d+)?)([smh]?)\b")
+_UNITS = {"": 1, "s": 1, "m": 60, "h": 3600}
+_BRANCH = re.compile(r"\b(if|case|while|until|for)\b|\|\||(?<![&>])&(?![&>])")
+"""Matches shell syntax with which a command may be skipped, repeated or run in the background."""
 
 
 def hook_seconds(container: Container, hook: str, behaviour: Behaviour | None = None) -> int:
@@ -24,7 +27,17 @@ def hook_seconds(container: Container, hook: str, behaviour: Behaviour | None = 
         return 0
     if handler.get("sleep"):
         return int(handler["sleep"]["seconds"])
-    sleep = _SLEEP.search(" ".join(map(str, (handler.get("exec") or {}).get("command", ()))))
-    if sleep is not None:
-        return int(sleep[1])
+    command = " ".join(map(str, (handler.get("exec") or {}).get("command", ())))
+    sleeps = _sleeps(command)
+    if sleeps:
+        return sleep_seconds(command) or sleeps[0]
     return (behaviour or Behaviour()).hook_takes
+
+
+def sleep_seconds(command: str) -> int:
+    """Return how long a command line certainly sleeps. A script with branches counts as 0."""
+    return 0 if _BRANCH.search(command) else sum(_sleeps(command))
+
+
+def _sleeps(command: str) -> list[int]:
+    return [int(float(number) * _UNITS[unit]) for number, unit in _SLEEP.findall(command)]

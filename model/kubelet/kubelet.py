@@ -17,6 +17,7 @@ from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, with_condit
 from wavetank.model.api.node import READY as NODE_READY
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active, is_terminal
+from wavetank.model.api.pod_sizes import DEFERRED
 from wavetank.model.apiserver.requests import Create, Response, Update, UpdateStatus
 from wavetank.model.client.asks import Ask, Enqueue, Recall, Reconciled, Reconciling, Remember, Tell
 from wavetank.model.client.controller import Controller, WatchEvent
@@ -32,6 +33,7 @@ from wavetank.model.kubelet.pressure import (
 from wavetank.model.kubelet.probing import probe, until_probes_turn
 from wavetank.model.kubelet.references import SYNC_SECONDS, follows, read_again
 from wavetank.model.kubelet.reporting import has_a_shut_gate, report
+from wavetank.model.kubelet.resize import RETRY_SECONDS, after_resize
 from wavetank.model.kubelet.starting import has_begun, start_containers, taken_on
 from wavetank.model.kubelet.static_pods import mirrored, static_pod_of
 from wavetank.model.kubelet.status import (
@@ -179,7 +181,7 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
 
 
 def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
-    """Admit the pod if it is new, run its probes, and then stop it or keep it running."""
+    """Admit the pod if it is new, probe and resize it, and then stop it or keep it running."""
     uid, now = pod.metadata.uid, view.now
     machine: Machine = yield Inspect()
     sandbox = machine.pods.get(uid)
@@ -202,7 +204,7 @@ def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
         return None
     if sandbox.stops_since is None:
         probed = (yield from probe(pod, sandbox, now)) if sandbox.is_known else sandbox
-        sandbox = with_its_end(pod, probed, now)
+        sandbox = with_its_end(pod, after_resize(machine, pod, probed), now)
         if has_a_shut_gate(pod, machine.granted) != sandbox.gated:
             sandbox = evolve(sandbox, gated=not sandbox.gated, ready_since=now)
         if sandbox is not probed:
@@ -220,6 +222,8 @@ def keep_running(
     A new pod (``is_new``) with no volumes to wait for is first reported after its containers start.
     """
     waits = [seconds_left(pod, sandbox, now)]
+    if sandbox.resize == DEFERRED:
+        waits.append(RETRY_SECONDS)
     if follows(pod):
         waits.append(SYNC_SECONDS)
         refreshed = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox

@@ -13,6 +13,7 @@ from wavetank.model.api.container_status import Terminated
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_sizes import allocated_spec, sizes_of
 from wavetank.model.client.asks import Ask, Look, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -44,7 +45,7 @@ from wavetank.model.machines.container import (
     stage_of,
     started,
 )
-from wavetank.model.machines.life import living
+from wavetank.model.machines.life import living, with_ports_bound
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
 from wavetank.model.values import frozen
@@ -101,6 +102,7 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, int | None
                     )
                 given = prepared.given.get(run.name, FrozenMap())
                 run = evolve(begun(machine, pod, run, view.now), given=given, held_up_by="")
+                run = with_ports_bound(run, (*runs, *current.containers[len(runs) + 1 :]), view.now)
         runs.append(run)
     yield Remember(evolve(memory, back_offs=back_offs))
     current = evolve(with_containers(current, tuple(runs), view.now), mounted=prepared.mounted)
@@ -148,7 +150,7 @@ def container_named(pod: Pod, name: str) -> Container:
 
 def taken_on(machine: Machine, pod: Pod, now: int) -> Sandbox:
     """Build the sandbox for a newly admitted pod, before any of its containers runs."""
-    spec, since = pod.spec, pod.status.start_time
+    spec, since = allocated_spec(pod), pod.status.start_time
     stages = [(c, stage_of(c, is_init=True)) for c in spec.init_containers]
     stages += [(c, "main") for c in spec.containers]
     # the API status may be stale
@@ -158,6 +160,7 @@ def taken_on(machine: Machine, pod: Pod, now: int) -> Sandbox:
         key=key_of(pod),
         uid=pod.metadata.uid,
         requests=requests_of(spec),
+        allocated=sizes_of(spec),
         healthy=all(c.image not in machine.bad_images for c, _ in stages),
         start_time=now if since is None else since,
         containers=tuple(found_again(pod, run, now) for run in runs),

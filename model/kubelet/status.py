@@ -20,6 +20,7 @@ from wavetank.model.api.pod import READY, TERMINAL, Container, Pod, PodSpec, Pod
 from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.containers import should_run_again
+from wavetank.model.kubelet.resize import with_resize_status
 from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun, ended
 from wavetank.model.machines.life import KILLED, STOPPED
 from wavetank.model.machines.machine import Sandbox, with_containers
@@ -83,7 +84,7 @@ def reported_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
         not _is_new(run) or _waits(run, default_reason).reason != default_reason
         for run in runs.values()
     )
-    return evolve(
+    status = evolve(
         status,
         phase=phase,
         pod_ip=status.pod_ip or (pod_ip(sandbox.uid) if is_set_up else ""),
@@ -91,6 +92,7 @@ def reported_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
         container_statuses=_statuses(pod.spec.containers, runs, default_reason),
         init_container_statuses=_statuses(pod.spec.init_containers, runs, default_reason),
     )
+    return with_resize_status(status, pod, sandbox) if sandbox.resize else status
 
 
 def _as_told(run: ContainerRun, spec: PodSpec) -> ContainerRun:

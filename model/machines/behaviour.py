@@ -32,6 +32,7 @@ class Behaviour:
     - ``hook_takes``: the duration of its preStop hook's command or request.
     - ``memory``, ``leaks``: its initial memory use in bytes, and the growth per second.
     - ``disk``, ``writes``: its initial use of the node's disk in bytes, and the growth per second.
+    - ``binds``: ports that it needs for itself. It exits if another container of its pod has one.
     """
 
     opens_after: int = field(default=0, validator=_is_no_time)
@@ -46,3 +47,4 @@ class Behaviour:
     leaks: int = 0
     disk: int = 0
     writes: int = 0
+    binds: tuple[int, ...] = ()

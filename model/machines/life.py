@@ -6,6 +6,8 @@ happens (:func:`next_end`, :func:`lived_until`).
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun, ended
@@ -43,6 +45,20 @@ def living(run: ContainerRun, behaviour: Behaviour, limit: int | None, now: int)
     if after is None:
         return run
     return evolve(run, ends_at=now + max(after, 1), ends_with=code, ends_for=reason)
+
+
+def with_ports_bound(run: ContainerRun, others: Iterable[ContainerRun], now: int) -> ContainerRun:
+    """Return a newly started container, set to fail if one of the pod's ``others`` has its port.
+
+    The containers of a pod share one network namespace.
+    """
+    if run.behaviour is None or not run.behaviour.binds:
+        return run
+    for other in others:
+        is_listening = other.state == "running" and other.answers
+        if is_listening and set(getattr(other.behaviour, "binds", ())) & set(run.behaviour.binds):
+            return evolve(run, answers=(), ends_at=now + 1, ends_with=1, ends_for="")
+    return run
 
 
 def _seconds_to_limit(behaviour: Behaviour, limit: int | None) -> int | None:

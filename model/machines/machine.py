@@ -8,8 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from attrs import field
+
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod_sizes import Sizes
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
@@ -39,6 +42,8 @@ class Sandbox:
     - ``stops_since``: when the kubelet began to stop the pod on its own initiative.
     - ``overdue``: whether it is being stopped for exceeding ``activeDeadlineSeconds``.
     - ``gated``: whether one of its readiness gates is not satisfied.
+    - ``allocated``: the resources of each container, which add up to ``requests``; () if unknown.
+    - ``resize``: the result of the latest resize (Completed, Deferred or Infeasible), or "".
     """
 
     key: ObjectKey
@@ -56,6 +61,8 @@ class Sandbox:
     stops_since: Moment | None = None
     overdue: bool = False
     gated: bool = False
+    allocated: Sizes = field(default=(), metadata={"digest": False})
+    resize: str = ""
 
     @property
     def is_known(self) -> bool:

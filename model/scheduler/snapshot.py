@@ -27,6 +27,7 @@ from wavetank.model.api.pod import (
     is_terminal,
 )
 from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_sizes import counted_spec
 from wavetank.model.api.selectors import LabelSelector, node_affinity_matches, satisfies
 from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
@@ -46,7 +47,7 @@ def selects(pod: Pod, node: Node) -> bool:
 
 def pod_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return the pod's requests by resource, including one unit of ``pods``."""
-    return _requests_of_spec(Same(pod.spec))
+    return _requests_of_spec(Same(counted_spec(pod)))
 
 
 @lru_cache(maxsize=1024)
@@ -103,7 +104,7 @@ def _at_least(containers: Same[tuple[Container, ...]]) -> Same[tuple[Container, 
 
 def counted_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return the pod's requests for scoring, with the :data:`COUNTED_AT_LEAST` defaults."""
-    return _counted(Same(pod.spec))
+    return _counted(Same(counted_spec(pod)))
 
 
 def host_ports(pod: Pod) -> list[ContainerPort]:

@@ -163,7 +163,7 @@ TWO_CONTAINERS = but(WEB[0], "spec", containers=[{"name": "a"}, {"name": "proxy"
         ),
         (FEASIBLE, [workload("Deployment"), ONE_MAY_GO], "need no eviction"),
         (FEASIBLE, [ILL[0], WEB[1], ONE_MAY_GO], "their replacements stay unready"),
-        (FEASIBLE, [RESIZED], "uses the resources in its spec"),
+        (FEASIBLE, [RESIZED], "keeps its size if it is replaced"),
         ("feasible {} --rollout", [TWO_CONTAINERS, workload("Deployment")], "were injected"),
         (WHATIF, [TWO_CONTAINERS], "pods have no resource requests"),
         (

@@ -61,4 +61,4 @@ def find_assumptions(nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[tup
     for pod in pods:
         for condition in pod.status.conditions:
             if condition.type in RESIZE_CONDITIONS and condition.status == "True":
-                yield "a pod that is being resized uses the resources in its spec", key_of(pod)
+                yield "a pod that is being resized keeps its size if it is replaced", key_of(pod)

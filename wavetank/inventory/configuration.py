@@ -23,10 +23,11 @@ from wavetank.inventory.placeholders import (
     generate_storage_classes,
     next_image,
 )
-from wavetank.inventory.workloads import kind_and_key_of, workloads_of
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, workloads_of
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.spec_changes import generate_versions
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.values import frozen
 from wavetank.support.errors import BadInput
 
@@ -60,9 +61,19 @@ def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
         edits=tuple(generate_versions(manifests.objects)),
         images=(*new, *bad, *images),
         bad_images=(*bad, *sorted(failing_images(manifests))),
+        extra_controllers=(CORDON_TAINT.name,) if _honours_taints(manifests) else (),
         granted=find_external_dependencies(manifests.objects),
     )
     return config, not manifests.of_kind("Node")
+
+
+def _honours_taints(manifests: Manifests) -> bool:
+    """Return whether a topology spread honours taints. No other rule needs the cordon taint."""
+    return any(
+        spread.node_taints_policy == "Honor"
+        for workload in all_pod_sources(manifests)
+        for spread in workload.spec.topology_spread_constraints
+    )
 
 
 @frozen

@@ -37,6 +37,7 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import READY, Pod, PodStatus, is_active, is_terminal
+from wavetank.model.api.pod_sizes import at_counted_size
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.wire import freeze, thaw
 from wavetank.model.cluster.taken_over import is_silent
@@ -201,7 +202,7 @@ class PodDemand:
     def _pods(self) -> Iterator[Pod]:
         names = {"", *(node.metadata.name for node in self.nodes)}
         silent = {node.metadata.name for node in self.nodes if is_silent(node)}
-        for pod in self.manifests.of_kind("Pod"):
+        for pod in map(at_counted_size, self.manifests.of_kind("Pod")):
             owner, meta = controller_of(pod) if is_deleting(pod) else None, pod.metadata
             if owner is not None and owner.kind == "StatefulSet":
                 # Its replacement has the same name, so the two never exist together.

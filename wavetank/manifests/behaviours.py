@@ -42,7 +42,7 @@ def _parse_field(key: str, word: str) -> tuple[str, Any]:
             f"{key}: unknown setting {name!r}; choose from: {', '.join(fields_dict(Behaviour))}"
         )
     try:
-        if name == "ports":
+        if name in ("ports", "binds"):
             return name, tuple(map(int, value.split(",")))
         return name, parse_amount("memory", value) if name in BYTE_FIELDS else int(value)
     except (ValueError, NotAQuantity):

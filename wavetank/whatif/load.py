@@ -33,6 +33,7 @@ from wavetank.model.api.carried import items_of
 from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.pod_sizes import at_counted_size
 from wavetank.model.api.selectors import LabelSelector, Taint, matches
 from wavetank.model.cluster.taken_over import is_silent
 from wavetank.model.kubelet.static_pods import MIRROR
@@ -181,6 +182,7 @@ def _load_pods(facts: PodIndex, nodes: Mapping[str, Node]) -> None:
 def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
     if is_terminal(pod):
         return
+    pod = at_counted_size(pod)
     if not pod.metadata.name:
         name = f"{pod.metadata.generate_name}{len(facts.pods)}"
         pod = evolve(pod, metadata=evolve(pod.metadata, name=name))

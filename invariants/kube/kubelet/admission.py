@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.containers import is_static
 from wavetank.invariants.kube.oracle.kubelet_syncs import synced_view
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests, total_requests
+from wavetank.invariants.kube.oracle.resizes import reserved_spec
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
 from wavetank.invariants.triggers import Fired, about, trigger
@@ -50,12 +51,17 @@ def cached_pod(plane: ControlPlane, node: str, key: str) -> Pod | None:
     return None if cached is None else cached.obj
 
 
+def _as_allocated(pod: Pod) -> Pod:
+    """Return the pod without a pending resize, which takes no part in admission."""
+    spec = reserved_spec(pod, with_desired=False)
+    return pod if spec is pod.spec else Pod(pod.metadata, spec)
+
+
 def _fit_together(pods: Iterable[Pod], node: Node) -> bool:
     """Return whether the pods' total requests fit into the node's allocatable resources."""
     allocatable = node.status.allocatable
-    return all(
-        amount <= allocatable.get(resource, 0) for resource, amount in total_requests(pods).items()
-    )
+    total = total_requests(map(_as_allocated, pods))
+    return all(amount <= allocatable.get(resource, 0) for resource, amount in total.items())
 
 
 @always(
@@ -196,7 +202,7 @@ def _occupants(machine: Machine) -> list[Sandbox]:
 def _fits_on(machine: Machine, pod: Pod) -> bool:
     """Return whether the pod fits beside the other pods that hold capacity on the machine."""
     others = [each for each in _occupants(machine) if each.uid != pod.metadata.uid]
-    for resource, amount in pod_requests(pod).items():
+    for resource, amount in pod_requests(_as_allocated(pod)).items():
         taken = sum(1 if resource == "pods" else each.requests.get(resource, 0) for each in others)
         if amount and taken + amount > machine.node.status.allocatable.get(resource, 0):
             return False
@@ -266,7 +272,7 @@ def admitted_pods_match_their_node(
         nodes = (_known_node(view, machine), *filter(None, _nodes_read(observed)))
         if not any(_matches_node(pod, node) for node in nodes):
             yield f"{seen.sentence()}, although the node's labels do not satisfy the pod"
-        for resource, amount in pod_requests(pod).items():
+        for resource, amount in pod_requests(_as_allocated(pod)).items():
             if resource != "pods" and sandbox.requests.get(resource, 0) != amount:
                 yield (
                     f"{seen.sentence()}, but does not reserve its request of "

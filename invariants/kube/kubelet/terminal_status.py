@@ -181,7 +181,12 @@ def kubelets_preserve_pod_status(
             continue
         if cached.status.pod_ip not in ("", pod.status.pod_ip):
             yield f"{seen.sentence()}, which changes podIP from {cached.status.pod_ip}"
-        own = ("Ready", "DisruptionTarget") if sandbox.evicted else ("Ready",)
+        own: tuple[str, ...] = ("Ready", "DisruptionTarget") if sandbox.evicted else ("Ready",)
+        own += (
+            ("PodResizePending",)
+            if after.machines[node].pods.get(sandbox.uid, sandbox).resize
+            else ()
+        )
         changed = set(cached.status.conditions) ^ set(pod.status.conditions)
         for name in sorted({each.type for each in changed}.difference(own)):
             yield f"{seen.sentence()}, which changes the condition {name}"

@@ -94,6 +94,7 @@ def _container_stays_healthy(config: KubeConfig, container: Container) -> bool:
     if (
         behaviour.hangs_after is not None
         or behaviour.ends_after is not None
+        or bool(behaviour.binds)
         or behaviour.leaks
         or behaviour.memory
     ):

@@ -10,6 +10,7 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.kube.oracle.resizes import reserved_spec
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Container, Pod, PodSpec
@@ -58,7 +59,7 @@ def has_been_ready_for(pod: Pod, seconds: int, now: int) -> bool:
 
 def pod_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return the pod's effective requests by resource, including one unit of ``pods``."""
-    return _cached_requests(Same(pod.spec))
+    return _cached_requests(Same(reserved_spec(pod)))
 
 
 @lru_cache(maxsize=1024)

@@ -7,6 +7,7 @@ kubelet. No result is derived by formula.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from typing import Any
@@ -130,11 +131,17 @@ def hook_duration(container: Container, hook: str, run: ContainerRun) -> int:
         return 0
     if handler.get("sleep"):
         return int(handler["sleep"]["seconds"])
-    words = " ".join((handler.get("exec") or {}).get("command") or ()).split()
-    for word, after in pairwise(words):
-        if word == "sleep" and after.isdecimal():
-            return int(after)
-    return 0 if run.behaviour is None else run.behaviour.hook_takes
+    command = " ".join((handler.get("exec") or {}).get("command") or ())
+    words = re.findall(r"\|\||&&|>&|&>|&|[\w.]+", command)
+    sleeps = [
+        int(float(found[1]) * {"m": 60, "h": 3600}.get(found[2], 1))
+        for word, after in pairwise(words)
+        if word == "sleep" and (found := re.fullmatch(r"(\d{1,6}(?:\.\d+)?)([smh]?)", after))
+    ]
+    if not sleeps:
+        return 0 if run.behaviour is None else run.behaviour.hook_takes
+    has_branches = not {"if", "case", "while", "until", "for", "||", "&"}.isdisjoint(words)
+    return sleeps[0] if has_branches else sum(sleeps)
 
 
 def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:

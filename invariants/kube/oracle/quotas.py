@@ -10,6 +10,7 @@ from typing import Any
 
 from wavetank.invariants.feasibility.problem import requests_of
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.resizes import reserved_spec
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
@@ -90,9 +91,10 @@ def _totals(spec: PodSpec, field: str) -> dict[str, int]:
 def _entries_of(obj: Any) -> Iterator[tuple[str, int]]:
     yield from ((name, 1) for name in OBJECT_COUNTS.get(obj.kind, ()))
     if obj.kind == "Pod" and not is_terminal(obj):
-        for name, amount in _totals(obj.spec, "requests").items():
+        spec = reserved_spec(obj)
+        for name, amount in _totals(spec, "requests").items():
             yield from ((name, amount), (f"requests.{name}", amount))
-        yield from ((f"limits.{name}", n) for name, n in _totals(obj.spec, "limits").items())
+        yield from ((f"limits.{name}", n) for name, n in _totals(spec, "limits").items())
     elif obj.kind == "Service" and obj.spec.type in ("NodePort", "LoadBalancer"):
         is_balanced, ports = obj.spec.type == "LoadBalancer", obj.spec.ports
         if is_balanced and obj.spec.rest.get("allocateLoadBalancerNodePorts") is False:

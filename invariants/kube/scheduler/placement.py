@@ -27,6 +27,7 @@ from wavetank.invariants.kube.oracle.filters import (
 from wavetank.invariants.kube.oracle.missed_events import ends_that_were_forgotten
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal, total_requests
+from wavetank.invariants.kube.oracle.resizes import reserved_spec
 from wavetank.invariants.kube.oracle.scheduling import (
     feasible_nodes,
     must_be_scheduled,
@@ -436,7 +437,7 @@ def what_is_bound_is_a_placement(
     constraints.
 
     A pod whose labels were removed and then restored is exempt, because it may have been placed
-    without them. So is a pod that was created with a nodeName.
+    without them. So is a pod that was created with a nodeName. A pending resize does not count.
     """
     if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
         return  # each scheduler knows only its own bindings
@@ -447,7 +448,7 @@ def what_is_bound_is_a_placement(
     nodes = plane.objects("Node")
     names = {node.metadata.name for node in nodes}
     bound = [
-        evolve(pod, spec=evolve(pod.spec, node_name=""))
+        evolve(pod, spec=evolve(reserved_spec(pod, with_desired=False), node_name=""))
         for pod in plane.objects("Pod")
         if pod.spec.node_name in names
         and not is_terminal(pod)

@@ -194,7 +194,8 @@ def _selected_node(pods: Iterable[Pod], claim: Any) -> str:
 def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> Iterator[str]:
     """Check that a WaitForFirstConsumer claim gets a volume that its pod's node can reach.
 
-    A newly provisioned volume must be restricted to that node's zone.
+    A newly provisioned volume must be restricted to that node's zone, unless it is a ReadWriteMany
+    file system.
     """
     view = seen.view
     name = _selected_node(view.list(Pod), claim)
@@ -209,6 +210,8 @@ def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> 
             f"{seen.sentence()}, but the volume's node affinity does not match the selected node "
             f"{name}"
         )
+    elif "ReadWriteMany" in access_modes(volume) and volume.spec.rest.get("volumeMode") != "Block":
+        return
     elif (
         node and isinstance(seen.request, Create) and (zone := node.metadata.labels.get(ZONE_LABEL))
     ):

@@ -17,6 +17,7 @@ from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_sizes import counted_spec
 from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.selectors import Requirement, satisfies
@@ -80,7 +81,8 @@ def usage_of(obj: Any, row: Kind) -> Usage:
     if isinstance(obj, Pod):
         if obj.status.phase not in ("Succeeded", "Failed"):
             used["pods"] = 1
-            used.update(_compute(requests_of(obj.spec), limits_of(obj.spec)))
+            spec = counted_spec(obj)
+            used.update(_compute(requests_of(spec), limits_of(spec)))
         return used
     if counts(row.plural, row):
         used[row.plural] = 1

@@ -1,0 +1,68 @@
+"""In-place resize: the kubelet carries it out if it fits, and otherwise says why not.
+
+Source: Kubernetes documentation (Resize CPU and Memory Resources assigned to Containers: pod resize
+status). That a resize never overcommits the node is ``a_machine_has_what_it_promises``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.invariant import eventually
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.invariants.kube.oracle.resizes import pending_resize_reason, reserved_spec
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.machine import Machine
+
+RESIZABLE = ("cpu", "memory")
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Resize CPU and Memory Resources assigned to Containers",
+    within=rounds_to_converge,
+)
+def resizes_complete_or_are_pending(plane: ControlPlane) -> Iterator[str]:
+    """A resized pod eventually has its desired requests, or the right PodResizePending reason.
+
+    The reason is Infeasible if the node is too small, and Deferred if other pods take the capacity.
+    The status lists the requests that the pod holds on the node.
+    """
+    for pod in plane.objects(Pod.kind):
+        if pod.metadata.generation < 2 or not is_active(pod):
+            continue
+        machine = plane.machines.get(pod.spec.node_name)
+        sandbox = None if machine is None else machine.pods.get(pod.metadata.uid)
+        if machine is None or sandbox is None or sandbox.state != "running":
+            continue
+        expected, reason = _expected_reason(machine, pod), pending_resize_reason(pod)
+        if reason != expected:
+            yield (
+                f"pod {key_of(pod)} has PodResizePending reason {reason or 'none'}; expected "
+                f"{expected or 'none'}"
+            )
+        listed = requests_of(reserved_spec(pod, with_desired=False))
+        for name in RESIZABLE:
+            held = sandbox.requests.get(name, 0)
+            if listed.get(name, 0) != held:
+                yield f"the status of pod {key_of(pod)} does not list the {name} that it holds"
+            if not expected and requests_of(pod.spec).get(name, 0) != held:
+                yield f"pod {key_of(pod)} is not resized to its {name} request, although it fits"
+
+
+def _expected_reason(machine: Machine, pod: Pod) -> str:
+    desired, allocatable = requests_of(pod.spec), machine.node.status.allocatable
+    others = [
+        each.requests
+        for each in machine.pods.values()
+        if each.uid != pod.metadata.uid and each.state != "stopped"
+    ]
+    spare = {name: allocatable.get(name, 0) - desired.get(name, 0) for name in RESIZABLE}
+    if min(spare.values()) < 0:
+        return "Infeasible"
+    is_full = any(sum(each.get(name, 0) for each in others) > spare[name] for name in RESIZABLE)
+    return "Deferred" if is_full else ""

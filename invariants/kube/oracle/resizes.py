@@ -1,0 +1,52 @@
+"""The size of a pod that is resized in place.
+
+Source: Kubernetes documentation (Resize CPU and Memory Resources assigned to Containers).
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
+from wavetank.model.api.quantity import parse_amount
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+
+
+def pending_resize_reason(pod: Pod) -> str:
+    """Return the reason of the pod's PodResizePending condition, or "" if it has none."""
+    return next((c.reason for c in pod.status.conditions if c.type == "PodResizePending"), "")
+
+
+def reserved_spec(pod: Pod, *, with_desired: bool = True) -> PodSpec:
+    """Return the spec with the largest of the desired, allocated and actual resources.
+
+    Desired resources do not count if the resize is infeasible, or without ``with_desired``.
+    """
+    spec, statuses = pod.spec, pod.status.container_statuses
+    if not statuses or "resources" not in statuses[0].rest:
+        return spec
+    with_desired = with_desired and pending_resize_reason(pod) != "Infeasible"
+    reported = {each.name: each.rest for each in (*pod.status.init_container_statuses, *statuses)}
+
+    def largest(desired: FrozenMap[str, int], *listed: Any) -> FrozenMap[str, int]:
+        amounts = dict(desired) if with_desired or not any(listed) else {}
+        for name, text in (item for each in listed if each for item in each.items()):
+            amounts[name] = max(amounts.get(name, 0), parse_amount(name, str(text)))
+        return FrozenMap(amounts)
+
+    def reserved(desired: ResourceRequirements, status: Any) -> ResourceRequirements:
+        actual, allocated = status.get("resources") or {}, status.get("allocatedResources")
+        requests = largest(desired.requests, actual.get("requests"), allocated)
+        return ResourceRequirements(requests, largest(desired.limits, actual.get("limits")))
+
+    def resized(container: Container) -> Container:
+        status = reported.get(container.name, {})
+        return evolve(container, resources=reserved(container.resources, status))
+
+    return evolve(
+        spec,
+        containers=tuple(map(resized, spec.containers)),
+        init_containers=tuple(map(resized, spec.init_containers)),
+        resources=spec.resources and reserved(spec.resources, pod.status.rest),
+    )
