@@ -65,11 +65,10 @@ def test_a_yaml_flow_mapping_is_still_read():
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ('{"a": 1,\n"a": 2}', "document 1, line 2: duplicate field 'a'"),
         ('{"a": ' + "[" * 200 + "]" * 200 + "}", "nested more than 100 levels deep"),
         (json.dumps(NODE)[:-1] + ', "spec": 1e999}', "expected a valid JSON number, found 1e999"),
     ],
-    ids=["duplicate", "depth", "overflow"],
+    ids=["depth", "overflow"],
 )
 def test_invalid_input_is_rejected(text, message):
     with pytest.raises(BadInput, match=message):

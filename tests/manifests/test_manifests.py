@@ -121,11 +121,6 @@ def test_two_objects_of_one_name() -> None:
         read(NODE + "---" + NODE)
 
 
-def test_a_field_given_twice() -> None:
-    with pytest.raises(BadInput, match="line 3: duplicate field 'kind'"):
-        read("apiVersion: v1\nkind: Pod\nkind: Pod\n")
-
-
 def test_broken_yaml_names_the_line() -> None:
     with pytest.raises(BadInput, match=r"test.yaml: line 3: invalid YAML"):
         read("a: 1\nb: [1, 2\nc: 3\n")

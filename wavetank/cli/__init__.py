@@ -24,8 +24,9 @@ from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
 from wavetank.cli.command_parser import CommandParser, finish_command, leaf_parsers, subcommands_of
-from wavetank.cli.streams import discard_output, tolerate_closed_pipes
+from wavetank.cli.streams import CONTROL_ESCAPES, discard_output, tolerate_closed_pipes
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.support.input_warnings import on_warning
 from wavetank.support.interrupts import sigterm_as_interrupt
 from wavetank.version import __version__
 
@@ -255,6 +256,7 @@ def _dispatch(options: argparse.Namespace) -> int:
         with (
             verbosity(Verbosity(options.verbose - options.quiet)),
             default_namespace(getattr(options, "namespace", None)),
+            on_warning(_print_warning),
         ):
             code: int = options.run(options)
     except SystemExit as error:
@@ -288,8 +290,16 @@ def _reject_null_characters(options: argparse.Namespace) -> None:
 def _print_error(message: str, code: int) -> int:
     """Print one line to standard error and return ``code``."""
     if sys.stderr is not None:
-        print(f"wavetank: {message}", file=sys.stderr)
+        print(f"wavetank: {message.translate(CONTROL_ESCAPES)}", file=sys.stderr)
     return code
+
+
+def _print_warning(message: str) -> None:
+    """Print a warning about the input to standard error, unless ``--quiet`` was given."""
+    from wavetank.cli.terminal import is_quiet
+
+    if not is_quiet():
+        _print_error(f"warning: {message}", 0)
 
 
 def _report_crash(error: Exception) -> int:

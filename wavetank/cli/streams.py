@@ -12,6 +12,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, TextIO
 
+CONTROL_ESCAPES = {
+    **{code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))},
+    **{code: f"\\u{code:04x}" for code in (*range(0x202A, 0x202F), *range(0x2066, 0x206A))},
+}
+"""Escapes for characters that move the cursor, set colours or reverse the direction of text.
+
+Tab and line feed pass through.
+"""
+
 
 def discard_output(stream: TextIO) -> None:
     """Send all further output of the stream, including what it has buffered, to the null device."""

@@ -21,15 +21,13 @@ from enum import IntEnum
 from functools import cache
 from typing import TYPE_CHECKING
 
+from wavetank.cli.streams import CONTROL_ESCAPES as CONTROL_ESCAPES
+
 if TYPE_CHECKING:
     from rich.console import Console
     from rich.table import Table
 
     from wavetank.hunts.hunt import HuntProgress
-
-CONTROL_ESCAPES = {code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))}
-"""Escapes for characters that move the cursor or set colours. Tab and line feed pass through."""
-
 
 COMMAND_PATTERN = re.compile(r"(^|:)\s*(wavetank|pytest|kubectl|export|pip) |^\s*saved: ")
 """Matches a line that ends in a command or a path to copy, which must not be wrapped."""

@@ -22,7 +22,7 @@ from wavetank.manifests.fast_parser import (
     UnsupportedSyntax,
     parse_items,
 )
-from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.located_yaml import Excerpt, SourceLocation
 from wavetank.manifests.read import (
     Manifests,
     check_unique_names,
@@ -106,10 +106,8 @@ class _Dump:
         if "kind" not in item.data and not self.objects:
             raise UnsupportedSyntax
         if kind not in self._unknown:
-            marks = min(place.document, place.line - 1) if place.document > 1 else 0
-            before = "---\n" * marks + "\n" * (place.line - 1 - marks)
-            before += "--- " if 0 < marks < place.document else ""
-            found = read_manifests_text([(place.file, before + item.text)], _is_ignorable)
+            excerpt = Excerpt(item.text, place.document, place.line)
+            found = read_manifests_text([(place.file, excerpt)], _is_ignorable)
             if found.objects or kind.endswith("List"):
                 self.skipped.update(found.skipped)
                 return found.objects

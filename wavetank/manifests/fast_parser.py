@@ -13,7 +13,8 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
-from wavetank.manifests.located_yaml import parse_documents
+from wavetank.manifests.located_yaml import ReaderWarning, parse_documents
+from wavetank.manifests.scalars import KEYWORDS, resolve_json_number, resolve_scalar
 from wavetank.support.errors import BadInput
 
 
@@ -43,7 +44,6 @@ _ITEMS = re.compile(r"^items: *\n( *)- ", re.MULTILINE)
 _FIELD = re.compile(
     r" *([a-zA-Z][\w./-]*):(?: ([a-z0-9]+-[a-z0-9.-]*[a-z0-9])$|\n( +)[a-zA-Z]| |\n)"
 )
-_NUMBER = re.compile(r"[\d.]+e-\d+$")
 _TIMES = re.compile(r"(last\w+Time): .*")
 _TOKEN = re.compile(r"kube-api-access-\w{5}\b")
 
@@ -69,6 +69,18 @@ def parse_items(text: str) -> Iterator[ParsedItem]:
         raise UnsupportedSyntax from None
 
 
+def _leave_to_regular_reader(_warning: ReaderWarning) -> None:
+    """Give up, because only the regular reader knows the line of a warning."""
+    raise UnsupportedSyntax
+
+
+def _parse_float(text: str) -> int | float:
+    number = resolve_json_number(text)
+    if not isinstance(number, int | float):
+        raise UnsupportedSyntax
+    return number
+
+
 def _skip(text: str, at: int, mark: str = "") -> int:
     """Return the offset after any whitespace and ``mark``."""
     blank = _BLANK.match(text, at)
@@ -78,7 +90,8 @@ def _skip(text: str, at: int, mark: str = "") -> int:
 
 
 def _parse_json(text: str) -> Iterator[ParsedItem]:
-    decode, at, number = json.JSONDecoder(parse_constant=int).raw_decode, 0, 0
+    decode = json.JSONDecoder(parse_constant=int, parse_float=_parse_float).raw_decode
+    at, number = 0, 0
     while (starts := _skip(text, at)) < len(text):
         fields: dict[str, Any] = {}
         number, is_list = number + 1, False
@@ -165,8 +178,8 @@ class _BlockYamlParser:
                 raise UnsupportedSyntax
             if key in SKIPPED_FIELDS and inside in ("metadata", "status"):
                 return {}
-            if name and not _NUMBER.match(name):
-                return {key: name}
+            if name and key not in KEYWORDS:
+                return {key: resolve_scalar(name) if name[0].isdigit() else name}
             if (
                 deeper
                 and len(deeper) > indent
@@ -178,7 +191,9 @@ class _BlockYamlParser:
             if key == "conditions" and inside == "status":
                 block = _TIMES.sub(r"\1: null", block)
         if block not in self.met:
-            values = [each for _, each in parse_documents(block + "\n", "")]
+            values = [
+                each for _, each in parse_documents(block + "\n", "", _leave_to_regular_reader)
+            ]
             if values[1:] or any(
                 not isinstance(v.value, dict) or any(v.not_json()) for v in values
             ):

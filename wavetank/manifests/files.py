@@ -9,6 +9,7 @@ from pathlib import Path
 from wavetank.manifests.located_yaml import read_text
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput
+from wavetank.support.input_files import MAX_FILE_BYTES, decode_text, read_stream
 
 SUFFIXES = (".yaml", ".yml", ".json")
 
@@ -20,23 +21,21 @@ RENDER_COMMANDS = {
 """Marker files of Helm charts and kustomizations, and the command that renders each."""
 
 
-def _read_stdin() -> str:
+def _read_stdin(limit: int) -> str:
+    if sys.stdin is None:
+        raise BadInput("standard input: cannot be read: it is closed")
     binary = getattr(sys.stdin, "buffer", None)
     if binary is None:
         return sys.stdin.read()
-    try:
-        text: str = binary.read().decode("utf-8-sig")
-    except UnicodeDecodeError:
-        raise BadInput("standard input: not UTF-8 text; expected YAML or JSON") from None
-    return text
+    return decode_text(read_stream(binary, "standard input", limit), "standard input", lenient=True)
 
 
-def read_texts(path: str) -> Iterator[tuple[str, str]]:
+def read_texts(path: str, limit: int = MAX_FILE_BYTES) -> Iterator[tuple[str, str]]:
     """Yield (name, text) for a file, each manifest in a directory, or ``-``. Raises
     ``BadInput``.
     """
     if path == "-":
-        yield "standard input", _read_stdin()
+        yield "standard input", _read_stdin(limit)
         return
     found = resolve_bundled(Path(path))
     if found.is_dir():
@@ -44,11 +43,11 @@ def read_texts(path: str) -> Iterator[tuple[str, str]]:
         if not files:
             raise BadInput(f"{path}: no manifests in this directory ({', '.join(SUFFIXES)})")
         for file in files:
-            yield str(file), read_text(file)
+            yield str(file), read_text(file, limit)
         return
     if not found.exists():
         raise BadInput(f"{path}: no such file or directory")
-    yield path, read_text(found)
+    yield path, read_text(found, limit)
 
 
 def render_hint(paths: Sequence[str]) -> str:

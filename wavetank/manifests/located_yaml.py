@@ -1,24 +1,30 @@
 """Parses YAML and JSON into values that carry their file, document and line.
 
-Nothing in the input is executed. Plain scalars are parsed as kubectl parses them, without two YAML
-1.1 pitfalls: ``22:22`` is not a base-60 number, and a date is a string. As with kubectl, JSON
-objects may be concatenated without a separator.
+Nothing in the input is executed. The result is what kubectl would send: scalars follow go-yaml v2
+(see ``scalars``), the last of two equal keys wins, a merge key (``<<``) overrides the keys before
+it, and JSON objects may be concatenated without a separator. Messages never quote a value, which
+may be a password.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
-from math import isfinite
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 import yaml
 from attrs import field
 
+from wavetank.manifests.scalars import NonJsonNumber as NonJsonNumber
+from wavetank.manifests.scalars import resolve_json_number, resolve_key, resolve_scalar
 from wavetank.model.values import frozen
+from wavetank.support import input_files
 from wavetank.support.errors import BadInput
+
+MAX_DOCUMENTS = 50_000
+"""Maximum number of documents in one text. A large chart has about 500."""
 
 MAX_DEPTH = 100
 """Maximum nesting depth. The deepest real manifests have about 25 levels."""
@@ -30,6 +36,8 @@ _Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 _NON_SPACE = re.compile(r"\S")
 _JSON_TOKEN = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{}\n]|[^\s"\[\]{},:]+')
+_LATER_BOM = re.compile(r"^(---.*\n)\ufeff", re.MULTILINE)
+_TEXT_AFTER_SEPARATOR = re.compile(r"\n---[ \t]*[^\s#]")
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
 
 
@@ -57,17 +65,41 @@ class SourceLocation:
 
     def error(self, message: str) -> BadInput:
         """Return a ``BadInput`` with this location prefixed to ``message``."""
+        return BadInput(self.describe(message))
+
+    def describe(self, message: str) -> str:
+        """Return ``message`` with this location prefixed."""
         what = f" ({_printable(self.object)})" if self.object else ""
         path = f"{_printable(self.path, 300)}: " if self.path else ""
         where = f"{self.file}: document {self.document}{what}, line {self.line}: "
-        return BadInput(f"{where}{path}{_printable(message, 600)}")
+        return f"{where}{path}{_printable(message, 600)}"
 
 
 @frozen
-class NonJsonNumber:
-    """A YAML number that JSON cannot represent, such as ``.nan`` or one with 5,000 digits."""
+class ReaderWarning:
+    """Something in a manifest that kubectl accepts, but that its author is unlikely to have meant.
 
-    text: str
+    ``id`` is stable: duplicate-key, merge-overrides-key, boolean-key or pattern-not-understood.
+    """
+
+    id: str
+    place: SourceLocation
+    message: str
+
+    def __str__(self) -> str:
+        return self.place.describe(self.message)
+
+
+class Excerpt(str):
+    """Part of a file, which starts at the given document number and line."""
+
+    document: int
+    line: int
+
+    def __new__(cls, text: str, document: int, line: int) -> Self:
+        excerpt = super().__new__(cls, text)
+        excerpt.document, excerpt.line = document, line
+        return excerpt
 
 
 @frozen
@@ -126,24 +158,46 @@ class Located:
         return current.line
 
 
-def parse_documents(text: str, file: str) -> Iterator[tuple[int, Located]]:
-    """Yield the non-empty documents of a YAML or JSON text, with their numbers counted from 1."""
-    parse = _JsonParser(text, file).documents() if _is_json(text) else _parse_yaml(text, file)
-    return ((number, found) for number, found in enumerate(parse, 1) if found.value is not None)
+Warn = Callable[[ReaderWarning], object]
 
 
-def _parse_yaml(text: str, file: str) -> Iterator[Located]:
-    try:
-        for number, node in enumerate(yaml.compose_all(text, _Loader), 1):
-            yield _DocumentBuilder(file, number).document(node)
-    except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark
-        line = mark.line + 1 if mark is not None else 1
-        raise BadInput(f"{file}: line {line}: invalid YAML: {error.problem}") from None
-    except yaml.YAMLError as error:
-        raise BadInput(f"{file}: invalid YAML: {' '.join(str(error).split())[:200]}") from None
-    except RecursionError:
-        raise BadInput(f"{file}: nested too deeply") from None
+def parse_documents(
+    text: str, file: str, warn: Warn = lambda warning: None, *, is_stream: bool = True
+) -> Iterator[tuple[int, Located]]:
+    """Yield the non-empty documents of a YAML or JSON text, with their numbers counted from 1.
+
+    ``is_stream``: the text is a file, which kubectl splits at ``---``, and not a request body.
+    """
+    if len(text) > input_files.MAX_FILE_BYTES:
+        raise input_files.too_large(file, input_files.MAX_FILE_BYTES)
+    start = (text.document, text.line) if isinstance(text, Excerpt) else (1, 1)
+    text = text.removeprefix("\ufeff")
+    is_json = _is_json(text)
+    parser = (_JsonParser if is_json else _YamlParser)(file, *start, warn)
+    if is_stream and not is_json:
+        text = _check_separators(text, file, start[1])
+    for count, found in enumerate(parser.documents(text), 1):
+        if count > MAX_DOCUMENTS:
+            raise _too_many_documents(file)
+        if found.value is not None:
+            yield parser.number, found
+
+
+def _too_many_documents(file: str) -> BadInput:
+    return BadInput(f"{file}: more than the limit of {MAX_DOCUMENTS:,} documents; split the input")
+
+
+def _check_separators(text: str, file: str, first_line: int) -> str:
+    """Check the ``---`` lines. Return the text without the byte order marks that follow them."""
+    if text.count("\n---") > MAX_DOCUMENTS:
+        raise _too_many_documents(file)
+    if found := _TEXT_AFTER_SEPARATOR.search("\n" + text):
+        line = first_line + text.count("\n", 0, found.start())
+        raise BadInput(
+            f"{file}: line {line}: invalid YAML document separator; kubectl accepts only a "
+            "comment after ---, so start a new line"
+        )
+    return _LATER_BOM.sub(r"\1", text) if "\ufeff" in text else text
 
 
 def _is_json(text: str) -> bool:
@@ -159,18 +213,42 @@ def _is_json(text: str) -> bool:
     return True
 
 
-class _JsonParser:
+class _Parser:
+    """The position in a file, and the rules that YAML and JSON share."""
+
+    def __init__(self, file: str, document: int, line: int, warn: Warn) -> None:
+        self.file, self.number, self.line, self.warn = file, document - 1, line, warn
+
+    def documents(self, text: str) -> Iterator[Located]:
+        raise NotImplementedError
+
+    def _error(self, line: int, message: str) -> BadInput:
+        return SourceLocation(self.file, self.number, line).error(message)
+
+    def _warn(self, id: str, line: int, message: str) -> None:
+        self.warn(ReaderWarning(id, SourceLocation(self.file, self.number, line), message))
+
+    def _check_depth(self, line: int, depth: int) -> None:
+        if depth > MAX_DEPTH:
+            raise self._error(line, f"nested more than {MAX_DEPTH} levels deep")
+
+    def _note_key(self, lines: dict[str, int], key: str, line: int) -> None:
+        """Record the line of a mapping's key in ``lines``, and warn if it is already there."""
+        if key in lines:
+            message = f"duplicate field {key!r} replaces the one on line {lines[key]}; remove one"
+            self._warn("duplicate-key", line, message)
+        lines[key] = line
+
+
+class _JsonParser(_Parser):
     """Converts a text that is known to be valid JSON to :class:`Located` values.
 
     A YAML 1.1 parser cannot do this: it rejects surrogate-pair escapes and some characters that
-    JSON strings may contain, and reads ``1e3`` as a string.
+    JSON strings may contain.
     """
 
-    def __init__(self, text: str, file: str) -> None:
-        self.file, self.number, self.line = file, 0, 1
+    def documents(self, text: str) -> Iterator[Located]:
         self.tokens = self._tokenize(text)
-
-    def documents(self) -> Iterator[Located]:
         for token in self.tokens:
             self.number += 1
             yield self._value(token, 0)
@@ -182,22 +260,18 @@ class _JsonParser:
             else:
                 yield match[0]
 
-    def _error(self, message: str) -> BadInput:
-        return SourceLocation(self.file, self.number, self.line).error(message)
-
     def _value(self, token: str, depth: int) -> Located:
         line = self.line
-        if depth > MAX_DEPTH:
-            raise self._error(f"nested more than {MAX_DEPTH} levels deep")
+        self._check_depth(line, depth)
         if token == "[":
             items = iter(self.tokens.__next__, "]")
             return Located([self._value(item, depth + 1) for item in items], line)
         if token != "{":
             return Located(_parse_json_scalar(token), line)
         fields: dict[str, Located] = {}
+        lines: dict[str, int] = {}
         for key in map(_parse_json_scalar, iter(self.tokens.__next__, "}")):
-            if key in fields:
-                raise self._error(f"duplicate field {key!r}")
+            self._note_key(lines, key, self.line)
             fields[key] = self._value(next(self.tokens), depth + 1)
         return Located(fields, line)
 
@@ -206,124 +280,152 @@ def _parse_json_scalar(token: str) -> Any:
     """Parse a string, number or literal. As in Go, a lone surrogate becomes U+FFFD."""
     if token[0] == '"':
         return _SURROGATE.sub("\ufffd", json.loads(token)) if "\\" in token else token[1:-1]
-    value = json.loads(token)
-    if isinstance(value, float) and not isfinite(value):
-        return NonJsonNumber(token)
-    return _parse_integer(token) if type(value) is int else value
+    return json.loads(token) if token[0] in "tfn" else resolve_json_number(token)
 
 
-class _DocumentBuilder:
-    """Converts a document's YAML nodes to :class:`Located` values, limiting alias expansion."""
+@frozen
+class _Anchored:
+    """An anchor's value, with its number of values and its depth after alias expansion."""
 
-    def __init__(self, file: str, document: int) -> None:
-        self.file, self.number = file, document
-        self.made: dict[int, tuple[Located, int]] = {}
-        self.written = 0
-
-    def document(self, node: Any) -> Located:
-        found, size = self._build(node, 0, ())
-        if size > self.written + MAX_ALIAS_EXPANSION:
-            raise self._place(node).error(
-                f"YAML aliases expand to more than {MAX_ALIAS_EXPANSION:,} values"
-            )
-        return found
-
-    def _place(self, node: Any) -> SourceLocation:
-        return SourceLocation(self.file, self.number, self._line(node))
-
-    def _line(self, node: Any) -> int:
-        return int(node.start_mark.line) + 1
-
-    def _build(self, node: Any, depth: int, ancestors: tuple[int, ...]) -> tuple[Located, int]:
-        """Return the node's value and its size, counted in values with all aliases expanded."""
-        if id(node) in ancestors:
-            raise self._place(node).error("a YAML alias refers to itself")
-        if id(node) in self.made:
-            return self.made[id(node)]
-        if depth > MAX_DEPTH:
-            raise self._place(node).error(f"nested more than {MAX_DEPTH} levels deep")
-        self.written += 1
-        line = self._line(node)
-        if isinstance(node, yaml.ScalarNode):
-            built = Located(_parse_scalar(node), line), 1
-        elif isinstance(node, yaml.SequenceNode):
-            items = [self._build(item, depth + 1, (*ancestors, id(node))) for item in node.value]
-            built = Located([item for item, _ in items], line), 1 + sum(size for _, size in items)
-        else:
-            built = self._mapping(node, depth, (*ancestors, id(node)))
-        self.made[id(node)] = built
-        return built
-
-    def _mapping(self, node: Any, depth: int, ancestors: tuple[int, ...]) -> tuple[Located, int]:
-        fields: dict[str, Located] = {}
-        merged: dict[str, Located] = {}
-        size = 1
-        for key, value in node.value:
-            if not isinstance(key, yaml.ScalarNode):
-                rendered = isinstance(key, yaml.MappingNode)
-                hint = "; if this is a template, render it first" if rendered else ""
-                raise self._place(key).error(f"expected a string as the field name{hint}")
-            item, count = self._build(value, depth + 1, ancestors)
-            size += count
-            if key.tag == "tag:yaml.org,2002:merge":
-                for name, each in self._merged(item, value).items():
-                    merged.setdefault(name, each)
-                continue
-            if key.value in fields:
-                raise self._place(key).error(f"duplicate field {key.value!r}")
-            fields[key.value] = item
-        return Located({**merged, **fields}, self._line(node)), size
-
-    def _merged(self, given: Located, node: Any) -> dict[str, Located]:
-        """Return the fields added by a merge key (``<<``). Among several mappings, the first
-        wins.
-        """
-        several = given.value if isinstance(given.value, list) else [given]
-        found: dict[str, Located] = {}
-        for each in several:
-            if not isinstance(each.value, dict):
-                raise self._place(node).error(
-                    "expected a mapping or a list of mappings after the merge key <<"
-                )
-            for name, item in each.value.items():
-                found.setdefault(name, item)
-        return found
+    located: Located
+    size: int
+    height: int
 
 
-def _parse_scalar(node: Any) -> Any:
-    tag, text = node.tag.rsplit(":", 1)[-1], node.value
-    if tag == "null":
-        return None
-    if tag == "bool":
-        return text.lower() in ("true", "yes", "on", "y")
-    if tag == "int" and ":" not in text:
-        return _parse_integer(text)
-    if tag == "float" and ":" not in text:
+class _YamlParser(_Parser):
+    """Builds :class:`Located` values from YAML events.
+
+    PyYAML's composer is not used: it rejects an anchor that is defined twice, and recurses in C
+    without a limit.
+    """
+
+    def documents(self, text: str) -> Iterator[Located]:
         try:
-            number = float(text.replace("_", ""))
-        except ValueError:
-            number = float("nan")
-        return number if isfinite(number) else NonJsonNumber(text)
-    return text
+            self.next_event: Callable[[], Any] = _Loader(text).get_event
+            while type(event := self.next_event()) is not yaml.StreamEndEvent:
+                if type(event) is yaml.DocumentStartEvent:
+                    self.number += 1
+                    self.anchors: dict[str, _Anchored | None] = {}
+                    self.written = self.expanded = self.deepest = 0
+                    yield self._value(self.next_event(), 0)
+        except yaml.MarkedYAMLError as error:
+            line = self.line + (error.problem_mark.line if error.problem_mark else 0)
+            raise BadInput(f"{self.file}: line {line}: invalid YAML: {error.problem}") from None
+        except (yaml.YAMLError, UnicodeEncodeError):
+            found = yaml.reader.Reader.NON_PRINTABLE.search(text)
+            line = self.line + text.count("\n", 0, found.start() if found else 0)
+            problem = "control characters are not allowed; write them as escapes in double quotes"
+            raise BadInput(f"{self.file}: line {line}: invalid YAML: {problem}") from None
+
+    def _value(self, event: Any, depth: int) -> Located:
+        line = self.line + event.start_mark.line
+        if event.anchor is None:
+            return self._node(event, line, depth)
+        if type(event) is yaml.AliasEvent:
+            return self._alias(event.anchor, line, depth)
+        self.anchors[event.anchor] = None
+        before, outer, self.deepest = self.written + self.expanded, self.deepest, depth
+        located = self._node(event, line, depth)
+        if self.anchors[event.anchor] is None:  # otherwise a nested anchor has taken the name
+            size = self.written + self.expanded - before
+            self.anchors[event.anchor] = _Anchored(located, size, self.deepest - depth)
+        self.deepest = max(outer, self.deepest)
+        return located
+
+    def _alias(self, name: str, line: int, depth: int) -> Located:
+        if name not in self.anchors:
+            raise self._error(
+                line,
+                "invalid YAML: undefined alias; define its anchor earlier in this document, or "
+                "quote a value that starts with *",
+            )
+        anchored = self.anchors[name]
+        if anchored is None:
+            raise self._error(line, "a YAML alias refers to itself")
+        self.expanded += anchored.size
+        if self.expanded > MAX_ALIAS_EXPANSION:
+            message = f"YAML aliases expand to more than {MAX_ALIAS_EXPANSION:,} values"
+            raise self._error(line, message)
+        self.deepest = max(self.deepest, depth + anchored.height)
+        self._check_depth(line, self.deepest)
+        return anchored.located
+
+    def _node(self, event: Any, line: int, depth: int) -> Located:
+        self.written += 1
+        if depth > self.deepest:
+            self.deepest = depth
+            self._check_depth(line, depth)
+        if type(event) is yaml.ScalarEvent:
+            return Located(self._scalar(event, line, resolve_scalar), line)
+        if type(event) is yaml.MappingStartEvent:
+            return Located(self._mapping(depth + 1), line)
+        items = []
+        while type(event := self.next_event()) is not yaml.SequenceEndEvent:
+            items.append(self._value(event, depth + 1))
+        return Located(items, line)
+
+    def _scalar(self, event: Any, line: int, resolve: Callable[[str, str | None], Any]) -> Any:
+        if event.style and event.tag is None:
+            return event.value
+        try:
+            return resolve(event.value, event.tag)
+        except ValueError as error:
+            raise self._error(line, str(error)) from None
+
+    def _mapping(self, depth: int) -> dict[str, Located]:
+        fields: dict[str, Located] = {}
+        lines: dict[str, int] = {}
+        while type(event := self.next_event()) is not yaml.MappingEndEvent:
+            line = self.line + event.start_mark.line
+            key = self._key(event, line, depth)
+            item = self._value(self.next_event(), depth)
+            if key == "<<" and _is_merge_key(event):
+                self._merge(fields, lines, item, line)
+            else:
+                self._note_key(lines, key, line)
+                fields[key] = item
+        return fields
+
+    def _key(self, event: Any, line: int, depth: int) -> str:
+        if type(event) is yaml.ScalarEvent:
+            key: str = self._scalar(event, line, resolve_key)
+            if key in ("true", "false") and key != event.value:
+                message = f"the field name {event.value} is read as {key!r}; quote it"
+                self._warn("boolean-key", line, message)
+            if event.anchor is not None:
+                self._value(event, depth)
+            return key
+        value = self._value(event, depth).value if type(event) is yaml.AliasEvent else None
+        if isinstance(value, str | int | float):
+            return value if isinstance(value, str) else resolve_key(str(value))
+        is_template = type(event) is yaml.MappingStartEvent
+        hint = "; if this is a template, render it first" if is_template else ""
+        raise self._error(line, f"expected a string as the field name{hint}")
+
+    def _merge(
+        self, fields: dict[str, Located], lines: dict[str, int], given: Located, line: int
+    ) -> None:
+        """Add the fields of a merge key. Among several mappings, the first wins."""
+        merged: dict[str, Located] = {}
+        for each in given.value if isinstance(given.value, list) else [given]:
+            if not isinstance(each.value, dict):
+                message = "expected a mapping or a list of mappings after the merge key <<"
+                raise self._error(line, message)
+            for name, item in each.value.items():
+                merged.setdefault(name, item)
+        for name, item in merged.items():
+            if name in lines and fields[name].plain() != item.plain():
+                message = f"<< replaces the field {name!r} on line {lines[name]}; put << first"
+                self._warn("merge-overrides-key", line, message)
+        fields.update(merged)
 
 
-def _parse_integer(text: str) -> int | str | NonJsonNumber:
-    digits = text.replace("_", "")
-    if len(digits) > 4000:
-        return NonJsonNumber(f"a number of {len(digits)} digits")
-    try:
-        if digits.lstrip("+-").startswith("0") and digits.lstrip("+-").isdecimal():
-            return int(digits, 8)
-        return int(digits, 0)
-    except ValueError:
-        return text
+def _is_merge_key(event: Any) -> bool:
+    if type(event) is not yaml.ScalarEvent:
+        return False
+    return bool(event.implicit[0] or event.tag == "tag:yaml.org,2002:merge")
 
 
-def read_text(path: Path) -> str:
-    """Return a file's text. Raises ``BadInput`` if it is unreadable or not UTF-8."""
-    try:
-        return path.read_text(encoding="utf-8-sig")
-    except OSError as error:
-        raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
-    except UnicodeDecodeError:
-        raise BadInput(f"{path}: not UTF-8 text; save it as UTF-8") from None
+def read_text(path: Path, limit: int = input_files.MAX_FILE_BYTES) -> str:
+    """Return a manifest's text, decoded as kubectl does. Raises ``BadInput``."""
+    return input_files.read_text(path, limit, lenient=True)

@@ -20,7 +20,12 @@ from wavetank.manifests.approximations import (
 )
 from wavetank.manifests.files import read_texts, render_hint
 from wavetank.manifests.helm_sources import HelmSources
-from wavetank.manifests.located_yaml import Located, SourceLocation, parse_documents
+from wavetank.manifests.located_yaml import (
+    Located,
+    ReaderWarning,
+    SourceLocation,
+    parse_documents,
+)
 from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS, may_create_pods
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
@@ -42,6 +47,8 @@ from wavetank.model.values import frozen
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.cel import cel_rules
 from wavetank.support.errors import BadInput
+from wavetank.support.input_files import MAX_DUMP_BYTES, MAX_FILE_BYTES
+from wavetank.support.input_warnings import report_warning
 from wavetank.support.namespaces import current_namespace
 
 ErrorFilter = Callable[[Cause], bool]
@@ -85,6 +92,8 @@ class Manifests:
       excluded.
     - ``promised``: names of the Secrets that custom resources ask an operator to create.
     - ``stood_in``: the number of ReplicaSets that were converted from ReplicationControllers.
+    - ``warnings``: likely mistakes that kubectl accepts, such as duplicate keys. The command line
+      prints them to standard error.
     """
 
     objects: tuple[KubeObject, ...]
@@ -96,6 +105,7 @@ class Manifests:
     sized: frozenset[str] = frozenset()
     promised: frozenset[str] = frozenset()
     stood_in: int = 0
+    warnings: tuple[ReaderWarning, ...] = field(default=(), kw_only=True)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:
@@ -135,7 +145,7 @@ def read_manifests(
     passed_over: list[str] = []
     taken = False
     for path in paths:
-        for name, text in read_texts(path):
+        for name, text in read_texts(path, MAX_DUMP_BYTES if is_read else MAX_FILE_BYTES):
             if is_read is not None and is_read(name, text):
                 taken = True
                 continue
@@ -155,6 +165,8 @@ def read_manifests(
         names = ", ".join("standard input" if path == "-" else path for path in paths)
         reason = advice or next(iter(passed_over), "the input contains only comments or whitespace")
         raise BadInput(f"{names}: no manifests: {reason}")
+    for warning in manifests.warnings:
+        report_warning(str(warning))
     return evolve(manifests, passed_over=(*passed_over, *filter(None, (advice,))))
 
 
@@ -162,11 +174,12 @@ def read_manifests_text(
     texts: Sequence[tuple[str, str]], excused: ErrorFilter | None = None
 ) -> Manifests:
     """Read manifests from (file name, text) pairs."""
+    warnings: list[ReaderWarning] = []
     items = [
         (item, evolve(place, template=sources.template_at(place.line)))
         for name, text in texts
         for sources in (HelmSources(text),)
-        for number, document in parse_documents(text, name)
+        for number, document in parse_documents(text, name, warnings.append)
         for item, place in _expand_lists(document, SourceLocation(name, number, document.line))
     ]
     skipped: dict[str, int] = {}
@@ -217,6 +230,7 @@ def read_manifests_text(
         sized=frozenset(sized),
         promised=frozenset(name for item, _ in items for name in generated_secret_names(item)),
         stood_in=stood_in,
+        warnings=tuple(warnings),
     )
 
 

@@ -158,7 +158,8 @@ def _check_leaf(value: Any, type: str, path: str) -> Iterator[Cause]:
     if type == "any":
         return
     if type in _RANGES:
-        if isinstance(value, bool) or not isinstance(value, int):
+        is_huge = isinstance(value, float) and abs(value) >= 2**63
+        if isinstance(value, bool) or not (isinstance(value, int) or is_huge):
             yield Cause(path, TYPE_INVALID, f"expected a whole number, found {words(value)}")
         elif not -(2 ** _RANGES[type]) <= value < 2 ** _RANGES[type]:
             most = 2 ** _RANGES[type] - 1

@@ -81,7 +81,7 @@ def test_standard_input_that_is_no_text_is_bad_input(command: str) -> None:
     environment = {**os.environ, "PYTHONPATH": str(ROOT), "LC_ALL": "C", "PYTHONUTF8": "0"}
     done = subprocess.run(
         [sys.executable, "-m", "wavetank", command, "-"],
-        input=b"\xff\xfe",
+        input=b"\xff\x00\xfe",
         env=environment,
         capture_output=True,
     )
