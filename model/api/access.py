@@ -1,7 +1,7 @@
 """RBAC types: Role, ClusterRole and their bindings, with defaulting and validation.
 
-Models rbac/v1 and ``pkg/apis/rbac/validation``. The objects are stored because operator manifests
-include them. They are not enforced: the model authorizes every request.
+Models rbac/v1 and ``pkg/apis/rbac/validation``, and the users that bindings refer to. The
+authorizer is in ``model/apiserver/rbac.py``.
 """
 
 from __future__ import annotations
@@ -21,6 +21,41 @@ from wavetank.model.values import frozen
 Causes = Iterator[Cause]
 
 GROUP = "rbac.authorization.k8s.io"
+
+MASTERS = "system:masters"
+AUTHENTICATED, UNAUTHENTICATED = "system:authenticated", "system:unauthenticated"
+ANONYMOUS = "system:anonymous"
+
+
+@frozen
+class User:
+    """An authenticated user: its ``name`` and all its ``groups``, including the implied ones."""
+
+    name: str
+    groups: tuple[str, ...] = ()
+
+
+ADMINISTRATOR = User("wavetank", (MASTERS,))
+"""The user of a request that names none."""
+
+
+def account_user_name(namespace: str, name: str) -> str:
+    """Return the user name of a ServiceAccount."""
+    return f"system:serviceaccount:{namespace}:{name}"
+
+
+def account_of(user_name: str) -> tuple[str, str] | None:
+    """Return (namespace, name) if the user name is a ServiceAccount's, otherwise None."""
+    match user_name.split(":"):
+        case ["system", "serviceaccount", namespace, name] if namespace and name:
+            return namespace, name
+    return None
+
+
+def service_account_user(namespace: str, name: str) -> User:
+    """Return the user that a ServiceAccount's token authenticates as."""
+    groups = ("system:serviceaccounts", f"system:serviceaccounts:{namespace}", AUTHENTICATED)
+    return User(account_user_name(namespace, name), groups)
 
 
 @frozen

@@ -11,7 +11,6 @@ from typing import Any
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.apply import Conflicts, apply
 from wavetank.model.apiserver.asks import Part
-from wavetank.model.apiserver.creation import create
 from wavetank.model.apiserver.custom import applied_nulls, merged_by
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.options import flag_in
@@ -23,6 +22,7 @@ from wavetank.model.apiserver.verbs import (
     Call,
     answered,
     as_addressed,
+    created,
     data_found,
     no_namespace,
     rewrite_object,
@@ -60,7 +60,7 @@ def _apply_to_nothing(call: Call, applied: Any) -> Part:
     if new.obj.metadata.uid:
         why = f"it is not there, with uid {new.obj.metadata.uid} or any other"
         return refusal(call.route, conflict(new.obj.kind, call.route.key, why))
-    return answered(call, (yield from create(new, call.now, call.terms)))
+    return (yield from created(call, new))
 
 
 def _applied(call: Call, live: dict[str, Any] | None, applied: Any) -> dict[str, Any] | Response:

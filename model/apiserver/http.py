@@ -13,6 +13,7 @@ import re
 from collections.abc import Callable, Mapping
 from functools import partial
 
+from wavetank.model.api.access import User
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.rows import Kind
@@ -66,6 +67,7 @@ class HttpRequest:
     - ``content_type``, ``accept``: the media types of the body and of the desired response.
     - ``body``: the body as text.
     - ``user_agent``: the User-Agent header, such as ``kubectl/v1.37.0 (linux/amd64)``.
+    - ``user``: the authenticated or impersonated user, or None for an administrator.
     """
 
     method: str = "GET"
@@ -75,6 +77,7 @@ class HttpRequest:
     accept: str = "application/json"
     body: str = ""
     user_agent: str = ""
+    user: User | None = None
 
     def __str__(self) -> str:
         """Return the method and path, such as ``GET /api/v1/pods``."""
@@ -93,6 +96,9 @@ def serve(
     ``now`` is the server's clock in seconds, and ``admission`` its admission configuration.
     """
     try:
+        forbidden: HttpResponse | None = yield from unauthorized(request)
+        if forbidden is not None:
+            return forbidden
         response: HttpResponse = yield from _served(request, now, release, admission)
     except Unreadable as error:
         return failure(error.code, str(error))
@@ -101,6 +107,18 @@ def serve(
     except Unpatchable as error:
         return failure(error.code, error.message, error.reason, causes=error.causes)
     return response
+
+
+def unauthorized(request: HttpRequest) -> Part:
+    """Return the 403 response if RBAC does not allow the request, otherwise None."""
+    if request.user is None:
+        return None
+    # Imported on demand: most clients are administrators.
+    from wavetank.model.apiserver.authorization import access_of, denial
+    from wavetank.model.apiserver.rbac import cached_policy
+
+    access = access_of(request.method, request.path, request.query)
+    return denial((yield from cached_policy()), request.user, access)
 
 
 def is_watch(request: HttpRequest) -> bool:
@@ -173,7 +191,9 @@ def _served(request: HttpRequest, now: Moment, release: Release, admission: Admi
         check_write_options(request.method, query, applies=media_type == APPLY_PATCH)
     manager = query.get("fieldManager") or request.user_agent.partition("/")[0] or "unknown"
     content_type = request.content_type
-    call = Call(route, query, request.body, content_type, now, release, manager, admission)
+    call = Call(
+        route, query, request.body, content_type, now, release, manager, admission, request.user
+    )
     rejection: HttpResponse | None = yield from unconverted(route, request.method, admission)
     return rejection or (yield from verb(call))
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.carried import items_of
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import kind_named, store_key
 from wavetank.model.api.namespace import Namespace
@@ -21,7 +22,14 @@ from wavetank.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
 )
-from wavetank.model.apiserver.admission.config import GOVERNED, SERVICE_ACCOUNT
+from wavetank.model.apiserver.admission.chain import weighed_post
+from wavetank.model.apiserver.admission.config import (
+    GOVERNED,
+    POD_SECURITY,
+    SERVICE_ACCOUNT,
+    UNGOVERNED,
+)
+from wavetank.model.apiserver.admission.pod_security import ENFORCE_LABEL
 from wavetank.model.apiserver.asks import Ask, Handler, Part, read
 from wavetank.model.apiserver.change import bind, update, update_status
 from wavetank.model.apiserver.creation import create
@@ -74,6 +82,21 @@ def accounting_handler(request: Request, now: Moment) -> Handler:
     """Handle the creation of a pod whose ServiceAccount must exist."""
     admission = evolve(GOVERNED, plugins=(*GOVERNED.plugins, SERVICE_ACCOUNT))
     return (yield from _handled(request, now, Terms(admission=admission)))
+
+
+@program
+def securing_handler(request: Request, now: Moment, plugins: tuple[str, ...]) -> Handler:
+    """Handle a write of a pod under Pod Security admission and these other plugins."""
+    admission = evolve(GOVERNED, plugins=(*plugins, POD_SECURITY))
+    return (yield from _handled(request, now, Terms(admission=admission)))
+
+
+@program
+def intercepted_handler(request: Bind | Evict, now: Moment) -> Handler:
+    """Handle a binding or an eviction in a cluster that has webhooks for subresources."""
+    terms, name = Terms(admission=GOVERNED), "binding" if isinstance(request, Bind) else "eviction"
+    rejection: Response | None = yield from weighed_post(request.key, name, terms)
+    return rejection or (yield from _handled(request, now, terms))
 
 
 @program
@@ -137,10 +160,37 @@ def begun(
         return begin(
             upgraded_addressing_handler if is_upgraded else addressing_handler, request, now
         )
-    if ServiceAccount.kind in objects and _needs_an_account(request, cache):
-        return begin(accounting_handler, request, now)
+    needs_account = ServiceAccount.kind in objects and _needs_an_account(request, cache)
     is_governed = not _GOVERNING.isdisjoint(objects) and any(map(objects.get, _GOVERNING))
+    if Namespace.kind in objects and _is_under_pod_security(request, cache):
+        plugins = (GOVERNED if is_governed or needs_account else UNGOVERNED).plugins
+        return begin(securing_handler, request, now, plugins + (SERVICE_ACCOUNT,) * needs_account)
+    if needs_account:
+        return begin(accounting_handler, request, now)
+    if is_governed and isinstance(request, Bind | Evict) and _intercepts_subresources(cache):
+        return begin(intercepted_handler, request, now)
     return begin(governed_handler if is_governed else handler, request, now)
+
+
+def _is_under_pod_security(request: Request, cache: WatchCache) -> bool:
+    """Return whether the request writes a pod's spec in a namespace that enforces a level."""
+    if not isinstance(request, Create | Update | Patch):
+        return False
+    kind, key = target_of(request)
+    cached = cache.objects[Namespace.kind].get(key.partition("/")[0]) if kind == "Pod" else None
+    return cached is not None and ENFORCE_LABEL in cached.obj.metadata.labels
+
+
+def _intercepts_subresources(cache: WatchCache) -> bool:
+    """Return whether any webhook has a rule for a subresource."""
+    return any(
+        "/" in resource
+        for kind in (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
+        for configuration in cache.some(kind, "")
+        for _, hook in items_of(configuration.rest, "webhooks")
+        for _, rule in items_of(hook, "rules")
+        for resource in rule.get("resources") or ()
+    )
 
 
 def _needs_an_account(request: Request, cache: WatchCache) -> bool:

@@ -15,6 +15,7 @@ from wavetank.model.api.kinds import store_key
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.times import format_time
 from wavetank.model.api.wire import freeze
+from wavetank.model.apiserver.admission.chain import weighed_post
 from wavetank.model.apiserver.admission.lifecycle import namespace_refuses
 from wavetank.model.apiserver.apply import Conflicts, apply
 from wavetank.model.apiserver.asks import Part, read
@@ -157,6 +158,8 @@ def bind_pod(call: Call, *, of_any_uid: bool = False) -> Part:
     target = part(data, "target")
     if target.get("kind") not in (None, "", "Node") or not target.get("name"):
         return failure(500, "target.name: the name of a Node is required")
+    if rejection := (yield from weighed_post(route.key, "binding", call.terms)):
+        return refusal(route, rejection)
     metadata, request = part(data, "metadata"), Bind(route.key, str(target["name"]))
     annotations = {key: str(value) for key, value in part(metadata, "annotations").items()}
 
@@ -197,6 +200,8 @@ def evict_pod(call: Call) -> Part:
     data = body_of(parse(call.body), "Eviction", route)
     options = delete_options(call.query, dict(part(data, "deleteOptions")))
     terms = evolve(call.terms, dry_run=options.dry_run or call.terms.dry_run)
+    if rejection := (yield from weighed_post(route.key, "eviction", terms)):
+        return refusal(route, rejection)
     deletion = Delete(
         Pod.kind, route.key, options.uid, options.version, options.grace, options.propagation
     )

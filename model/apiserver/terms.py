@@ -6,6 +6,7 @@ do. The same handlers serve both; :class:`Terms` describes what they skip for si
 
 from __future__ import annotations
 
+from wavetank.model.api.access import User
 from wavetank.model.api.kind import Kind
 from wavetank.model.apiserver.admission.config import UNGOVERNED, Admission
 from wavetank.model.apiserver.release import CURRENT, Release
@@ -25,6 +26,7 @@ class Terms:
     - ``admission``: the admission configuration.
     - ``row``: the request's custom kind; None for a built-in kind or if the CRD is unknown.
     - ``api_version``, ``now``: the API version of an HTTP request, and its time in seconds.
+    - ``user``: the user of an HTTP request, or None for an administrator.
     """
 
     release: Release = CURRENT
@@ -35,6 +37,7 @@ class Terms:
     row: Kind | None = None
     api_version: str = ""
     now: int = 0
+    user: User | None = None
 
 
 IN_WORLDS = Terms()

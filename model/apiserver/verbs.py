@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.access import User
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.job_selector import as_read
 from wavetank.model.api.kinds import store_key
@@ -16,7 +17,9 @@ from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.times import format_time
 from wavetank.model.api.wire import Json, freeze, thaw
+from wavetank.model.apiserver.admission.about import CREATE, UPDATE, About
 from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.admission.pod_security import security_warnings
 from wavetank.model.apiserver.asks import AllFromCache, FromCache, Part, read
 from wavetank.model.apiserver.creation import create
 from wavetank.model.apiserver.custom import merged_by, not_looked_at, struct_of_row
@@ -67,6 +70,7 @@ class Call:
     - ``now``: the server's clock, in seconds.
     - ``release``, ``admission``: the server's Kubernetes release and admission configuration.
     - ``manager``: the client's field manager name.
+    - ``user``: the client's user, or None for an administrator.
     """
 
     route: Route
@@ -77,6 +81,7 @@ class Call:
     release: Release
     manager: str
     admission: Admission = Admission()
+    user: User | None = None
 
     @property
     def terms(self) -> Terms:
@@ -92,6 +97,7 @@ class Call:
             row=row if is_custom else None,
             api_version=self.route.api_version,
             now=self.now,
+            user=self.user,
         )
 
     @property
@@ -154,7 +160,7 @@ def answered(call: Call, response: Response, warnings: tuple[str, ...] = ()) -> 
         warnings = (*warnings, *warnings_on_create(body))
     if call.body:
         warnings = (*warnings, *not_looked_at(row.schema, call.terms))
-    texts = (each.replace('"', '\\"') for each in warnings)
+    texts = (each.replace("\\", "\\\\").replace('"', '\\"') for each in warnings)
     headers = {"Warning": ", ".join(f'299 - "{each}"' for each in texts)} if warnings else {}
     return HttpResponse(response.code, body, FrozenMap(headers))
 
@@ -197,7 +203,15 @@ def create_object(call: Call) -> Part:
     request = Create(tracked(call, to_store(call.route.row.new(obj), is_new=True)))
     sent_version: Any = (data.get("metadata") or {}).get("resourceVersion")
     version = int(sent_version) if is_version(sent_version) else 0  # a malformed version is ignored
-    return answered(call, (yield from create(request, call.now, call.terms, version)), warnings)
+    return (yield from created(call, request, version, warnings))
+
+
+def created(call: Call, request: Create, version: int = 0, warnings: tuple[str, ...] = ()) -> Part:
+    """Create the object, and render the response with the warnings of admission."""
+    response = yield from create(request, call.now, call.terms, version)
+    if response.ok:
+        warnings += yield from security_warnings(About(CREATE, response.obj), call.terms)
+    return answered(call, response, warnings)
 
 
 OTHER_NAMESPACE = (
@@ -256,17 +270,21 @@ def to_store(obj: Any, *, is_new: bool = False) -> Any:
 
 def rewrite_object(call: Call, make: Make) -> Part:
     """Update the request's target; return the response and the warnings about the result."""
-    route, generations = call.route, []
+    route, stored = call.route, []
 
     def made(found: KeyValue) -> Wanted | Response:
-        generations.append(found.value.metadata.generation)
+        stored.append(found.value)
         return make(found)
 
     result = yield from rewrite(route.row.name, route.key, made, call.terms, route.subresource)
-    if not result.ok or not call.release.warns or result.obj.metadata.generation in generations:
+    if not result.ok or not call.release.warns:
         return result, ()
+    about = About(UPDATE, result.obj, stored[-1], route.subresource)
+    warnings = yield from security_warnings(about, call.terms)
+    if any(each.metadata.generation == result.obj.metadata.generation for each in stored):
+        return result, warnings
     rendered = object_json(result.obj, result.resource_version, route.api_version, call.release)
-    return result, tuple(warnings_on_update(rendered))
+    return result, (*warnings, *warnings_on_update(rendered))
 
 
 def replace_object(call: Call) -> Part:

@@ -18,9 +18,11 @@ from urllib.parse import quote
 
 from attrs import field
 
+from wavetank.model.api.access import User
 from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.asks import Part
 from wavetank.model.apiserver.atomic import Handled, to_the_end
-from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, is_watch, serve
+from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, is_watch, serve, unauthorized
 from wavetank.model.apiserver.release import RELEASES, Release
 from wavetank.model.apiserver.rendering import HttpResponse, failure
 from wavetank.model.apiserver.requests import Response
@@ -73,6 +75,7 @@ class Call(Action):
     - ``fault``: the fault to inject: a key of :data:`FAULTS`, :data:`SLOW`, :data:`UNSTREAMED`, or
       "" for none.
     - ``server``: the API server that receives it; "" for the one that clients are connected to.
+    - ``user``: the user that RBAC authorizes the request for, or None for an administrator.
     """
 
     client: str
@@ -83,9 +86,11 @@ class Call(Action):
     body: str = ""
     fault: str = ""
     server: str = ""
+    user: User | None = None
 
     def sentence(self) -> str:
         to = f" to {self.server}" if self.server else ""
+        to += f" as {self.user.name}" if self.user else ""
         wrong = f" (injected fault: {self.fault})" if self.fault in FAULTS else ""
         late = " (response delayed)" if self.fault == SLOW else ""
         return f"{self.client} sends {self.method} {self.path}{to}{wrong}{late}"
@@ -100,7 +105,9 @@ class Call(Action):
         is_named = "fieldManager=" in query or "apply-patch" in self.content_type
         if self.method != "GET" and not is_named:
             query += f"{'&' if query else ''}fieldManager={quote(self.client)}"
-        return HttpRequest(self.method, path, query, self.content_type, self.accept, self.body)
+        return HttpRequest(
+            self.method, path, query, self.content_type, self.accept, self.body, user=self.user
+        )
 
 
 @frozen
@@ -247,7 +254,10 @@ def _called(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
     if action.fault not in ("", "lost", SLOW, UNSTREAMED):
         return Transition(plane, (Responded(request, FAULTS[action.fault]),))
     if is_watch(request):
-        return _opened(plane, action, open_watch(request, cache, release_of(plane), admission))
+        authorizing = Handled(begin(_authorizing, request), plane.mint)
+        forbidden = to_the_end(plane.store, cache, authorizing)[2]
+        watch = forbidden or open_watch(request, cache, release_of(plane), admission)
+        return _opened(plane, action, watch)
     if plane.etcd is not None:
         return _sent(plane, action, admission)
     begun = Handled(begin(serve, request, plane.clock, release_of(plane), admission), plane.mint)
@@ -257,6 +267,12 @@ def _called(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
         plane = evolve(plane, mint=mint)
     delivered = FAULTS.get(action.fault, response)
     return Transition(plane, (*seen, Responded(request, delivered)))
+
+
+@program
+def _authorizing(request: HttpRequest) -> Part:
+    """Return the 403 response for a watch that RBAC does not allow, otherwise None."""
+    return (yield from unauthorized(request))
 
 
 @program
@@ -372,7 +388,7 @@ def client_rules(admission: Admission = ON_BY_DEFAULT) -> tuple[Rule[ControlPlan
         return ((),) * fields
 
     return (
-        Rule(Call, called, lambda plane: nobodys(8), _why_not_call),
+        Rule(Call, called, lambda plane: nobodys(9), _why_not_call),
         Rule(Deliver, _deliver, lambda plane: nobodys(2), _why_not_deliver, name="deliver_events"),
         Rule(Bookmark, _bookmark, lambda plane: nobodys(1), _why_not_bookmark),
         Rule(HangUp, _hang_up, lambda plane: nobodys(1), _why_not),

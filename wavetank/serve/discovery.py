@@ -2,7 +2,7 @@
 
 Models ``apiserver/pkg/endpoints/discovery``, both per group version and aggregated. Everything is
 derived from the table of kinds; a custom kind appears as soon as its CRD exists. Access and
-identity reviews are answered without storage, and every request is allowed.
+identity reviews are answered without storage, in ``access``.
 """
 
 from __future__ import annotations
@@ -47,15 +47,15 @@ _SUBRESOURCES: Mapping[str, tuple[str, str, str, tuple[str, ...]]] = {
 class ReviewResource:
     """A review resource such as SelfSubjectAccessReview: posted and answered, but never stored.
 
-    ``group``, ``version``, ``plural`` and ``kind`` identify it. ``status`` is the fixed status that
-    the response carries.
+    ``group``, ``version``, ``plural`` and ``kind`` identify it. ``status`` is unused: a
+    response's status depends on the request.
     """
 
     group: str
     version: str
     plural: str
     kind: str
-    status: Mapping[str, Any]
+    status: Mapping[str, Any] | None = None
 
     @property
     def api_version(self) -> str:
@@ -63,31 +63,12 @@ class ReviewResource:
         return f"{self.group}/{self.version}"
 
 
-_ALLOWED_STATUS = {"allowed": True, "reason": "the simulated API server allows all requests"}
-_ALL = {"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]}
-_RULES = {
-    "resourceRules": [_ALL],
-    "nonResourceRules": [{"verbs": ["*"], "nonResourceURLs": ["*"]}],
-    "incomplete": False,
-}
 _AUTHORIZATION, _AUTHENTICATION = "authorization.k8s.io", "authentication.k8s.io"
 REVIEW_RESOURCES = (
-    ReviewResource(
-        _AUTHORIZATION, "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview", _ALLOWED_STATUS
-    ),
-    ReviewResource(
-        _AUTHORIZATION, "v1", "subjectaccessreviews", "SubjectAccessReview", _ALLOWED_STATUS
-    ),
-    ReviewResource(
-        _AUTHORIZATION, "v1", "selfsubjectrulesreviews", "SelfSubjectRulesReview", _RULES
-    ),
-    ReviewResource(
-        _AUTHENTICATION,
-        "v1",
-        "selfsubjectreviews",
-        "SelfSubjectReview",
-        {"userInfo": {"username": "wavetank", "groups": ["system:masters"]}},
-    ),
+    ReviewResource(_AUTHORIZATION, "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview"),
+    ReviewResource(_AUTHORIZATION, "v1", "subjectaccessreviews", "SubjectAccessReview"),
+    ReviewResource(_AUTHORIZATION, "v1", "selfsubjectrulesreviews", "SelfSubjectRulesReview"),
+    ReviewResource(_AUTHENTICATION, "v1", "selfsubjectreviews", "SelfSubjectReview"),
 )
 
 

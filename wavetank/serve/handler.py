@@ -17,11 +17,13 @@ from urllib.parse import unquote
 
 from attrs import evolve, frozen
 
+from wavetank.model.api.access import User
 from wavetank.model.api.json_text import json_object
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.rows import Kind
 from wavetank.model.api.schema.tables import RELEASE
-from wavetank.model.api.wire import Json, thaw
+from wavetank.model.api.wire import Json, freeze, thaw
+from wavetank.model.apiserver.authorization import access_of, denial
 from wavetank.model.apiserver.options import query_of
 from wavetank.model.apiserver.rendering import HttpResponse, failure
 from wavetank.model.apiserver.routes import take_apart
@@ -30,6 +32,7 @@ from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 from wavetank.serve import discovery, openapi
+from wavetank.serve.access import acting_user, policy_of, review_status
 from wavetank.serve.cells import Column
 from wavetank.serve.columns import columns_of
 from wavetank.serve.negotiation import DISCOVERY, JSON, ResponseFormat, negotiate_format
@@ -46,7 +49,7 @@ UNSUPPORTED_SUBRESOURCES = {
     "attach": "simulated containers cannot run commands",
     "portforward": "simulated containers do not support port forwarding",
     "proxy": "the simulated API server does not proxy requests",
-    "token": "the simulated API server issues no tokens; it allows all requests without one",
+    "token": "the simulated API server issues no tokens; use impersonation instead",
 }
 
 
@@ -58,13 +61,16 @@ RESOURCES_WITH_UNSUPPORTED_PARTS = ("pods", "nodes", "services", "serviceaccount
 class IncomingRequest:
     """An HTTP request as received.
 
-    ``target`` is the path and query. ``headers`` is keyed by lower-case name.
+    ``target`` is the path and query. ``headers`` is keyed by lower-case name; the values of a
+    repeated ``Impersonate-Group`` are separated by newlines. ``user`` is the authenticated user, or
+    None for an administrator.
     """
 
     method: str
     target: str
     headers: Mapping[str, str] = {}
     body: bytes = b""
+    user: User | None = None
 
 
 @frozen
@@ -140,6 +146,15 @@ def handle_request(session: Session, request: IncomingRequest) -> ServerResponse
         return error_response(400, "the request URL contains non-ASCII or control characters")
     if request.method not in METHODS:
         return error_response(405, f"unsupported HTTP method {request.method[:20]!r}")
+    user = acting_user(session.plane, request.user, request.headers)
+    if isinstance(user, HttpResponse):
+        return _from_model_response(user)
+    if user is not None:
+        request = evolve(request, user=user)
+        if not _is_for_the_model(path):
+            access = access_of(request.method, path, query)
+            if forbidden := denial(policy_of(session.plane), user, access):
+                return _from_model_response(forbidden)
     accept = request.headers.get("accept", "")
     form = negotiate_format(accept)
     if path == "/openapi/v2" and openapi.PROTOBUF_V2 in accept.replace("@", "."):
@@ -165,7 +180,7 @@ def handle_request(session: Session, request: IncomingRequest) -> ServerResponse
         )
     for review in discovery.REVIEW_RESOURCES:
         if parts[1:] == [*review.api_version.split("/"), review.plural]:
-            return _serve_review(review, request)
+            return _serve_review(session, review, request)
     return _serve_resource(session, request, query, form)
 
 
@@ -176,6 +191,16 @@ _LEGACY_WATCH_PATH = re.compile(r"(/api/[^/]+/|/apis/[^/]+/[^/]+/)watch/")
 def _is_resource_path(parts: list[str]) -> bool:
     """Return whether a path is below a group and version, as opposed to describing the API."""
     return len(parts) > {"api": 2, "apis": 3}.get(parts[0] if parts else "", len(parts))
+
+
+def _is_for_the_model(path: str) -> bool:
+    """Return whether the simulated API server handles the path, and so authorizes the request."""
+    parts = [unquote(part) for part in path.split("/") if part]
+    return (
+        _is_resource_path(parts)
+        and _core_subresource(parts) not in UNSUPPORTED_SUBRESOURCES
+        and all(parts[1] != review.group for review in discovery.REVIEW_RESOURCES)
+    )
 
 
 def _core_subresource(parts: list[str]) -> str:
@@ -248,7 +273,9 @@ def _find_document(
             return None
 
 
-def _serve_review(review: discovery.ReviewResource, request: IncomingRequest) -> ServerResponse:
+def _serve_review(
+    session: Session, review: discovery.ReviewResource, request: IncomingRequest
+) -> ServerResponse:
     """Respond to an access or identity review by echoing it with a status."""
     if request.method != "POST":
         return error_response(
@@ -265,7 +292,11 @@ def _serve_review(review: discovery.ReviewResource, request: IncomingRequest) ->
         return error_response(400, f"expected a {review.kind} as JSON")
     head = {"kind": review.kind, "apiVersion": review.api_version}
     echoed = {"metadata": data.get("metadata") or {}, "spec": data.get("spec") or {}}
-    return _json_response(201, head | echoed | {"status": review.status})
+    spec = freeze(echoed["spec"] if isinstance(echoed["spec"], dict) else {})
+    status = review_status(review.kind, spec, policy_of(session.plane), request.user)
+    if isinstance(status, HttpResponse):
+        return _from_model_response(status)
+    return _json_response(201, head | echoed | {"status": status})
 
 
 # -- Objects --------------------------------------------------------------------------------------
@@ -338,6 +369,7 @@ def _serve_resource(
         request.headers.get("accept", "")[:200],
         JSON if "protobuf" in content_type or "/yaml" in content_type else content_type or JSON,
         body,
+        user=request.user,
     )
     answer = session.call(call)
     if not isinstance(answer, str) and (not form.kind or answer.code >= 400 or answer.body is None):

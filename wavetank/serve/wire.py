@@ -87,6 +87,9 @@ class RequestParser:
         if has_ended:
             self._http.receive_data(b"")
         headers = {name.decode("ascii"): value.decode("latin-1") for name, value in head.headers}
+        if "impersonate-group" in headers:
+            groups = (value for name, value in head.headers if name == b"impersonate-group")
+            headers["impersonate-group"] = b"\n".join(groups).decode("latin-1")
         return IncomingRequest(
             head.method.decode("ascii"), head.target.decode("latin-1"), headers, body
         )

@@ -6,6 +6,7 @@ the model's admission chain.
 
 from __future__ import annotations
 
+from wavetank.invariants.kube.oracle.pod_security import is_rejected_in
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
@@ -22,7 +23,7 @@ OBJECT_COUNT_QUOTAS = (
 def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     """Return whether the pod's PriorityClass and ServiceAccount exist and it fits all quotas.
 
-    A terminating namespace admits no pod.
+    A terminating namespace admits no pod, and Pod Security none that violates the enforced level.
     """
     scope = plane.object("Namespace", namespace)
     if scope is not None and scope.metadata.deletion_timestamp is not None:
@@ -30,6 +31,7 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
     return (
         _has_priority_class(plane, spec)
+        and not is_rejected_in(plane, spec, namespace)
         and _has_service_account(plane, spec, namespace)
         and all(_fits_quota(quota, spec) for quota in quotas)
     )

@@ -11,13 +11,15 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Mapping
 from typing import Any
 
+from wavetank.model.api.access import GROUP as RBAC_GROUP
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.ingress import Ingress
+from wavetank.model.api.meta import ObjectMeta, names_in_key
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from wavetank.model.apiserver.admission import config
+from wavetank.model.apiserver.admission import config, pod_security
 from wavetank.model.apiserver.admission.about import CREATE, DELETE, RESIZE, UPDATE, About
 from wavetank.model.apiserver.admission.accounts import with_account
 from wavetank.model.apiserver.admission.default_classes import (
@@ -137,6 +139,13 @@ def refused(about: About, terms: Terms) -> Part:
     """Run validating admission on a valid object and charge quota; return a rejection or None."""
     plugins = terms.admission.plugins
     rejection = too_large(about.obj, about.old) if terms.api_version and not terms.dry_run else None
+    if rejection is None and terms.user is not None and about.obj and about.row.group == RBAC_GROUP:
+        # Imported on demand: only external clients have a user.
+        from wavetank.model.apiserver.escalation import escalation_refused
+
+        rejection = yield from escalation_refused(about, terms.user)
+    if rejection is None and pod_security.is_enabled(terms):
+        rejection = yield from pod_security.within_standard(about, terms)
     for name, plugin in _REFUSING.get((about.subject.kind, about.occasion), {}).items():
         if rejection is None and name in plugins:
             rejection = yield from plugin(about)
@@ -176,3 +185,19 @@ def weighed_deletion(found: KeyValue, decided: Prepared | Response, terms: Terms
         return decided
     about = About(DELETE, None, found.value, "", terms.row)
     return (yield from _changed(about, terms)) or (yield from refused(about, terms)) or decided
+
+
+def weighed_post(key: str, subresource: str, terms: Terms) -> Part:
+    """Run admission webhooks on a pod's ``binding`` or ``eviction``; return a rejection or None.
+
+    The object under review has only the pod's name, so an ``objectSelector`` sees no labels.
+    """
+    namespace, name = names_in_key(key)
+    about = About(CREATE, Pod(ObjectMeta(name, namespace)), subresource=subresource)
+    if config.MUTATING in terms.admission.plugins:
+        changed = yield from changed_by_hooks(about, terms)
+        if isinstance(changed, Response):
+            return changed
+    if config.VALIDATING in terms.admission.plugins:
+        return (yield from refused_by_hooks(about, terms))
+    return None

@@ -19,6 +19,7 @@ LIFECYCLE = "NamespaceLifecycle"
 LIMIT_RANGER = "LimitRanger"
 SERVICE_ACCOUNT = "ServiceAccount"
 NODE_TAINT = "TaintNodesByCondition"
+POD_SECURITY = "PodSecurity"
 PRIORITY = "Priority"
 TOLERATIONS = "DefaultTolerationSeconds"
 STORAGE_CLASS = "DefaultStorageClass"
@@ -35,6 +36,7 @@ PLUGINS = (
     LIMIT_RANGER,
     SERVICE_ACCOUNT,
     NODE_TAINT,
+    POD_SECURITY,
     PRIORITY,
     TOLERATIONS,
     STORAGE_CLASS,

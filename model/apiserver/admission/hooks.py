@@ -3,7 +3,7 @@
 Models ``apiserver/pkg/admission/plugin/webhook`` (generic, mutating, validating, predicates). A
 webhook configuration determines which webhooks are called and their failure policy. The behaviour
 of a webhook is a value (see ``behaviour``). No simulated time passes during a call: a response
-slower than ``timeoutSeconds`` counts as a timeout. Not modelled: match conditions, and webhooks for
+slower than ``timeoutSeconds`` counts as a timeout. Not modelled: match conditions, and patches to
 bindings and evictions.
 """
 
@@ -18,7 +18,7 @@ from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import as_stored, decode_object, encode_object
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice
+from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
 from wavetank.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
@@ -45,6 +45,11 @@ from wavetank.model.values import frozen
 _CONFIGURATIONS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
 _BEHAVES = "(behaves)"
 """Internal key of a webhook entry that holds the behaviour from its configuration's annotations."""
+_UNRESOLVED = "(unresolved)"
+"""Internal key of a webhook entry that holds why its Service reference has no address."""
+
+_POSTED = {"binding": ("", "Binding"), "eviction": ("policy", "Eviction")}
+"""The group and kind of the object that is posted to each of these pod subresources."""
 
 
 @frozen
@@ -76,12 +81,12 @@ def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) 
         about = evolve(about, obj=done.obj)
         if before is not None and index not in done.due:
             continue
-        if not (yield from _is_for(hook, about, terms)):
+        if not (yield from is_for(hook, about, terms)):
             continue
-        verdict = _asked((yield from _as_it_runs(hook)), about, terms)
+        verdict = _asked((yield from _as_it_runs(hook, about)), about, terms)
         if isinstance(verdict, Response):
             return verdict
-        if verdict.patch:
+        if verdict.patch and about.subresource not in _POSTED:
             changed = _patched(hook, about, verdict)
             if isinstance(changed, Response):
                 return changed
@@ -94,8 +99,8 @@ def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) 
 def refused_by_hooks(about: About, terms: Terms) -> Part:
     """Call the validating webhooks; return the first rejection, or None if all allow."""
     for hook in (yield from _hooks(ValidatingWebhookConfiguration.kind, about)):
-        if (yield from _is_for(hook, about, terms)):
-            verdict = _asked((yield from _as_it_runs(hook)), about, terms)
+        if (yield from is_for(hook, about, terms)):
+            verdict = _asked((yield from _as_it_runs(hook, about)), about, terms)
             if isinstance(verdict, Response):
                 return verdict
     return None
@@ -116,7 +121,7 @@ def _hooks(kind: str, about: About) -> Part:
     )
 
 
-def _is_for(hook: Rest, about: About, terms: Terms) -> Part:
+def is_for(hook: Rest, about: About, terms: Terms) -> Part:
     """Return whether the webhook's rules and selectors match the request."""
     served = [terms.api_version or about.row.api_version]
     if text_of(hook, "matchPolicy") != "Exact":
@@ -171,18 +176,35 @@ def _resources(plural: str, subresource: str) -> tuple[str, ...]:
     return (f"{plural}/{subresource}", f"*/{subresource}", f"{plural}/*", "*/*")
 
 
-def _as_it_runs(hook: Rest) -> Part:
-    """Return the webhook, marked as down if it runs in-cluster and its Service has no ready pod."""
+def _as_it_runs(hook: Rest, about: About) -> Part:
+    """Return the webhook, marked as down if it runs in-cluster and its Service has no backend."""
     if not isinstance(hook.get(_BEHAVES), InCluster):
         return hook
-    service = within(within(hook, "clientConfig"), "service")
-    slices = yield SomeFromCache(EndpointSlice.kind, text_of(service, "namespace"))
-    name = text_of(service, "name")
-    service_slices = (
-        each for each in slices if each.metadata.labels.get(SERVICE_NAME_LABEL) == name
-    )
-    is_up = any(endpoint.ready for each in service_slices for endpoint in each.endpoints)
-    return hook if is_up else hook.set(_BEHAVES, Down())
+    reference = within(hook, "clientConfig", "service")
+    namespace, name = text_of(reference, "namespace"), text_of(reference, "name")
+    cached = yield FromCache(Service.kind, f"{namespace}/{name}")
+    down, number = hook.set(_BEHAVES, Down()), reference.get("port", 443)
+    if cached is None:
+        return down.set(_UNRESOLVED, f'service "{name}" not found')
+    if cached.obj.spec.type == "ExternalName":
+        return hook
+    ports = [each.name for each in cached.obj.spec.ports if each.port == number]
+    if not ports:
+        return down.set(_UNRESOLVED, f'no service port {number} found for service "{name}"')
+    ready = [
+        endpoint.target_ref
+        for each in (yield SomeFromCache(EndpointSlice.kind, namespace))
+        if each.metadata.labels.get(SERVICE_NAME_LABEL) == name
+        and any(port.name in ports for port in each.ports)
+        for endpoint in each.endpoints
+        if endpoint.ready
+    ]
+    if about.subject.kind != EndpointSlice.kind:
+        return hook if ready else down
+    for pod in ready:  # the write under review may be the one that removes a lost pod
+        if pod is None or (yield FromCache("Pod", f"{namespace}/{pod.name}")):
+            return hook
+    return down
 
 
 # -- webhook calls ------------------------------------------------------------------------------
@@ -192,7 +214,8 @@ def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
     """Yield the fields of the AdmissionReview's ``request``."""
     row, metadata = about.row, about.subject.metadata
     group = {"group": row.group, "version": row.version}
-    yield "kind", {**group, "kind": row.kind}
+    posted_group, kind = _POSTED.get(about.subresource, (row.group, row.kind))
+    yield "kind", {**group, "group": posted_group, "kind": kind}
     yield "resource", {**group, "resource": row.plural}
     if about.subresource:
         yield "subResource", about.subresource
@@ -201,7 +224,11 @@ def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
     yield "operation", about.operation
     yield "dryRun", dry_run
     for name, obj in (("object", about.obj), ("oldObject", about.old)):
-        yield name, None if obj is None else encode_object(obj)
+        data = None if obj is None else encode_object(obj)
+        if data is not None and about.subresource in _POSTED:
+            version = f"{posted_group}/v1".removeprefix("/")
+            data = {"apiVersion": version, "kind": kind, "metadata": data["metadata"]}
+        yield name, data
 
 
 def _asked(hook: Rest, about: About, terms: Terms) -> Verdict | Response:
@@ -217,7 +244,8 @@ def _asked(hook: Rest, about: About, terms: Terms) -> Verdict | Response:
         return result if result.allowed else _denied(name, result)
     if text_of(hook, "failurePolicy") == "Ignore":
         return Verdict()
-    post = f'Post "{address_of(hook)}?timeout={seconds}s": {why_unanswered(result)}'
+    why = hook.get(_UNRESOLVED) or why_unanswered(result)
+    post = f'Post "{address_of(hook)}?timeout={seconds}s": {why}'
     return internal_error(f'failed calling webhook "{name}": failed to call webhook: {post}')
 
 

@@ -1,0 +1,51 @@
+"""Pod Security admission: a pod that violates its namespace's enforced level is not created.
+
+Source: Kubernetes documentation (Pod Security Admission).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.pod_security import ENFORCE, failed_controls
+from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
+from wavetank.invariants.topics import Only
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Pod Security Admission",
+    sees=(ApiEvent,),
+    of=("Pod",),
+    only=Only(verbs=("created",)),
+)
+def created_pods_meet_the_enforced_standard(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """No pod is created that violates the Pod Security level which its namespace enforces.
+
+    It holds once every API server has the namespace's current labels in its cache.
+    """
+    for event in observed:
+        if event.verb != "created" or event.kind != "Pod":
+            continue
+        pod, name = event.obj, event.obj.metadata.namespace
+        namespace = before.object("Namespace", name)
+        if namespace is None or ENFORCE not in (labels := namespace.metadata.labels):
+            continue
+        caches = (each.cache.objects for each in before.servers.values() if each.cache is not None)
+        cached = ((each.get("Namespace") or {}).get(name) for each in caches)
+        is_known = all(each and each.obj.metadata.labels == labels for each in cached)
+        if is_known and not is_in_flight(before, event.request):
+            failed = failed_controls(
+                labels, pod.spec, pod.metadata.annotations, before.config.release
+            )
+            if failed:
+                yield (
+                    f"{event.sentence()}, although its namespace enforces {labels[ENFORCE]} and "
+                    f"the pod fails: {', '.join(dict.fromkeys(failed))}"
+                )

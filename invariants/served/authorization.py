@@ -1,0 +1,108 @@
+"""RBAC: a user's request succeeds only if a binding grants it.
+
+Source: Kubernetes documentation (Using RBAC Authorization). Bindings and rules are read directly,
+not through the model's authorizer. Only the table of default roles is shared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from wavetank.invariants.invariant import transition
+from wavetank.model.api.access import User
+from wavetank.model.cluster.clients import Call, Responded
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.world import Action
+
+_KINDS = ("Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding")
+_VERBS = {
+    "GET": ("get", "list"),
+    "POST": ("create", "create"),
+    "PUT": ("update", "update"),
+    "PATCH": ("patch", "patch"),
+    "DELETE": ("delete", "deletecollection"),
+}
+"""The verb of each HTTP method, for one object and for a collection."""
+
+
+def _known_objects(plane: ControlPlane) -> list[Any]:
+    """Return the default RBAC objects, and those in any API server's cache, however stale."""
+    from wavetank.model.apiserver.default_roles import default_objects
+
+    caches = [each.cache.objects for each in plane.servers.values() if each.cache is not None]
+    cached = (e.obj for cache in caches for k in _KINDS for e in (cache.get(k) or {}).values())
+    return [*default_objects(), *cached]
+
+
+def _binds(binding: Any, user: User) -> bool:
+    for subject in binding.rest.get("subjects") or ():
+        name = subject["name"]
+        if subject["kind"] == "ServiceAccount":
+            namespace = subject.get("namespace") or binding.metadata.namespace
+            name = f"system:serviceaccount:{namespace}:{name}"
+        if name in (user.groups if subject["kind"] == "Group" else (user.name,)):
+            return True
+    return False
+
+
+def _selects(selector: Any, role: Any) -> bool:
+    """Return whether an aggregation selector may select the role. Expressions count as met."""
+    labels = selector.get("matchLabels") or {}
+    return all(role.metadata.labels.get(key) == value for key, value in labels.items())
+
+
+def _rules(objects: Sequence[Any], user: User, namespace: str) -> Iterator[Any]:
+    wanted = {
+        (ref["kind"], each.metadata.namespace if ref["kind"] == "Role" else "", ref["name"])
+        for each in objects
+        if (ref := each.rest.get("roleRef"))
+        and each.metadata.namespace in ("", namespace)
+        and _binds(each, user)
+    }
+    roles = [o for o in objects if (o.kind, o.metadata.namespace, o.metadata.name) in wanted]
+    for role in roles:  # grows as aggregated roles are found
+        yield from role.rest.get("rules") or ()
+        for selector in (role.rest.get("aggregationRule") or {}).get("clusterRoleSelectors") or ():
+            found = (o for o in objects if o.kind == "ClusterRole" and _selects(selector, o))
+            roles += [each for each in found if each not in roles]
+
+
+def _is_granted(plane: ControlPlane, user: User, call: Call) -> bool:
+    path, _, query = call.path.partition("?")
+    root, *parts = filter(None, path.split("/"))
+    group, parts = ("", parts[1:]) if root == "api" else (parts[0], parts[2:])
+    namespace = parts[1] if parts[0] == "namespaces" and len(parts) > 1 else ""
+    if namespace and parts[2:] and parts[2] not in ("status", "finalize"):
+        parts = parts[2:]
+    plural, name, sub, *_ = (*parts, "", "")
+    resources = {"*", f"{plural}/{sub}", f"*/{sub}"} if sub else {"*", plural}
+    return any(
+        {"*", _VERBS[call.method][not name]} & set(rule["verbs"])
+        and {"*", group} & set(rule.get("apiGroups") or ())
+        and resources & set(rule.get("resources") or ())
+        and (
+            name in (rule.get("resourceNames") or (name,))
+            or "metadata.name" in query
+            or "%" in name
+        )
+        for rule in _rules(_known_objects(plane), user, namespace)
+    )
+
+
+@transition(
+    "served", source="Kubernetes documentation: Using RBAC Authorization", sees=(Responded,)
+)
+def requests_need_a_role_binding(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Responded, ...]
+) -> Iterator[str]:
+    """A request of a user outside ``system:masters`` succeeds only if a bound role allows it.
+
+    A request that waits for a replicated etcd is not judged, since it was authorized earlier.
+    """
+    if not isinstance(action, Call) or action.user is None or before.etcd is not None:
+        return
+    user = action.user
+    succeeded = any(seen.response.ok for seen in observed)
+    if succeeded and "system:masters" not in user.groups and not _is_granted(before, user, action):
+        yield f"{action.sentence()}, which succeeds although no role of that user allows it"
