@@ -1,4 +1,4 @@
-"""Informer cache with indexes by owner, node and label.
+"""Informer cache with indexes by owner, node, label and selector.
 
 Models client-go's ``Indexer`` (tools/cache/thread_safe_store.go). A cache is a value. Its indexes
 are derived from its objects and updated on every change, so finding the pods of a ReplicaSet or a
@@ -31,6 +31,9 @@ _TAKEN_IN = frozenset({"Pod", "ReplicaSet", "ControllerRevision"})
 _GOES_WITH = "PersistentVolumeClaim"
 """The kind that is indexed under its single owner even if that owner is not its controller."""
 
+_SELECTS = "PodDisruptionBudget"
+"""The kind that is indexed by its selector."""
+
 _DERIVED: Any = {"digest": False}
 
 
@@ -43,6 +46,8 @@ class Cache(Mapping[str, Cached]):
     - ``nodes``: the index by node name; "" for unbound pods.
     - ``others``: the index by the UIDs of owners other than the controller.
     - ``labels``: the index by label (``default/app=web``), for the requested labels only.
+    - ``selectors``: the index of PodDisruptionBudgets by one label that their selector requires;
+      ``default/`` if it requires none.
     """
 
     objects: FrozenMap[ObjectKey, Cached] = FrozenMap()
@@ -50,19 +55,23 @@ class Cache(Mapping[str, Cached]):
     nodes: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
     others: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
     labels: Index | None = field(default=None, repr=False, metadata=_DERIVED)
+    selectors: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
 
     @classmethod
     def of(cls, objects: FrozenMap[ObjectKey, Cached]) -> Cache:
         """Build a cache and its indexes from these objects."""
-        found: tuple[dict[str, list[str]], ...] = ({}, {}, {})
+        found: tuple[dict[str, list[str]], ...] = ({}, {}, {}, {})
         for key, cached in objects.items():
             manager, node, others = _places(cached)
-            for index, values in zip(found, ((manager,), (node,), others), strict=True):
+            places = (manager,), (node,), others, (_required_label(cached),)
+            for index, values in zip(found, places, strict=True):
                 for value in values:
                     if value is not None:
                         index.setdefault(value, []).append(key)
-        indexes = (FrozenMap({value: tuple(keys) for value, keys in i.items()}) for i in found)
-        return cls(objects, *indexes)
+        owners, nodes, other_owners, selectors = (
+            FrozenMap({value: tuple(keys) for value, keys in index.items()}) for index in found
+        )
+        return cls(objects, owners, nodes, other_owners, None, selectors)
 
     def of_node(self, node: str) -> Cache:
         """Return a cache of only the pods bound to this node."""
@@ -80,7 +89,7 @@ class Cache(Mapping[str, Cached]):
                 if label in found:
                     found[label].append(key)
         labels = FrozenMap({label: tuple(keys) for label, keys in found.items()})
-        return Cache(self.objects, self.owners, self.nodes, self.others, labels)
+        return Cache(self.objects, self.owners, self.nodes, self.others, labels, self.selectors)
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Any]:
         """Return the objects in the namespace that match the selector, sorted by key."""
@@ -90,6 +99,16 @@ class Cache(Mapping[str, Cached]):
             known.sort(key=len)
             among = self._found(known[0]) if known else among
         return [obj for obj in among if matches(selector, obj.metadata.labels)]
+
+    def selecting(self, namespace: str, labels: Mapping[str, str]) -> list[str]:
+        """Return the keys of the namespace's PodDisruptionBudgets that select these labels."""
+        index, objects = self.selectors, self.objects
+        return [
+            key
+            for label in ((f"{namespace}/", *_labels(namespace, labels)) if index else ())
+            for key in index.get(label, ())
+            if matches(objects[key].obj.spec.selector, labels)
+        ]
 
     def set(self, key: str, cached: Cached) -> Cache:
         """Return the cache with the object added or replaced."""
@@ -108,18 +127,19 @@ class Cache(Mapping[str, Cached]):
         old: Cached | None,
         new: Cached | None,
     ) -> Cache:
-        owners, nodes, others = self.owners, self.nodes, self.others
+        owners, nodes, others, selectors = self.owners, self.nodes, self.others, self.selectors
         if not _has_same_places(old, new):
             old_values, new_values = _places(old), _places(new)
             owners = _moved(owners, key, old_values[0], new_values[0])
             nodes = _moved(nodes, key, old_values[1], new_values[1])
+            selectors = _moved(selectors, key, _required_label(old), _required_label(new))
             if old_values[2] != new_values[2]:
                 for uid in old_values[2]:
                     others = _moved(others, key, uid, None)
                 for uid in new_values[2]:
                     others = _moved(others, key, None, uid)
         labels = self.labels and _relabelled(self.labels, key, old, new)
-        return Cache(objects, owners, nodes, others, labels)
+        return Cache(objects, owners, nodes, others, labels, selectors)
 
     def managed_by(self, uid: str) -> Iterator[Any]:
         """Iterate over the objects whose controller has this UID, in key order."""
@@ -198,6 +218,17 @@ def _places(cached: Cached | None) -> tuple[str | None, str | None, tuple[str, .
     if len(named) > 1 or (named and owner is None):
         others = tuple(dict.fromkeys(each.uid for each in named if each.uid != manager))
     return manager, getattr(spec, "node_name", None), others
+
+
+def _required_label(cached: Cached | None) -> str | None:
+    """Return a PodDisruptionBudget's value in the selector index, or None for other objects.
+
+    It is the last required label, which by convention is ``app.kubernetes.io/name``.
+    """
+    if cached is None or cached.obj.kind != _SELECTS or cached.obj.spec.selector is None:
+        return None
+    namespace = cached.obj.metadata.namespace
+    return max(_labels(namespace, cached.obj.spec.selector.match_labels), default=f"{namespace}/")
 
 
 def _has_same_places(old: Cached | None, new: Cached | None) -> bool:

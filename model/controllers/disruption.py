@@ -7,7 +7,7 @@ recomputed, never resubmitted as is (kubernetes/kubernetes#82149).
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from wavetank.model.api.meta import OwnerReference, controller_of, is_deleting, key_of
@@ -17,7 +17,6 @@ from wavetank.model.api.policy import (
     PodDisruptionBudgetSpec,
     PodDisruptionBudgetStatus,
 )
-from wavetank.model.api.selectors import matches
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.asks import (
@@ -149,20 +148,11 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         if old is not None and old.metadata.uid == obj.metadata.uid:
             return ()
         return tuple(map(key_of, view.list(PodDisruptionBudget, namespace)))
-    budgets = view.list(PodDisruptionBudget, namespace)
-    label_sets = {obj.metadata.labels, (old or obj).metadata.labels}
-    return tuple(sorted({key for labels in label_sets for key in _selecting(budgets, labels)}))
-
-
-def _selecting(budgets: Iterable[PodDisruptionBudget], labels: Mapping[str, str]) -> list[str]:
-    pairs = labels.items()
-    return [
-        key_of(pdb)
-        for pdb in budgets
-        if (selector := pdb.spec.selector) is not None
-        and selector.match_labels.items() <= pairs  # fast pre-check that avoids most calls
-        and matches(selector, labels)
-    ]
+    budgets = view.cache(PodDisruptionBudget)
+    keys = budgets.selecting(namespace, obj.metadata.labels)
+    if old is not None and old.metadata.labels is not obj.metadata.labels:
+        keys += budgets.selecting(namespace, old.metadata.labels)
+    return tuple(sorted(set(keys)))
 
 
 DISRUPTION = Controller(

@@ -22,10 +22,13 @@ from wavetank.model.scheduler.scores import (
     on_shape,
 )
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, counted_requests, pod_requests
-from wavetank.model.scheduler.tally import tally
+from wavetank.model.scheduler.tally import kept, tally
 
 Usage: TypeAlias = tuple[tuple[int, int], ...]
 """(used including the pod, capacity) for each of several resources on one node."""
+
+Question: TypeAlias = tuple[Mapping[str, int], ProfileConfig]
+"""All that a resource score depends on besides the node: the pod's requests, and the profile."""
 
 SMALLEST_IMAGE, LARGEST_IMAGE = 23 * 1024**2, 1000 * 1024**2
 """Range of image sizes per container that affects the score, in bytes (``imagelocality``)."""
@@ -91,7 +94,12 @@ def with_tag(image: str) -> str:
 
 def allocation_scores(pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig) -> list[int]:
     """Score each node's resource allocation with the pod, using the profile's strategy."""
-    rows = usage(nodes, args.resources, counted_requests(pod), counted=True)
+    return kept(_allocation_scores, (counted_requests(pod), args), nodes)
+
+
+def _allocation_scores(question: Question, nodes: Sequence[NodeInfo]) -> list[int]:
+    wanted, args = question
+    rows = usage(nodes, args.resources, wanted, counted=True)
     weights = tuple(args.resources.values())
     return [_allocation(row, weights, args.scoring_strategy, args.shape) for row in rows]
 
@@ -120,6 +128,11 @@ def balanced_allocation_scores(
     wanted = pod_requests(pod)
     if not any(map(wanted.get, args.balanced_resources)):
         return None
+    return kept(_balance_scores, (wanted, args), nodes)
+
+
+def _balance_scores(question: Question, nodes: Sequence[NodeInfo]) -> list[int]:
+    wanted, args = question
     return list(map(_balance, usage(nodes, args.balanced_resources, wanted, counted=False)))
 
 

@@ -1,4 +1,4 @@
-"""Incremental sums over all nodes, recomputed only for the nodes that changed.
+"""Sums and scores over all nodes, recomputed only for the nodes that changed.
 
 Stands in for the generations of ``internal/cache``, and for ``AddPod`` and ``RemovePod`` of
 PreFilter states. A result always equals a full recount, whatever the earlier queries were, and is
@@ -7,7 +7,7 @@ never mutated after it is returned.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import lru_cache
 from itertools import compress
 from operator import is_not
@@ -18,6 +18,13 @@ from wavetank.model.scheduler.snapshot import NodeInfo
 K = TypeVar("K")
 Q = TypeVar("Q", bound=Hashable)
 Nodes: TypeAlias = tuple[NodeInfo, ...]
+
+
+MANY_NODES = 50
+"""The number of nodes from which looking a score up is cheaper than computing it."""
+
+VERSIONS_KEPT = 20
+"""How many scores a query keeps for each node that it is asked about."""
 
 
 def tally(
@@ -47,6 +54,29 @@ def tally(
 def _last(of_node: Hashable, question: Hashable) -> list[tuple[Nodes, dict[Any, int]]]:
     """Return a query's single-slot memo of the last nodes and their sums."""
     return [((), {})]
+
+
+def kept(
+    of_nodes: Callable[[Q, Sequence[NodeInfo]], list[int]], question: Q, nodes: Sequence[NodeInfo]
+) -> list[int]:
+    """Return ``of_nodes(question, nodes)``, calling it only for nodes that it has not scored.
+
+    Each score must depend only on the question and on its own node.
+    """
+    if len(nodes) < MANY_NODES:
+        return of_nodes(question, nodes)
+    known = _known(of_nodes, question)
+    if len(known) > VERSIONS_KEPT * len(nodes):
+        known.clear()
+    new = [info for info in nodes if id(info) not in known]
+    known.update(zip(map(id, new), zip(of_nodes(question, new), new, strict=True), strict=True))
+    return [known[id(info)][0] for info in nodes]
+
+
+@lru_cache(maxsize=128)
+def _known(of_nodes: Hashable, question: Hashable) -> dict[int, tuple[int, NodeInfo]]:
+    """Return a query's scores by node identity. Keeping the node prevents reuse of its id."""
+    return {}
 
 
 def changed(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:

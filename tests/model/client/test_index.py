@@ -10,6 +10,8 @@ from hypothesis import strategies as st
 
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, controller_of, key_of
 from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
+from wavetank.model.api.selectors import LabelSelector, Requirement, matches
 from wavetank.model.client.index import Cache, Cached
 from wavetank.model.client.view import View
 from wavetank.model.digest import digest
@@ -86,3 +88,24 @@ def test_a_view_is_asked_by_class_or_by_the_name_of_a_custom_kind():
     assert view.get(Pod, "default/web-2") is None
     moved = evolve(there, spec=evolve(there.spec, node_name="n1"))
     assert view.update(moved).resource_version == 7
+
+
+labels = st.dictionaries(st.sampled_from("ab"), st.sampled_from("xy")).map(FrozenMap)
+expressions = st.sampled_from([(), (Requirement("a", "Exists"),)])
+selectors = st.none() | st.builds(LabelSelector, labels, expressions)
+
+
+@given(st.lists(st.tuples(st.sampled_from(KEYS), st.booleans(), selectors)), labels)
+def test_budgets_are_found_by_the_labels_that_they_select(edits, of_pod):
+    cache = Cache()
+    for key, is_deleted, selector in edits:
+        namespace, _, name = key.partition("/")
+        budget = PodDisruptionBudget(ObjectMeta(name, namespace), PodDisruptionBudgetSpec(selector))
+        cache = cache.discard(key) if is_deleted else cache.set(key, Cached(budget, 1))
+    expected = [
+        key_of(budget)
+        for budget in cache.in_namespace("default")
+        if matches(budget.spec.selector, of_pod)
+    ]
+    assert sorted(cache.selecting("default", of_pod)) == expected
+    assert sorted(Cache.of(cache.objects).selecting("default", of_pod)) == expected

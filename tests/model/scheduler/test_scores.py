@@ -1,8 +1,10 @@
 """How the scheduler scores nodes: pods that request nothing are spread all the same."""
 
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.api.pod import Container, Pod, PodSpec, Resources
 from wavetank.model.cluster.config import example_node
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler import scoring, tally
 from wavetank.model.scheduler.decision import decide
 from wavetank.model.scheduler.snapshot import take_snapshot, with_assumed
 
@@ -17,3 +19,21 @@ def test_pods_without_requests_do_not_all_go_to_one_node() -> None:
         snapshot = with_assumed(snapshot, [(pod, node)])
         places.append(node)
     assert sorted(places) == ["n1", "n2", "n3"]
+
+
+def test_kept_scores_choose_the_same_nodes_as_fresh_ones(monkeypatch):
+    def place_all():
+        nodes = [example_node(f"n{n}", "a") for n in range(tally.MANY_NODES + 5)]
+        snapshot, places = take_snapshot(nodes, ()), []
+        for number in range(150):
+            requests = FrozenMap({"cpu": 100 + 150 * (number % 3), "memory": 2**20 * (number % 2)})
+            container = Container("main", "web:1", resources=Resources(requests))
+            pod = Pod(ObjectMeta(f"web-{number}"), PodSpec((container,)))
+            places.append(decide(pod, snapshot).node)
+            snapshot = with_assumed(snapshot, [(pod, places[-1])])
+        return places
+
+    with_memory = place_all()
+    monkeypatch.setattr(scoring, "kept", lambda of_nodes, *arguments: of_nodes(*arguments))
+    assert with_memory == place_all()
+    assert len(set(with_memory)) > tally.MANY_NODES
