@@ -2,6 +2,13 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.manifests.adapters import adapter_for
+from wavetank.manifests.resource import Resource
+
 PODLESS_BUILTIN_KINDS = frozenset(
     {
         *("Binding", "ComponentStatus", "PodTemplate", "Scale", "Eviction", "ServiceCIDR"),
@@ -14,19 +21,49 @@ PODLESS_BUILTIN_KINDS = frozenset(
 )
 """Built-in Kubernetes kinds that neither create nor move pods."""
 
-_CONFIG_ONLY_SUFFIXES = (
-    *("ServiceMonitor.monitoring.coreos.com", "PodMonitor.monitoring.coreos.com"),
-    *("PrometheusRule.monitoring.coreos.com", "SealedSecret.bitnami.com"),
+NODE_POOL = "NodePool.karpenter.sh"
+
+_CONFIG_ONLY_GROUPS = (
     *(".cert-manager.io", ".external-secrets.io", ".networking.istio.io", ".security.istio.io"),
-    *(".traefik.io", ".route.openshift.io", "Route.gateway.networking.k8s.io"),
+    *(".traefik.io", ".traefik.containo.us", ".route.openshift.io", ".karpenter.sh"),
+    *(".cilium.io", ".projectcalico.org", ".metallb.io", ".kyverno.io", ".gatekeeper.sh"),
 )
-"""Name suffixes of common custom kinds that only hold configuration."""
+"""API groups whose kinds only hold configuration."""
+
+_CONFIG_ONLY_NAME = re.compile(
+    r"(Monitor|Probe|Rules?|Secret|Route|Policy|Params|Parameters|Class|Config|Configuration"
+    r"|Template|Binding|Grant|Issuer|Certificate|Dashboard|Constraints|Profile|Middleware"
+    r"|VerticalPodAutoscaler)$"
+)
+"""The endings of kinds that, by convention, only hold configuration."""
+
+_POD_FIELD = re.compile(r"containers|image(Name)?|podTemplate")
+_COUNT_FIELD = re.compile(r"replicas|replicaCount|instances|members|nodes|size|count|\w+Replicas")
 
 
 def may_create_pods(kind: str) -> bool:
-    """Return whether a controller may create or scale pods for a kind like
-    ``Website.example.com``.
-    """
+    """Return whether a kind like ``Website.example.com`` may have pods that are not simulated."""
     name, _, group = kind.partition(".")
-    is_built_in = name in PODLESS_BUILTIN_KINDS and (not group or group.endswith(".k8s.io"))
-    return not is_built_in and not kind.endswith(_CONFIG_ONLY_SUFFIXES)
+    if name in PODLESS_BUILTIN_KINDS and (not group or group.endswith(".k8s.io")):
+        return False
+    is_config = kind.endswith(_CONFIG_ONLY_GROUPS) or _CONFIG_ONLY_NAME.search(name)
+    return not is_config and adapter_for(kind) is None
+
+
+def find_pod_field(resource: Resource) -> str:
+    """Return the path of a field that shows that the resource has pods of its own, or ""."""
+    if not may_create_pods(resource.qualified_kind):
+        return ""
+    return next(_pod_fields(resource.data.get("spec"), "spec"), "")
+
+
+def _pod_fields(value: Any, path: str) -> Iterator[str]:
+    if isinstance(value, list):
+        for number, item in enumerate(value):
+            yield from _pod_fields(item, f"{path}[{number}]")
+    elif isinstance(value, dict):
+        for name, item in value.items():
+            is_count = type(item) is int and _COUNT_FIELD.fullmatch(name)
+            if item and (is_count or _POD_FIELD.fullmatch(name)):
+                yield f"{path}.{name}"
+            yield from _pod_fields(item, f"{path}.{name}")

@@ -1,0 +1,142 @@
+"""Gateway API: the listeners that a route attaches to, and references across namespaces.
+
+Models the rules of ``apis/v1`` in kubernetes-sigs/gateway-api: ``ParentReference``,
+``AllowedRoutes``, ``Hostname`` and ``ReferenceGrant``. Path matches, filters and the precedence
+between routes are not modelled.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.values import frozen
+
+GROUP = "gateway.networking.k8s.io"
+
+NO_MATCHING_PARENT = "NoMatchingParent"
+NOT_ALLOWED = "NotAllowedByListeners"
+NO_MATCHING_HOSTNAME = "NoMatchingListenerHostname"
+"""The reasons of a route's condition ``Accepted=False``."""
+
+ROUTE_KINDS: Mapping[str, tuple[str, ...]] = {
+    "HTTP": ("HTTPRoute", "GRPCRoute"),
+    "HTTPS": ("HTTPRoute", "GRPCRoute"),
+    "TLS": ("TLSRoute", "TCPRoute"),
+    "TCP": ("TCPRoute",),
+    "UDP": ("UDPRoute",),
+}
+"""The kinds of route that each protocol carries. Other protocols are implementation-specific."""
+
+
+@frozen
+class Listener:
+    """A listener of a Gateway.
+
+    - ``namespace``: that of the Gateway.
+    - ``name``, ``port``, ``protocol``, ``hostname``: as in the manifest; "" matches every host.
+    - ``namespaces``, ``selector``: ``allowedRoutes.namespaces.from`` and its selector.
+    - ``kinds``: ``allowedRoutes.kinds``; empty for all that the protocol carries.
+    """
+
+    namespace: str
+    name: str
+    port: int
+    protocol: str
+    hostname: str = ""
+    namespaces: str = "Same"
+    selector: LabelSelector | None = None
+    kinds: tuple[str, ...] = ()
+
+
+@frozen
+class Attachment:
+    """One ``parentRef`` of a route.
+
+    - ``kind``, ``namespace``, ``hostnames``: those of the route.
+    - ``section``, ``port``: the listener that it asks for; "" and 0 for any.
+    """
+
+    kind: str
+    namespace: str
+    hostnames: tuple[str, ...] = ()
+    section: str = ""
+    port: int = 0
+
+
+@frozen
+class Grant:
+    """One pair of ``from`` and ``to`` entries of a ReferenceGrant.
+
+    - ``from_group``, ``from_kind``, ``from_namespace``: the objects that may refer.
+    - ``to_group``, ``to_kind``, ``to_namespace``, ``to_name``: what they may refer to. The
+      namespace is the grant's own, and the name is "" for all.
+    """
+
+    from_group: str
+    from_kind: str
+    from_namespace: str
+    to_group: str
+    to_kind: str
+    to_namespace: str
+    to_name: str = ""
+
+
+def hostnames_intersect(one: str, other: str) -> bool:
+    """Return whether some host matches both. A wildcard stands for one or more labels."""
+    return one == other or any(
+        not pattern or (pattern.startswith("*.") and host.endswith(pattern[1:]))
+        for pattern, host in ((one, other), (other, one))
+    )
+
+
+def allows_kind(listener: Listener, kind: str) -> bool:
+    """Return whether the listener's protocol and ``allowedRoutes.kinds`` admit this route kind."""
+    carried = ROUTE_KINDS.get(listener.protocol, (kind,))
+    return kind in carried and kind in (listener.kinds or carried)
+
+
+def allows_namespace(listener: Listener, namespace: str, labels: Mapping[str, str] | None) -> bool:
+    """Return whether routes of the namespace may attach. Unknown labels (None) may match."""
+    if listener.namespaces == "Selector":
+        return labels is None or matches(listener.selector, labels)
+    return listener.namespaces == "All" or namespace == listener.namespace
+
+
+def why_not_accepted(
+    route: Attachment, listeners: Sequence[Listener], labels: Mapping[str, str] | None
+) -> tuple[str, Sequence[Listener]]:
+    """Return the reason why no listener accepts the route, or "", and the listeners concerned.
+
+    ``labels`` are those of the route's namespace.
+    """
+    named = [
+        each for each in listeners if route.section in ("", each.name) and route.port in (0, each.port)
+    ]
+    if not named:
+        return NO_MATCHING_PARENT, listeners
+    allowing = [
+        each
+        for each in named
+        if allows_kind(each, route.kind) and allows_namespace(each, route.namespace, labels)
+    ]
+    if not allowing:
+        return NOT_ALLOWED, named
+    hosts = route.hostnames or ("",)
+    serving = [e for e in allowing if any(hostnames_intersect(e.hostname, host) for host in hosts)]
+    return ("", serving) if serving else (NO_MATCHING_HOSTNAME, allowing)
+
+
+def is_permitted(
+    grants: Iterable[Grant], source: tuple[str, str], target: tuple[str, str, str]
+) -> bool:
+    """Return whether a Gateway or route (kind, namespace) may refer to a core object (kind,
+    namespace, name).
+    """
+    kind, namespace, name = target
+    return source[1] == namespace or any(
+        (each.from_group, each.from_kind, each.from_namespace) == (GROUP, *source)
+        and (each.to_group, each.to_kind, each.to_namespace) == ("", kind, namespace)
+        and each.to_name in ("", name)
+        for each in grants
+    )

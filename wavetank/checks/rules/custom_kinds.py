@@ -1,0 +1,148 @@
+"""Checks for custom resources: what their adapters report, and kinds that have no adapter."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.small_cluster import estimate_pods
+from wavetank.checks.timeline import summarize_run
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
+from wavetank.invariants.plurals import format_count
+from wavetank.inventory.workloads import kind_and_key_of, selected_workloads, workloads_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.adapters import SURGE_PODS
+from wavetank.manifests.resource import Resource
+from wavetank.manifests.unmodelled_kinds import find_pod_field
+from wavetank.model.api.meta import key_of
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.users import Scale
+from wavetank.runs.run import Run
+from wavetank.traces.record import build_trace
+from wavetank.worlds import OPERATIONS_WORLD, layer_named
+
+UNKNOWN_PODS = FindingType("custom-kind-has-pods", "Pods of a custom resource are not simulated")
+NO_SURGE_ROOM = FindingType("surge-does-not-fit", "Second set of pods does not fit")
+
+FINDING_TYPES = (
+    UNKNOWN_PODS,
+    NO_SURGE_ROOM,
+    FindingType("argo-rollout-invalid", "Argo Rollout is invalid"),
+    FindingType("argo-rollout-reference-missing", "Argo Rollout refers to a missing object"),
+    FindingType("scaled-object-rejected", "KEDA rejects a ScaledObject"),
+    FindingType("scales-to-zero", "Workload is scaled to zero"),
+    FindingType("route-not-accepted", "Gateway does not accept a route"),
+    FindingType("route-backend-missing", "Route has no backend"),
+    FindingType("reference-grant-missing", "ReferenceGrant is missing"),
+    FindingType("gateway-listener-invalid", "Gateway listeners conflict"),
+)
+
+_SEVERITIES = {"error": Severity.WRONG, "warning": Severity.WARNING, "note": Severity.NOTE}
+
+_DEVICE_CLAIMS = ("ResourceClaim.resource.k8s.io", "ResourceClaimTemplate.resource.k8s.io")
+
+WARM_UP_ROUNDS = 6
+
+
+def report_adapter_problems(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield the problems that adapters found."""
+    for resource, problem in manifests.problems:
+        yield ManifestFinding(
+            problem.id,
+            (f"{resource.title} {problem.message}",),
+            problem.fix,
+            _SEVERITIES[problem.severity],
+            about=resource.title,
+            field_path=problem.path,
+        )
+
+
+def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Report the resources that evidently have pods: undecided if those matter, else a note."""
+    owners = {
+        f"{owner.kind} {obj.metadata.namespace}/{owner.name}"
+        for obj in manifests.objects
+        for owner in obj.metadata.owner_references
+    }
+    for resource in manifests.resources:
+        kind = resource.qualified_kind
+        if kind not in manifests.skipped or resource.title in owners:
+            continue
+        if kind in _DEVICE_CLAIMS:
+            story, path, stake = "asks for devices, which are not simulated", "", "placement"
+        elif path := find_pod_field(resource):
+            story, stake = f"has pods ({path}) that are not simulated", _stake(manifests, resource)
+        else:
+            continue
+        yield ManifestFinding(
+            UNKNOWN_PODS.id,
+            (f"{resource.title} {story}" + (f", and {stake} depends on them" if stake else ""),),
+            f"write an adapter for {kind}, and load it with --with",
+            Severity.UNDECIDED if stake else Severity.NOTE,
+            about=resource.title,
+            field_path=path,
+        )
+
+
+def _stake(manifests: Manifests, resource: Resource) -> str:
+    """Return the part of the verdict that the resource's pods can change, or ""."""
+    if manifests.of_kind("Node"):
+        return "the free capacity of the nodes"
+    for obj in (*manifests.of_kind("ResourceQuota"), *manifests.of_kind("PodDisruptionBudget")):
+        if obj.metadata.namespace == resource.namespace and (
+            obj.kind == "ResourceQuota" or not selected_workloads(manifests, obj)
+        ):
+            return kind_and_key_of(obj)
+    return ""
+
+
+def check_full_surge(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
+    """Simulate the extra pods of each workload that starts a whole second set, as blue-green does.
+
+    Without the user's nodes, only a quota can be blamed.
+    """
+    has_nodes = bool(manifests.of_kind("Node"))
+    if not (has_nodes or manifests.of_kind("ResourceQuota")):
+        return
+    layer, config = layer_named(OPERATIONS_WORLD), evolve(config, warm_up=WARM_UP_ROUNDS, wishes=1)
+    for workload in workloads_of(manifests):
+        owner = workload.template_of
+        surge = owner.metadata.annotations.get(SURGE_PODS, "")
+        if workload.kind != "Deployment" or not surge.isdecimal():
+            continue
+        extra = max(int(surge), workload.replicas if workload.scaled_by else 0)
+        if extra < 2 or estimate_pods(config) + extra > MAX_EXPERIMENT_PODS:
+            continue  # the rollout of every Deployment is tried with one surge pod
+        fixed = tuple(obj for obj in config.objects if obj.kind != "HorizontalPodAutoscaler")
+        checker = Checker.of(layer, [invariant_named(layer, "a_workload_has_its_pods")])
+        run = Run(layer, evolve(config, objects=fixed), checker)
+        if Run.resume(run).settle():
+            return
+        run.follow([Scale(key_of(owner), workload.replicas + extra)])
+        reasons = run.findings[0].evidence[2:] if run.settle() else ()
+        if reasons and (has_nodes or reasons[0].startswith(REJECTION_PREFIX)):
+            yield ManifestFinding(
+                NO_SURGE_ROOM.id,
+                (
+                    f"{workload.title} starts {format_count(extra, 'new pod')} before it stops an "
+                    "old one. They do not all fit, so an update is never promoted",
+                    *reasons,
+                ),
+                "make room for twice the replicas, or replace pods gradually with a canary "
+                "strategy (with trafficRouting, set dynamicStableScale: true)",
+                about=kind_and_key_of(owner),
+                about_nodes=not reasons[0].startswith(REJECTION_PREFIX),
+                shown=build_trace(run, None, "experiment", None),
+                happened=summarize_run(run),
+                field_path="spec.strategy",
+            )
+
+
+STATIC_CHECKS = (report_adapter_problems, check_unknown_kinds)
+SIMULATED_CHECKS = (check_full_surge,)

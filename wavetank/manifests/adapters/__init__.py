@@ -1,0 +1,103 @@
+"""Adapters, which translate a custom kind into the built-in objects that behave like it.
+
+An adapter is a function of one :class:`Resource` and the other :class:`Inputs`. It yields:
+
+- a manifest (a dict) for each built-in object to simulate in its place;
+- a :class:`Problem` for each fault that the kind's controller would report;
+- :class:`Replace` for an object of the input that the controller changes or takes over.
+
+The built-in adapters in this package use the same interface. ``translation.py`` runs them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from importlib import import_module
+from typing import Any, TypeVar
+
+from attrs import frozen
+
+from wavetank.manifests.resource import Problem, Resource
+
+SURGE_PODS = "wavetank.dev/surge-pods"
+"""An annotation for a Deployment whose rollout needs this many extra pods at the same time."""
+
+_BUILT_IN = {
+    "argoproj.io": "argo_rollouts",
+    "keda.sh": "keda",
+    "gateway.networking.k8s.io": "gateway_api",
+}
+"""The module of each API group's adapters, which is imported when the group is first seen."""
+
+
+class Inputs:
+    """All objects of the input, built-in and custom, for an adapter to look up."""
+
+    def __init__(self, load: Callable[[str], Iterable[Resource]]) -> None:
+        self._load = load
+        self._kinds: dict[str, dict[tuple[str, str], Resource]] = {}
+
+    def _of_kind(self, kind: str) -> dict[tuple[str, str], Resource]:
+        if kind not in self._kinds:
+            found = {(each.namespace, each.name): each for each in self._load(kind)}
+            self._kinds[kind] = dict(sorted(found.items(), key=lambda item: item[0]))
+        return self._kinds[kind]
+
+    def all(self, kind: str, namespace: str | None = None) -> list[Resource]:
+        """Return the objects of a kind (``Service``, ``Rollout.argoproj.io``), sorted by name."""
+        return [each for each in self._of_kind(kind).values() if namespace in (None, each.namespace)]
+
+    def get(self, kind: str, namespace: str, name: str) -> Resource | None:
+        """Return one object, or None. The namespace of a built-in cluster-scoped kind is ""."""
+        return self._of_kind(kind).get((namespace, name))
+
+
+@frozen
+class Replace:
+    """Simulate the built-in object ``resource`` as ``manifest``, or not at all if that is None."""
+
+    resource: Resource
+    manifest: Mapping[str, Any] | None = None
+
+
+Adapted = Iterable[Mapping[str, Any] | Problem | Replace]
+Translate = Callable[[Resource, Inputs], Adapted | None]
+F = TypeVar("F", bound=Translate)
+
+
+@frozen
+class Adapter:
+    """A registered adapter: its function ``translate`` and its ``terms``."""
+
+    translate: Translate
+    terms: tuple[tuple[str, str], ...]
+
+
+_adapters: dict[str, Adapter] = {}
+
+
+def adapter(*kinds: str, terms: Mapping[str, str] | None = None) -> Callable[[F], F]:
+    """Register the decorated function as the adapter of kinds such as ``Website.example.com``.
+
+    ``terms`` maps phrases in findings about the yielded objects to those of the custom kind, for
+    example ``{"replicas": "size"}``. A user's adapter replaces a built-in one. An adapter that
+    yields nothing declares that the kind affects neither pods nor traffic.
+    """
+    if not kinds or not all(isinstance(kind, str) and "." in kind for kind in kinds):
+        raise ValueError('adapter: expected kinds with their group, such as "Website.example.com"')
+
+    def register(translate: F) -> F:
+        for kind in kinds:
+            if not translate.__module__.startswith(__name__):
+                adapter_for(kind)  # a built-in adapter must not be registered later
+            _adapters[kind] = Adapter(translate, tuple((terms or {}).items()))
+        return translate
+
+    return register
+
+
+def adapter_for(kind: str) -> Adapter | None:
+    """Return the adapter of a qualified kind, or None."""
+    if module := _BUILT_IN.get(kind.partition(".")[2]):
+        import_module(f"{__name__}.{module}")
+    return _adapters.get(kind)

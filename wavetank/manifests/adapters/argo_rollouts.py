@@ -1,0 +1,166 @@
+"""Argo Rollouts: a Rollout is simulated as a Deployment.
+
+Follows ``pkg/apis/rollouts/validation`` of argoproj/argo-rollouts. A canary without traffic routing
+replaces pods within ``maxSurge`` and ``maxUnavailable``, as a Deployment does. Blue-green, and a
+canary with traffic routing, start a whole second set first. Pauses, analyses and weights are not
+simulated: every step is assumed to be promoted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.manifests.adapters import SURGE_PODS, Adapted, Inputs, Replace, adapter
+from wavetank.manifests.resource import Problem, Resource
+from wavetank.support.errors import did_you_mean
+
+INVALID, MISSING = "argo-rollout-invalid", "argo-rollout-reference-missing"
+CANARY, BLUE_GREEN = "spec.strategy.canary", "spec.strategy.blueGreen"
+HASH_LABEL = "rollouts-pod-template-hash"
+
+_SERVICES = {
+    f"{CANARY}.stableService": f"{CANARY}.stableMetadata.labels",
+    f"{CANARY}.canaryService": f"{CANARY}.canaryMetadata.labels",
+    f"{BLUE_GREEN}.activeService": f"{BLUE_GREEN}.activeMetadata.labels",
+    f"{BLUE_GREEN}.previewService": f"{BLUE_GREEN}.previewMetadata.labels",
+}
+"""The fields that name a Service, each with the labels that its pods get in addition."""
+
+_ROUTERS_WITH_SERVICES = ("nginx", "smi", "apisix", "ambassador", "appMesh", "traefik")
+_COPIED = ("replicas", "minReadySeconds", "revisionHistoryLimit", "progressDeadlineSeconds")
+
+TERMS = {
+    "use strategy Recreate": "use strategy.canary with maxSurge: 0 and maxUnavailable: 1",
+    "kubectl rollout resume": "kubectl argo rollouts promote",
+}
+
+
+@adapter("Rollout.argoproj.io", terms=TERMS)
+def rollout(resource: Resource, inputs: Inputs) -> Adapted:
+    """Yield the Deployment for a Rollout, and the reasons why its controller would reject it."""
+    problems = list(_check_strategy(resource))
+    yield from problems
+    source = resource
+    if resource.get("spec.workloadRef", {}):
+        kind = resource.get("spec.workloadRef.kind", "Deployment")
+        name = resource.get("spec.workloadRef.name", "")
+        found = inputs.get(kind, resource.namespace, name)
+        if resource.get("spec.template.spec.containers", []):
+            yield _invalid("spec.template", "has both a template and a workloadRef", "remove one")
+        if found is None:
+            yield from _missing(resource, inputs, "spec.workloadRef.name", kind)
+            return
+        source = found
+        scales_down = resource.get("spec.workloadRef.scaleDown", "never") != "never"
+        if scales_down or not found.get("spec.replicas", 1):
+            yield Replace(found)
+    template = source.get("spec.template", {})
+    labels = dict(source.get("spec.template.metadata.labels", {}))
+    yield from _check_services(resource, inputs, labels)
+    labels |= resource.get(f"{CANARY}.stableMetadata.labels", {})
+    labels |= resource.get(f"{BLUE_GREEN}.activeMetadata.labels", {})
+    spec = {name: value for name in _COPIED if (value := resource.get(f"spec.{name}")) is not None}
+    spec["selector"] = resource.get("spec.selector", {}) or source.get("spec.selector", {})
+    metadata = {**source.get("spec.template.metadata", {}), "labels": labels}
+    spec["template"] = {**template, "metadata": metadata}
+    limits, surge = ({}, 0) if problems else _rolling_update(resource)
+    spec["strategy"] = {"type": "RollingUpdate", "rollingUpdate": limits}
+    annotations = resource.get("metadata.annotations", {}) | (
+        {SURGE_PODS: str(surge)} if surge else {}
+    )
+    yield {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"annotations": annotations},
+        "spec": spec,
+    }
+
+
+def _rolling_update(resource: Resource) -> tuple[dict[str, Any], int]:
+    """Return the equivalent limits, and the extra pods that must all run at once."""
+    replicas = resource.get("spec.replicas", 1)
+    if resource.get(BLUE_GREEN) is not None:
+        return {"maxSurge": "100%", "maxUnavailable": 0}, replicas
+    if resource.get(f"{CANARY}.trafficRouting") is not None:
+        is_dynamic = resource.get(f"{CANARY}.dynamicStableScale", False)
+        return {"maxSurge": "100%", "maxUnavailable": 0}, 0 if is_dynamic else replicas
+    canary = resource.get(CANARY, {})
+    return {name: canary[name] for name in ("maxSurge", "maxUnavailable") if name in canary}, 0
+
+
+def _invalid(path: str, why: str, fix: str) -> Problem:
+    return Problem(INVALID, path, f"{why}, so it is Degraded (InvalidSpec) and creates no pods", fix)
+
+
+def _check_strategy(resource: Resource) -> Iterator[Problem]:
+    is_canary, is_blue_green = (resource.get(each) is not None for each in (CANARY, BLUE_GREEN))
+    if is_canary == is_blue_green:
+        why = "has two strategies" if is_canary else "has no strategy"
+        yield _invalid("spec.strategy", why, "set either strategy.canary or strategy.blueGreen")
+        return
+    stable, canary, active, preview = (resource.get(path, "") for path in _SERVICES)
+    if is_blue_green and not active:
+        yield _invalid(BLUE_GREEN, "has no activeService", "set strategy.blueGreen.activeService")
+    for path, one, other in ((CANARY, stable, canary), (BLUE_GREEN, active, preview)):
+        if one and one == other:
+            yield _invalid(path, f"uses Service {one} for both versions", "use two Services")
+    if all(resource.get(f"{CANARY}.{n}") in (0, "0%") for n in ("maxSurge", "maxUnavailable")):
+        why = "has both maxSurge and maxUnavailable set to 0"
+        yield _invalid(f"{CANARY}.maxSurge", why, "set strategy.canary.maxSurge: 1")
+    routing = resource.get(f"{CANARY}.trafficRouting", {})
+    needs_services = (
+        any(name in routing for name in _ROUTERS_WITH_SERVICES)
+        or ("alb" in routing and not resource.get(f"{CANARY}.pingPong"))
+        or ("istio" in routing and not resource.get(f"{CANARY}.trafficRouting.istio.destinationRule"))
+    )
+    if needs_services and not (stable and canary):
+        yield _invalid(
+            f"{CANARY}.trafficRouting",
+            "routes traffic without both a stableService and a canaryService",
+            "set strategy.canary.stableService and canaryService",
+        )
+    most = routing.get("maxTrafficWeight", 100)
+    for step in resource.items(f"{CANARY}.steps"):
+        if not 0 <= (weight := resource.get(f"{step}.setWeight", 0)) <= most:
+            yield _invalid(f"{step}.setWeight", f"has setWeight {weight}", f"use 0 to {most}")
+        for name in ("setCanaryScale", "setHeaderRoute", "setMirrorRoute"):
+            if resource.get(f"{step}.{name}") is not None and not routing:
+                why = f"uses {name} without traffic routing"
+                yield _invalid(step, why, "set strategy.canary.trafficRouting, or remove the step")
+
+
+def _check_services(
+    resource: Resource, inputs: Inputs, labels: dict[str, str]
+) -> Iterator[Problem | Replace]:
+    for path, extra_path in _SERVICES.items():
+        if not (name := resource.get(path, "")):
+            continue
+        service = inputs.get("Service", resource.namespace, name)
+        if service is None:
+            yield from _missing(resource, inputs, path, "Service")
+            continue
+        selector, extra = service.get("spec.selector", {}), resource.get(extra_path, {})
+        own = {k: v for k, v in selector.items() if k != HASH_LABEL and extra.get(k) != v}
+        if wrong := [f"{key}={value}" for key, value in own.items() if labels.get(key) != value]:
+            why = f"names Service {name}, which selects {wrong[0]}, a label that its pods lack"
+            yield _invalid(path, why, "make the Service's selector match the pod template")
+        if own != selector:  # the controller moves these labels from one version to the next
+            spec = {**service.get("spec", {}), "selector": own or labels}
+            yield Replace(service, {**service.data, "spec": spec})
+
+
+def _missing(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterator[Problem]:
+    """Report a missing object. It may be in the cluster, unless the input has others of its kind."""
+    if resource.get("status.availableReplicas", 0):
+        return
+    name = resource.get(path, "")
+    others = [each.name for each in inputs.all(kind, resource.namespace)]
+    yield Problem(
+        MISSING,
+        path,
+        f"is Degraded and creates no pods without {kind} {name}, which is not in the manifests"
+        + did_you_mean(name, others),
+        f"add the {kind}, or correct {path.removeprefix('spec.')}",
+        "error" if others else "warning",
+    )

@@ -1,0 +1,194 @@
+"""KEDA: a ScaledObject is simulated as its HorizontalPodAutoscaler, and a ScaledJob as one Job.
+
+Follows ``apis/keda/v1alpha1`` of kedacore/keda, including its admission webhook. Only cpu and
+memory triggers get a simulated load. A workload that can scale to zero is simulated as active,
+with at least one pod.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.manifests.adapters import Adapted, Inputs, Replace, adapter
+from wavetank.manifests.resource import Problem, Resource
+
+SCALED_OBJECT, HPA = "ScaledObject.keda.sh", "HorizontalPodAutoscaler"
+REJECTED, SCALES_TO_ZERO = "scaled-object-rejected", "scales-to-zero"
+PAUSED_REPLICAS = "autoscaling.keda.sh/paused-replicas"
+TRANSFER = "scaledobject.keda.sh/transfer-hpa-ownership"
+DEFAULT_MAX_REPLICAS = 100
+
+TERMS = {
+    "minReplicas": "minReplicaCount",
+    "maxReplicas": "maxReplicaCount",
+    "its HorizontalPodAutoscaler": "its ScaledObject",
+    "the metric's container": "the trigger's containerName",
+}
+
+
+@adapter(SCALED_OBJECT, terms=TERMS)
+def scaled_object(resource: Resource, inputs: Inputs) -> Adapted:
+    """Yield the autoscaler that KEDA creates, or the reasons why it rejects the ScaledObject."""
+    problems = [*_check_bounds(resource), *_check_rivals(resource, inputs)]
+    yield from problems
+    if problems:
+        return
+    for each in _rival_autoscalers(resource, inputs):
+        yield Replace(each)
+    kind, name = _target_of(resource)
+    least = resource.get("spec.minReplicaCount", 0)
+    paused_at = str(resource.get("metadata.annotations", {}).get(PAUSED_REPLICAS, ""))
+    if paused_at == "0":
+        yield Problem(
+            SCALES_TO_ZERO,
+            "metadata.annotations",
+            f"is paused at 0 replicas, so {kind} {name} has no pods",
+            f"remove the annotation {PAUSED_REPLICAS}",
+            "warning",
+        )
+    elif not least or resource.get("spec.idleReplicaCount") == 0:
+        yield from _check_idle_services(resource, inputs)
+    yield {
+        "apiVersion": "autoscaling/v2",
+        "kind": HPA,
+        "spec": {
+            "scaleTargetRef": {"apiVersion": "apps/v1", "kind": kind, "name": name},
+            "minReplicas": max(least, 1),
+            "maxReplicas": max(resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS), 1),
+            "metrics": [_metric(resource, path) for path in resource.items("spec.triggers")]
+            or [_metric(resource, "spec.triggers[0]")],
+            "behavior": resource.get("spec.advanced.horizontalPodAutoscalerConfig.behavior"),
+        },
+    }
+
+
+def _target_of(resource: Resource) -> tuple[str, str]:
+    kind = resource.get("spec.scaleTargetRef.kind", "") or "Deployment"
+    return kind, resource.get("spec.scaleTargetRef.name", "")
+
+
+def _metric(resource: Resource, trigger: str) -> dict[str, Any]:
+    name, settings = resource.get(f"{trigger}.type", ""), resource.get(f"{trigger}.metadata", {})
+    if name not in ("cpu", "memory"):
+        target = {"type": "AverageValue", "averageValue": "1"}
+        return {"type": "External", "external": {"metric": {"name": "keda"}, "target": target}}
+    value = str(settings.get("value", ""))
+    is_share = (resource.get(f"{trigger}.metricType") or settings.get("type")) != "AverageValue"
+    if is_share and not value.isdecimal():
+        raise resource.error(f"{trigger}.metadata.value", "expected a percentage such as '60'")
+    source: dict[str, Any] = {
+        "name": name,
+        "target": {"type": "Utilization", "averageUtilization": int(value)}
+        if is_share
+        else {"type": "AverageValue", "averageValue": value},
+    }
+    if container := settings.get("containerName"):
+        return {"type": "ContainerResource", "containerResource": source | {"container": container}}
+    return {"type": "Resource", "resource": source}
+
+
+def _rejected(path: str, why: str, fix: str) -> Problem:
+    return Problem(REJECTED, path, f"is rejected by KEDA: {why}", fix)
+
+
+def _check_bounds(resource: Resource) -> Iterator[Problem]:
+    least = resource.get("spec.minReplicaCount", 0)
+    most = resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS)
+    if least > most:
+        why = f"minReplicaCount {least} is above maxReplicaCount {most}"
+        yield _rejected("spec.minReplicaCount", why, "raise maxReplicaCount")
+    if (idle := resource.get("spec.idleReplicaCount", -1)) >= max(least, 0) + (
+        not least and resource.get("spec.minReplicaCount") is not None
+    ):
+        why = f"idleReplicaCount {idle} is not below minReplicaCount {least}"
+        yield _rejected("spec.idleReplicaCount", why, "raise minReplicaCount, or remove idleReplicaCount")
+    types = {resource.get(f"{each}.type", "") for each in resource.items("spec.triggers")}
+    if types and types <= {"cpu", "memory"} and not least:
+        yield _rejected(
+            "spec.minReplicaCount",
+            "minReplicaCount is 0, but cpu and memory triggers cannot scale up from zero",
+            "set minReplicaCount to at least 1, or add a trigger of another type",
+        )
+
+
+def _rival_autoscalers(resource: Resource, inputs: Inputs) -> list[Resource]:
+    """Return the HorizontalPodAutoscalers of the same target that KEDA did not create for it."""
+    return [
+        each
+        for each in inputs.all(HPA, resource.namespace)
+        if _target_of(each) == _target_of(resource)
+        and not any(
+            (owner.get("kind"), owner.get("name")) == (resource.kind, resource.name)
+            for owner in each.get("metadata.ownerReferences", [])
+        )
+        and each.get("metadata.annotations", {}).get("validations.keda.sh/hpa-ownership") != "false"
+    ]
+
+
+def _check_rivals(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+    target = " ".join(_target_of(resource))
+    transfers = resource.get("metadata.annotations", {}).get(TRANSFER) == "true"
+    adopted = transfers and resource.get("spec.advanced.horizontalPodAutoscalerConfig.name")
+    for each in _rival_autoscalers(resource, inputs):
+        if each.name != adopted:
+            yield _rejected(
+                "spec.scaleTargetRef",
+                f"{target} is already scaled by {HPA} {each.name}",
+                f"remove the {HPA}, and move its metrics to the ScaledObject's triggers",
+            )
+    for each in inputs.all(SCALED_OBJECT, resource.namespace):
+        if each.name < resource.name and _target_of(each) == _target_of(resource):
+            yield _rejected(
+                "spec.scaleTargetRef",
+                f"{target} is already scaled by ScaledObject {each.name}",
+                "use one ScaledObject with all the triggers",
+            )
+
+
+def _check_idle_services(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+    """Note the Services that have no endpoints while the target is idle."""
+    kind, name = _target_of(resource)
+    kind = "Rollout.argoproj.io" if kind == "Rollout" else kind
+    target = inputs.get(kind, resource.namespace, name)
+    labels = {} if target is None else target.get("spec.template.metadata.labels", {})
+    for service in inputs.all("Service", resource.namespace):
+        selector = service.get("spec.selector", {})
+        if selector and selector.items() <= labels.items():
+            yield Problem(
+                SCALES_TO_ZERO,
+                "spec.minReplicaCount",
+                f"scales {name} to 0 replicas when idle; Service {service.name} then has no "
+                "endpoints, and a request to it starts no pod",
+                "set minReplicaCount to at least 1, and no idleReplicaCount, if clients call it",
+                "warning" if _is_exposed(service, inputs) else "note",
+            )
+            return
+
+
+def _is_exposed(service: Resource, inputs: Inputs) -> bool:
+    """Return whether the Service evidently gets requests: from outside, an Ingress or a route."""
+    kinds = ("Ingress", "HTTPRoute.gateway.networking.k8s.io")
+    routes = (each for kind in kinds for each in inputs.all(kind, service.namespace))
+    return service.get("spec.type") in ("LoadBalancer", "NodePort") or any(
+        f"'name': {service.name!r}" in repr(each.get("spec")) for each in routes
+    )
+
+
+@adapter("ScaledJob.keda.sh")
+def scaled_job(resource: Resource, inputs: Inputs) -> Adapted:
+    """Yield one of the Jobs that KEDA creates. Its restart policy defaults to OnFailure."""
+    spec = resource.get("spec.jobTargetRef", {})
+    pod = {"restartPolicy": "OnFailure", **resource.get("spec.jobTargetRef.template.spec", {})}
+    template = {**resource.get("spec.jobTargetRef.template", {}), "spec": pod}
+    yield {
+        "apiVersion": "batch/v1",
+        "kind": "Job",
+        "metadata": {"annotations": resource.get("metadata.annotations", {})},
+        "spec": {**spec, "template": template},
+    }
+
+
+@adapter("TriggerAuthentication.keda.sh", "ClusterTriggerAuthentication.keda.sh")
+def authentication(resource: Resource, inputs: Inputs) -> None:
+    """Credentials for triggers affect neither pods nor traffic."""

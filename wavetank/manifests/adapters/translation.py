@@ -1,0 +1,145 @@
+"""Runs the adapters, and puts the objects that they yield among the manifests."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.contracts.extension_checks import error_location
+from wavetank.manifests.adapters import Adapter, Inputs, Replace, adapter_for
+from wavetank.manifests.located_yaml import Located, SourceLocation
+from wavetank.manifests.read import Manifests, read_built_in
+from wavetank.manifests.resource import Problem, Resource, StandIn
+from wavetank.model.api.objects import encode_object
+from wavetank.support.errors import BadInput
+
+_Key = tuple[str, str, str]
+_Entry = tuple[Any, SourceLocation]
+
+_SCALABLE_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
+
+
+def with_stand_ins(manifests: Manifests) -> Manifests:
+    """Return the manifests with each adapted resource's objects and problems.
+
+    A resource gets no stand-ins if the input has objects that it owns, as a dump does. An
+    autoscaler that targets a resource is pointed at its stand-in. Raises ``BadInput`` for an
+    invalid resource, and for an adapter that fails.
+    """
+    adapted = [
+        (each, found)
+        for each in sorted(manifests.resources, key=lambda each: each.title)
+        if (found := adapter_for(each.qualified_kind))
+    ]
+    if not adapted or manifests.stand_ins or manifests.problems:
+        return manifests
+    entries: dict[_Key, _Entry] = {
+        _key_of(obj, number): (obj, place)
+        for number, (obj, place) in enumerate(zip(manifests.objects, manifests.places, strict=True))
+    }
+    owners = {
+        f"{owner.kind} {obj.metadata.namespace}/{owner.name}"
+        for obj in manifests.objects
+        for owner in obj.metadata.owner_references
+    }
+    inputs = inputs_of(manifests)
+    results = [(each, by, result) for each, by in adapted for result in _run(by, each, inputs)]
+    results = [e for e in results if isinstance(e[2], Problem) or e[0].title not in owners]
+    for _, _, result in results:
+        if isinstance(result, Replace):
+            old = result.resource
+            entries.pop((old.kind, old.namespace, old.name), None)
+            if result.manifest is not None:
+                entry = _read(result.manifest, old)
+                entries[_key_of(entry[0])] = entry
+    stand_ins, sized = [], set(manifests.sized)
+    for resource, by, result in results:
+        if isinstance(result, Mapping):
+            obj, place = _read(result, resource)
+            while _key_of(obj) in entries:
+                name = f"{obj.metadata.name}-{resource.kind.lower()}"
+                obj = evolve(obj, metadata=evolve(obj.metadata, name=name))
+            entries[_key_of(obj)] = obj, place
+            stand_ins.append(StandIn(obj.kind, obj.metadata.name, resource, by.terms))
+            sized.discard(stand_ins[-1].title)
+            if "replicas" in result.get("spec", ()) and not resource.get("metadata.uid"):
+                sized.add(stand_ins[-1].title)
+    scaled = {each.resource.title: each for each in stand_ins if each.kind in _SCALABLE_KINDS}
+    return evolve(
+        manifests,
+        objects=tuple(_retargeted(obj, scaled) for obj, _ in entries.values()),
+        places=tuple(place for _, place in entries.values()),
+        skipped={kind: n for kind, n in manifests.skipped.items() if adapter_for(kind) is None},
+        sized=frozenset(sized),
+        stand_ins=tuple(stand_ins),
+        problems=tuple((each, found) for each, _, found in results if isinstance(found, Problem)),
+    )
+
+
+def inputs_of(manifests: Manifests) -> Inputs:
+    """Return the manifests as plain data. Each kind is converted when it is first asked for."""
+
+    def load(kind: str) -> Iterator[Resource]:
+        if "." in kind:
+            yield from (each for each in manifests.resources if each.qualified_kind == kind)
+            return
+        for obj, place in zip(manifests.objects, manifests.places, strict=True):
+            if obj.kind == kind:
+                data = place.tree.plain() if place.tree else {"kind": kind, **encode_object(obj)}
+                yield Resource(data, obj.metadata.namespace, place)
+
+    return Inputs(load)
+
+
+def _key_of(obj: Any, number: int = 0) -> _Key:
+    return obj.kind, obj.metadata.namespace, obj.metadata.name or f"#{number}"
+
+
+def _run(by: Adapter, resource: Resource, inputs: Inputs) -> list[Any]:
+    name = f"the adapter {getattr(by.translate, '__name__', by.translate)}"
+    try:
+        results = list(by.translate(resource, inputs) or ())
+    except BadInput:
+        raise
+    except Exception as error:
+        at = error_location(error.__traceback__)
+        why = f"{name} raised {type(error).__name__}: {error}" + (f" ({at})" if at else "")
+        raise resource.place.error(why) from None
+    for each in results:
+        if not isinstance(each, Mapping | Problem | Replace):
+            raise resource.place.error(
+                f"{name} yielded {each!r}; expected a manifest, a Problem or a Replace"
+            )
+    return results
+
+
+def _read(manifest: Mapping[str, Any], origin: Resource) -> _Entry:
+    """Read a yielded manifest. Its name and namespace default to those of its origin."""
+    given = manifest.get("metadata") or {}
+    data = {**manifest, "metadata": {"name": origin.name, "namespace": origin.namespace, **given}}
+    return read_built_in(_located(data, origin.place.tree, origin.place.line), origin.place)
+
+
+def _located(value: Any, like: Located | None, line: int) -> Located:
+    """Give each field the line of the same field in ``like``, or else that of its parent."""
+    line, parts = (line, None) if like is None else (like.line, like.value)
+    if isinstance(value, Mapping):
+        fields = parts if isinstance(parts, dict) else {}
+        return Located({k: _located(v, fields.get(k), line) for k, v in value.items()}, line)
+    if isinstance(value, list | tuple):
+        items = dict(enumerate(parts if isinstance(parts, list) else ()))
+        return Located([_located(each, items.get(n), line) for n, each in enumerate(value)], line)
+    return Located(value, line)
+
+
+def _retargeted(obj: Any, scaled: Mapping[str, StandIn]) -> Any:
+    if obj.kind != "HorizontalPodAutoscaler":
+        return obj
+    target = obj.spec.scale_target_ref
+    found = scaled.get(f"{target.kind} {obj.metadata.namespace}/{target.name}")
+    if found is None:
+        return obj
+    target = evolve(target, kind=found.kind, name=found.name, api_version="apps/v1")
+    return evolve(obj, spec=evolve(obj.spec, scale_target_ref=target))
