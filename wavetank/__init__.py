@@ -223,6 +223,13 @@ if TYPE_CHECKING:
     from wavetank.model.scheduler.refusal import Refusal as Refusal
     from wavetank.model.scheduler.plugin import Wait as Wait
 
+    # Adapters for custom kinds
+    from wavetank.manifests.adapters import adapter as adapter
+    from wavetank.manifests.resource import Resource as Resource
+    from wavetank.manifests.adapters import Inputs as Inputs
+    from wavetank.manifests.resource import Problem as Problem
+    from wavetank.manifests.adapters import Replace as Replace
+
     # Faults, defects and models
     from wavetank.own import add_rule as add_rule
     from wavetank.model.faults import fault_rule as fault_rule

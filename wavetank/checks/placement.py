@@ -33,6 +33,7 @@ from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.installation import without_idle_hooks
 from wavetank.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.support.errors import BadInput
@@ -87,7 +88,7 @@ class PlacementReport:
 
 def read_demand(paths: Sequence[str]) -> PodDemand:
     """Read manifests that include their nodes. Raises ``BadInput``."""
-    manifests, hooks = without_idle_hooks(in_canonical_order(read_dump(paths)))
+    manifests, hooks = without_idle_hooks(in_canonical_order(with_stand_ins(read_dump(paths))))
     if hooks:
         manifests = evolve(manifests, passed_over=(*manifests.passed_over, *hooks))
     nodes = manifests.of_kind("Node")

@@ -25,6 +25,7 @@ from wavetank.cli.options import (
 from wavetank.cli.terminal import logged_status, print_line, print_result, print_stderr
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
+from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.files import SUFFIXES
 from wavetank.manifests.ordering import in_canonical_order
@@ -194,7 +195,7 @@ def _evaluate(
     assumed: dict[str, list[str]] = {}
     with deadline(options.timeout) as limit, logged_status("reading the cluster") as set_status:
         try:
-            base = load_cluster(in_canonical_order(read_dump(paths)), config)
+            base = load_cluster(in_canonical_order(with_stand_ins(read_dump(paths))), config)
             assumed, nodes = base.facts.assumptions, len(base.snapshot.nodes)
             size = f"{format_count(nodes, 'node')}, {format_count(len(base.facts.pods), 'pod')}"
             set_status(str(question))

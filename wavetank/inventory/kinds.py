@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from wavetank.extensions import loaded_extensions
 from wavetank.inventory.workloads import REPLICATED_KINDS
 from wavetank.manifests import Manifests
+from wavetank.manifests.adapters import adapter_for
 
 KINDS_WITH_PODS = (*REPLICATED_KINDS, "DaemonSet", "CronJob", "ReplicationController")
 """All kinds that create pods."""
@@ -18,7 +19,7 @@ SIMULATED_KINDS = (*REPLICATED_KINDS, "DaemonSet", "CronJob")
 CHECKED_KINDS = (
     *KINDS_WITH_PODS,
     *("Pod", "Node", "Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota"),
-    "Ingress",
+    *("Ingress", "CustomResourceDefinition"),
 )
 """The kinds that are simulated or checked. Other kinds matter only through these."""
 
@@ -38,7 +39,8 @@ def describe_unchecked_input(manifests: Manifests) -> str:
     With extensions loaded the result is always "": a user's controllers and invariants may use any
     kind.
     """
-    if loaded_extensions() or any(obj.kind in CHECKED_KINDS for obj in manifests.objects):
+    is_adapted = any(adapter_for(each.qualified_kind) for each in manifests.resources)
+    if loaded_extensions() or is_adapted or any(o.kind in CHECKED_KINDS for o in manifests.objects):
         return ""
     found = Counter(obj.kind for obj in manifests.objects)
     found.update(manifests.skipped)

@@ -15,6 +15,7 @@ from typing import Any
 
 import attrs
 
+from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.approximations import REPLICATION_CONTROLLER
 from wavetank.manifests.fast_parser import (
     SKIPPED_FIELDS,
@@ -29,6 +30,8 @@ from wavetank.manifests.read import (
     read_manifests,
     read_manifests_text,
 )
+from wavetank.manifests.resource import Resource
+from wavetank.manifests.unmodelled_kinds import NODE_POOL
 from wavetank.model.api.causes import REQUIRED, UNKNOWN, Cause
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.kinds import causes_of, find_kind
@@ -43,7 +46,7 @@ LARGE_DUMP_CHARS = 200_000
 """Minimum length, in characters, at which a text is read as a dump."""
 
 _PER_POD_METADATA = frozenset({"name", "uid", "creationTimestamp", "annotations", *SKIPPED_FIELDS})
-_MIRROR_ANNOTATION = "kubernetes.io/config.mirror"
+_KEPT_ANNOTATIONS = ("kubernetes.io/config.mirror", "karpenter.sh/do-not-disrupt")
 _OPTIONAL_IN_DUMP = re.compile(r"(\.resources\.limits|ontainers\[\d+]\.image)$")
 _MISSPELT = re.compile(r"did you mean '(allocatable|capacity|conditions|phase|status|type)'")
 
@@ -51,7 +54,8 @@ _MISSPELT = re.compile(r"did you mean '(allocatable|capacity|conditions|phase|st
 def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
     """Like :func:`read_manifests`, with a fast path for texts of ``large`` characters or more.
 
-    The fast path skips custom resources and does not list ignored fields. Raises ``BadInput``.
+    The fast path skips custom resources that have no adapter, and does not list ignored fields.
+    Raises ``BadInput``.
     """
     dumps: list[_Dump] = []
 
@@ -72,7 +76,10 @@ def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
     check_unique_names(objects, places)
     skipped = dict(sum((dump.skipped for dump in dumps), Counter(manifests.skipped)))
     files = manifests.files + len(dumps)
-    return attrs.evolve(manifests, objects=objects, places=places, skipped=skipped, files=files)
+    resources = (*manifests.resources, *(each for dump in dumps for each in dump.resources))
+    return attrs.evolve(
+        manifests, objects=objects, places=places, skipped=skipped, files=files, resources=resources
+    )
 
 
 class _Dump:
@@ -81,6 +88,7 @@ class _Dump:
     def __init__(self, name: str, text: str) -> None:
         self.objects: list[Any] = []
         self.places: list[SourceLocation] = []
+        self.resources: list[Resource] = []
         self.skipped: Counter[str] = Counter()
         self._specs: dict[bytes, PodSpec] = {}
         self._metadata: dict[bytes, ObjectMeta] = {}
@@ -108,7 +116,9 @@ class _Dump:
         if kind not in self._unknown:
             excerpt = Excerpt(item.text, place.document, place.line)
             found = read_manifests_text([(place.file, excerpt)], _is_ignorable)
-            if found.objects or kind.endswith("List"):
+            is_used = any(each == NODE_POOL or adapter_for(each) for each in found.skipped)
+            if found.objects or is_used or kind.endswith("List"):
+                self.resources += found.resources
                 self.skipped.update(found.skipped)
                 return found.objects
             self._unknown[kind] = found.skipped
@@ -123,8 +133,12 @@ class _Dump:
         ):
             raise UnsupportedSyntax
         meta = {key: value for key, value in metadata.items() if key not in _PER_POD_METADATA}
-        if _MIRROR_ANNOTATION in (metadata.get("annotations") or ()):
-            meta["annotations"] = {_MIRROR_ANNOTATION: ""}
+        if given := metadata.get("annotations"):
+            mirror, protected = _KEPT_ANNOTATIONS
+            if mirror in given:
+                meta["annotations"] = {mirror: ""}
+            elif protected in given:
+                meta["annotations"] = {protected: given[protected]}
         if "volumes" in spec:
             _strip_token_volume(spec)
         if node and "affinity" in spec and _is_daemon_set_pod(meta):

@@ -26,6 +26,7 @@ from wavetank.manifests.located_yaml import (
     SourceLocation,
     parse_documents,
 )
+from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS, may_create_pods
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
@@ -94,6 +95,8 @@ class Manifests:
     - ``stood_in``: the number of ReplicaSets that were converted from ReplicationControllers.
     - ``warnings``: likely mistakes that kubectl accepts, such as duplicate keys. The command line
       prints them to standard error.
+    - ``resources``: every object whose kind is not built in, as it is written.
+    - ``stand_ins``, ``problems``: what adapters have made of these (``adapters/translation.py``).
     """
 
     objects: tuple[KubeObject, ...]
@@ -106,6 +109,9 @@ class Manifests:
     promised: frozenset[str] = frozenset()
     stood_in: int = 0
     warnings: tuple[ReaderWarning, ...] = field(default=(), kw_only=True)
+    resources: tuple[Resource, ...] = field(default=(), kw_only=True)
+    stand_ins: tuple[StandIn, ...] = field(default=(), kw_only=True)
+    problems: tuple[tuple[Resource, Problem], ...] = field(default=(), kw_only=True)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:
@@ -190,11 +196,14 @@ def read_manifests_text(
     defined = _find_custom_kinds(items)
     min_replicas = dict(each for item, _ in items for each in keda_min_replicas(item))
     stood_in = 0
+    resources: list[Resource] = []
     first: dict[tuple[str, str], Any] = {}
     for written, place in items:
         item = as_replica_set(written)
         stood_in += item is not written
         row = _resolve_kind(item, place, defined)
+        if row is None or row is not KINDS.get(row.kind):
+            resources.append(Resource.of(item, place))
         if row is None:
             kind = _qualified_kind(item)
             skipped[kind] = skipped.get(kind, 0) + 1
@@ -231,7 +240,20 @@ def read_manifests_text(
         promised=frozenset(name for item, _ in items for name in generated_secret_names(item)),
         stood_in=stood_in,
         warnings=tuple(warnings),
+        resources=tuple(resources),
     )
+
+
+def read_built_in(item: Located, place: SourceLocation) -> tuple[Any, SourceLocation]:
+    """Read one object of a built-in kind. Errors name the object that ``place`` names."""
+    row = _resolve_kind(item, place, {})
+    if row is None:
+        raise place.error(f"expected a built-in kind, found {_qualified_kind(item)}")
+    try:
+        obj, found = _read_object(row, item, place, {})
+    except BadInput as error:
+        raise BadInput(re.sub(rf"\({row.kind} \S*\)", f"({place.object})", str(error))) from None
+    return obj, evolve(found, object=place.object)
 
 
 def _with_min_replicas(obj: Any, replicas: int) -> Any:

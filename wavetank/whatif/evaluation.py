@@ -12,6 +12,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.inventory.assumptions import ASSUME_UNMANAGED_MOVE
 from wavetank.inventory.pod_index import Owner
 from wavetank.whatif import node_operations
+from wavetank.whatif.karpenter import find_disruption_warnings
 from wavetank.whatif.planner import POD_ORDERS, PlannedCluster
 from wavetank.whatif.problems import (
     find_problems,
@@ -181,6 +182,7 @@ class Evaluation:
         answer, facts = self.answer, self.base.facts
         answer.schedule = list(steps)
         answer.warnings += find_warnings(facts, steps, outages)
+        answer.warnings += find_disruption_warnings(self.base, steps, answer.waves)
         if not self.force:
             answer.problems += find_unmanaged_evictions(facts, steps)
         if bare := [

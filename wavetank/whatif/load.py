@@ -29,6 +29,7 @@ from wavetank.inventory.pod_index import NODE_BOUND_OWNERS, Owner, PodIndex
 from wavetank.inventory.volumes import with_claims_of
 from wavetank.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.unmodelled_kinds import NODE_POOL
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import READY, Node
@@ -45,6 +46,7 @@ from wavetank.model.scheduler.queue import profiles
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.support.errors import BadInput
+from wavetank.whatif.karpenter import Karpenter, read_node_pool
 from wavetank.whatif.planner import (
     PENDING_STATUS,
     READY_STATUS,
@@ -71,8 +73,10 @@ def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Pla
     )
     if hooks:
         facts.assume("Helm hooks that do not run during installation are skipped", *hooks)
-    if manifests.skipped:
-        facts.assume("objects of unknown kinds are ignored", *sorted(manifests.skipped))
+    if unknown := sorted(manifests.skipped.keys() - {NODE_POOL}):
+        facts.assume("objects of unknown kinds are ignored", *unknown)
+    for each in manifests.stand_ins:
+        facts.assume(f"a {each.resource.kind} acts as a {each.kind}", each.resource.title)
     if manifests.passed_over:
         facts.assume("files that are not manifests are ignored", *manifests.passed_over)
     facts.workloads = {_as_owner(obj): obj for kind in WORKLOAD_KINDS for obj in objects[kind]}
@@ -91,6 +95,8 @@ def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Pla
     snapshot = snapshot_of_objects((*nodes.values(), *running, *others))
     snapshot = evolve(snapshot, owners={**_default_spread_selectors(facts), **snapshot.owners})
     cluster = PlannedCluster(facts, with_claims_of(snapshot, facts.pods.values(), facts))
+    if pools := [read_node_pool(e) for e in manifests.resources if e.qualified_kind == NODE_POOL]:
+        cluster.autoscaler = Karpenter(pools, list(nodes.values()))
     for pods in (daemons, (*waiting, *replicas)):
         cluster.pending.update({key_of(pod): pod for pod in pods})
         cluster.settle()

@@ -176,26 +176,35 @@ def add(likes: Sequence[str], cluster: PlannedCluster) -> None:
     for like in likes:
         names = (f"{like}-new" + (f"-{number}" if number > 1 else "") for number in count(1))
         name = next(each for each in names if cluster.snapshot.named(each) is None)
-        model, storage = cluster.node(like), cluster.snapshot.storage
-        candidates = (*model.pods, *_pending_daemon_pods(cluster, like))
-        copied = [pod for pod in candidates if cluster.facts.stays(key_of(pod))]
-        daemons = [
-            evolve(
-                pod,
-                metadata=evolve(pod.metadata, name=f"{pod.metadata.name}-{name}"),
-                spec=evolve(pod.spec, node_name=name),
-            )
-            for pod in copied
-        ]
-        for pod in copied:
-            if pod.status.ready:
-                cluster.healthy.update(cluster.facts.guards.get(key_of(pod), ()))
-        info = with_pods(NodeInfo(clone_node(model.node, name)), daemons)
+        node, storage = clone_node(cluster.node(like).node, name), cluster.snapshot.storage
         if storage is not None and like in storage.limits:
             limits = FrozenMap(storage.limits).set(name, storage.limits[like])
-            storage = evolve(storage, limits=limits)
-        cluster.snapshot = evolve(with_node(cluster.snapshot, info), storage=storage)
-        cluster.do(ScheduleStep("add", name, why=like))
-        cluster.fresh.append(name)
+            cluster.snapshot = evolve(cluster.snapshot, storage=evolve(storage, limits=limits))
+        add_node(cluster, node, daemon_pods_for(cluster, like), ScheduleStep("add", name, why=like))
     if likes:
         cluster.settle()
+
+
+def daemon_pods_for(cluster: PlannedCluster, like: str) -> list[Pod]:
+    """Return the pods of a node that every copy of it gets too."""
+    candidates = (*cluster.node(like).pods, *_pending_daemon_pods(cluster, like))
+    return [pod for pod in candidates if cluster.facts.stays(key_of(pod))]
+
+
+def add_node(cluster: PlannedCluster, node: Node, copied: Sequence[Pod], step: ScheduleStep) -> None:
+    """Add a node with copies of these DaemonSet pods, without scheduling anything."""
+    name = node.metadata.name
+    daemons = [
+        evolve(
+            pod,
+            metadata=evolve(pod.metadata, name=f"{pod.metadata.name}-{name}"),
+            spec=evolve(pod.spec, node_name=name),
+        )
+        for pod in copied
+    ]
+    for pod in copied:
+        if pod.status.ready:
+            cluster.healthy.update(cluster.facts.guards.get(key_of(pod), ()))
+    cluster.snapshot = with_node(cluster.snapshot, with_pods(NodeInfo(node), daemons))
+    cluster.do(step)
+    cluster.fresh.append(name)

@@ -11,7 +11,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from copy import copy
 from itertools import chain, islice
-from typing import Any, Self
+from typing import Any, Protocol, Self
 
 from wavetank.inventory.new_pods import review_replacement
 from wavetank.inventory.pod_index import Owner, PodIndex
@@ -67,6 +67,16 @@ POD_ORDERS: Mapping[str, Callable[[Pod], Any]] = {
 """The orders in which pods of equal priority may reach the scheduler, by description."""
 
 
+class NodeAutoscaler(Protocol):
+    """Something that adds nodes for pending pods."""
+
+    def provision(self, cluster: PlannedCluster) -> bool:
+        """Add one node that a pending pod fits on, and return whether there was one."""
+
+    def why_not(self, cluster: PlannedCluster, key: str) -> str:
+        """Return why no node is added for this pending pod."""
+
+
 class PlannedCluster:
     """The state of a plan. Pods are identified by key.
 
@@ -80,6 +90,7 @@ class PlannedCluster:
     - ``rejected``: why admission rejects a replacement, regardless of quotas.
     - ``quota_change``: the change of quota usage so far. A replacement is charged when it is bound.
     - ``only``: the pods that events apply to, or None for all.
+    - ``autoscaler``: what adds nodes, or None.
     """
 
     def __init__(self, facts: PodIndex, snapshot: Snapshot) -> None:
@@ -94,6 +105,7 @@ class PlannedCluster:
         self.rejected: dict[str, str] = {}
         self.quota_change: Counter[tuple[str, str]] = Counter()
         self.only: Collection[str] | None = None
+        self.autoscaler: NodeAutoscaler | None = None
         self.order = next(iter(POD_ORDERS))
         self.fresh: deque[str] = deque()
         self._next_node = 0
@@ -221,8 +233,12 @@ class PlannedCluster:
                 shape = pod.metadata.namespace, pod.metadata.labels, pod.spec
                 if shape != last and not self.held_back(pod):
                     last = None if self._schedule(key, pod) else shape
-            if len(self.steps) == before:
+            if len(self.steps) == before and not self.provision():
                 return
+
+    def provision(self) -> bool:
+        """Let the autoscaler add a node, and return whether it did."""
+        return self.autoscaler is not None and self.autoscaler.provision(self)
 
     def held_back(self, pod: Pod) -> str:
         """Return why a pending pod does not reach the scheduler, or "" if it does."""
@@ -331,4 +347,6 @@ class PlannedCluster:
         pod = self.pending[key]
         profile = self.facts.profile_of(pod)
         why = self.held_back(pod) or explain(decide(pod, self.snapshot, (), profile).refusals)
+        if self.autoscaler and not self.held_back(pod):
+            why = "; ".join(filter(None, (why.removesuffix("."), self.autoscaler.why_not(self, key))))
         return ScheduleStep("strand" if key in self.replaced else "wait", "", key, why)

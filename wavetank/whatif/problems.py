@@ -30,6 +30,7 @@ ADVICE = (
         "set the resources that the quota requires, in the pod template or a LimitRange",
     ),
     *((words, WITHIN_LIMIT_RANGE) for words in ("usage per", "ratio per", ".resources.")),
+    ("limits of nodepool", "raise the NodePool's spec.limits"),
     ("cannot be created", "change the pod template so that the API server admits its pods"),
     (
         "topology spread",

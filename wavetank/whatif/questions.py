@@ -171,6 +171,13 @@ def _select_nodes(cluster: PlannedCluster, words: Sequence[str], selector: str) 
     return list(dict.fromkeys(names))
 
 
+def _kind_names(cluster: PlannedCluster, owner: Owner) -> list[str]:
+    """Return the names of a workload's kind, and of the custom kind that it stands in for."""
+    stand_ins = cluster.facts.admission.manifests.stand_ins
+    kinds = (owner.kind, *(each.resource.kind for each in stand_ins if each.title == str(owner)))
+    return [kind.lower() + plural for kind in kinds for plural in ("", "s")]
+
+
 def _parse_scale_targets(question: WhatIfQuestion, cluster: PlannedCluster) -> dict[Owner, int]:
     """Parse ``web=10``, ``deployment/web 10`` or ``shop/web --replicas 10`` into replicas by
     owner.
@@ -197,7 +204,7 @@ def _parse_scale_targets(question: WhatIfQuestion, cluster: PlannedCluster) -> d
             for each in known
             if each.name == name
             and question.namespace in ("", each.namespace)
-            and parts <= {each.kind.lower(), f"{each.kind.lower()}s", each.namespace}
+            and parts <= {each.namespace, *_kind_names(cluster, each)}
         ]
         if len(found) != 1:
             names = abbreviate_names(

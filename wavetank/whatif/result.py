@@ -15,6 +15,7 @@ STEP_TEMPLATES = {
     "drain": "the drain of {node} begins",
     "uncordon": "{node} is upgraded and uncordoned",
     "add": "{node} is added as a copy of {why}",
+    "provision": "NodePool {why} adds {node}",
     "remove": "{node} is removed",
     "lose": "{node} is lost",
     "evict": "{pod} is evicted from {node}",

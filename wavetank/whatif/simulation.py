@@ -88,7 +88,7 @@ class SimulatedCluster(PlannedCluster):
     def do(self, step: ScheduleStep) -> None:
         super().do(step)
         driver = self.driver
-        if step.verb == "add":
+        if step.verb in ("add", "provision"):
             self._add(step.node, step.why)
             return
         driver.try_step(USER_ACTIONS[step.verb](step.node))
@@ -125,7 +125,7 @@ class SimulatedCluster(PlannedCluster):
             self._round()
             if changes != self._changes:
                 waits = list(IDLE_WAITS)
-            if revision != driver.plane.store.revision:
+            if revision != driver.plane.store.revision or self.provision():
                 continue
             if not waits or not (self.replaced or driver.plane.processes[KUBECTL].later):
                 break
