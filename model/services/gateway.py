@@ -111,7 +111,9 @@ def why_not_accepted(
     ``labels`` are those of the route's namespace.
     """
     named = [
-        each for each in listeners if route.section in ("", each.name) and route.port in (0, each.port)
+        each
+        for each in listeners
+        if route.section in ("", each.name) and route.port in (0, each.port)
     ]
     if not named:
         return NO_MATCHING_PARENT, listeners

@@ -37,7 +37,9 @@ def _mention(kind: str, namespace: str, name: str) -> re.Pattern[str]:
     return re.compile(rf"\b{kind} ({re.escape(namespace)}/)?{re.escape(name)}(?![\w/-]|\.\w)")
 
 
-def _with_terms(finding: ManifestFinding, stand_in: StandIn, manifests: Manifests) -> ManifestFinding:
+def _with_terms(
+    finding: ManifestFinding, stand_in: StandIn, manifests: Manifests
+) -> ManifestFinding:
     """Replace the adapter's terms, if the finding concerns the stand-in or what it scales."""
     namespace = stand_in.resource.namespace
     concerned = [(stand_in.kind, stand_in.name)] + [

@@ -12,7 +12,13 @@ from wavetank.support.errors import BadInput
 from wavetank.support.namespaces import current_namespace
 
 _PATH_PART = re.compile(r"\[(\d+)]|([^.\[]+)")
-_TYPE_NAMES = {str: "a string", int: "an integer", bool: "a boolean", list: "a list", dict: "an object"}
+_TYPE_NAMES = {
+    str: "a string",
+    int: "an integer",
+    bool: "a boolean",
+    list: "a list",
+    dict: "an object",
+}
 
 
 @frozen(eq=False)

@@ -150,13 +150,17 @@ class Karpenter:
                 if not over:
                     return node
                 limit = f"{over[0]} {format_amount(over[0], pool.limits[over[0]])}"
-                why = why or f"another node would exceed the limits of NodePool {pool.name} ({limit})"
+                why = (
+                    why or f"another node would exceed the limits of NodePool {pool.name} ({limit})"
+                )
         return why or "no NodePool's requirements, labels and taints suit the pod"
 
     def _daemon_pods(self, cluster: PlannedCluster, node: Node) -> list[Pod]:
         """Return the DaemonSet pods of a node of the same pool."""
         pool = node.metadata.labels[POOL_LABEL]
-        names = (n for n, each in self.nodes.items() if each.metadata.labels.get(POOL_LABEL) == pool)
+        names = (
+            n for n, each in self.nodes.items() if each.metadata.labels.get(POOL_LABEL) == pool
+        )
         like = next((name for name in names if cluster.snapshot.named(name)), None)
         return [] if like is None else daemon_pods_for(cluster, like)
 
@@ -189,7 +193,9 @@ class Karpenter:
                 labels = _choose_labels(pool, pod, _DEFAULT_LABELS | given) | fixed
                 if all(satisfies(each, labels) for each in pool.requirements):
                     meta = ObjectMeta(name, "", labels=FrozenMap(labels))
-                    yield Node(meta, NodeSpec(taints=pool.taints), NodeStatus(allocatable, (IS_READY,)))
+                    yield Node(
+                        meta, NodeSpec(taints=pool.taints), NodeStatus(allocatable, (IS_READY,))
+                    )
 
 
 def _members(pool: NodePool, nodes: Sequence[Node]) -> list[Node]:
@@ -210,7 +216,9 @@ def _common_sizes(pool: NodePool, pod: Pod) -> list[tuple[dict[str, str], Frozen
     return [
         (
             {INSTANCE_CPU: str(cpu)},
-            FrozenMap({**others, "cpu": 1000 * cpu, "memory": cpu * gib << 30, "pods": PODS_PER_NODE}),
+            FrozenMap(
+                {**others, "cpu": 1000 * cpu, "memory": cpu * gib << 30, "pods": PODS_PER_NODE}
+            ),
         )
         for cpu in CPU_SIZES
         for gib in GIB_PER_CPU
@@ -227,7 +235,9 @@ def _choose_labels(pool: NodePool, pod: Pod, usual: dict[str, str]) -> dict[str,
     for key in dict.fromkeys(free):
         rules = [each for each in (*pool.requirements, *wanted) if each.key == key]
         named = [value for each in rules for value in each.values]
-        nearby = [str(int(value) + step) for value in named if value.isdecimal() for step in (1, -1)]
+        nearby = [
+            str(int(value) + step) for value in named if value.isdecimal() for step in (1, -1)
+        ]
         values = filter(None, (usual.get(key), *named, *nearby, "any"))
         if value := next((v for v in values if all(satisfies(e, {key: v}) for e in rules)), None):
             labels[key] = value
@@ -264,8 +274,8 @@ def find_disruption_warnings(
     if protected:
         yield (
             f"Karpenter never replaces or consolidates {abbreviate_names(sorted(protected))}, "
-            f"because of the annotation {DO_NOT_DISRUPT} on {abbreviate_names(protected.values())}; "
-            "kubectl drain ignores it"
+            f"because of the annotation {DO_NOT_DISRUPT} on "
+            f"{abbreviate_names(protected.values())}; kubectl drain ignores it"
         )
     for pool in pools:
         members = {each.metadata.name for each in _members(pool, facts.objects[Node.kind])}
@@ -277,6 +287,6 @@ def find_disruption_warnings(
                 when = f" in the window that starts at '{schedule}'" if schedule else ""
                 how = f"only {format_count(allowed, 'node')} at a time" if allowed else "no node"
                 yield (
-                    f"the disruption budget of NodePool {pool.name} (nodes: {limit}) lets Karpenter "
-                    f"replace {how}{when}; kubectl drain ignores it"
+                    f"the disruption budget of NodePool {pool.name} (nodes: {limit}) lets "
+                    f"Karpenter replace {how}{when}; kubectl drain ignores it"
                 )

@@ -191,7 +191,9 @@ def daemon_pods_for(cluster: PlannedCluster, like: str) -> list[Pod]:
     return [pod for pod in candidates if cluster.facts.stays(key_of(pod))]
 
 
-def add_node(cluster: PlannedCluster, node: Node, copied: Sequence[Pod], step: ScheduleStep) -> None:
+def add_node(
+    cluster: PlannedCluster, node: Node, copied: Sequence[Pod], step: ScheduleStep
+) -> None:
     """Add a node with copies of these DaemonSet pods, without scheduling anything."""
     name = node.metadata.name
     daemons = [

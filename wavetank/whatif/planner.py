@@ -348,5 +348,7 @@ class PlannedCluster:
         profile = self.facts.profile_of(pod)
         why = self.held_back(pod) or explain(decide(pod, self.snapshot, (), profile).refusals)
         if self.autoscaler and not self.held_back(pod):
-            why = "; ".join(filter(None, (why.removesuffix("."), self.autoscaler.why_not(self, key))))
+            why = "; ".join(
+                filter(None, (why.removesuffix("."), self.autoscaler.why_not(self, key)))
+            )
         return ScheduleStep("strand" if key in self.replaced else "wait", "", key, why)

@@ -45,7 +45,9 @@ class Inputs:
 
     def all(self, kind: str, namespace: str | None = None) -> list[Resource]:
         """Return the objects of a kind (``Service``, ``Rollout.argoproj.io``), sorted by name."""
-        return [each for each in self._of_kind(kind).values() if namespace in (None, each.namespace)]
+        return [
+            each for each in self._of_kind(kind).values() if namespace in (None, each.namespace)
+        ]
 
     def get(self, kind: str, namespace: str, name: str) -> Resource | None:
         """Return one object, or None. The namespace of a built-in cluster-scoped kind is ""."""

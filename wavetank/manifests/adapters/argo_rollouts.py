@@ -90,7 +90,9 @@ def _rolling_update(resource: Resource) -> tuple[dict[str, Any], int]:
 
 
 def _invalid(path: str, why: str, fix: str) -> Problem:
-    return Problem(INVALID, path, f"{why}, so it is Degraded (InvalidSpec) and creates no pods", fix)
+    return Problem(
+        INVALID, path, f"{why}, so it is Degraded (InvalidSpec) and creates no pods", fix
+    )
 
 
 def _check_strategy(resource: Resource) -> Iterator[Problem]:
@@ -112,7 +114,10 @@ def _check_strategy(resource: Resource) -> Iterator[Problem]:
     needs_services = (
         any(name in routing for name in _ROUTERS_WITH_SERVICES)
         or ("alb" in routing and not resource.get(f"{CANARY}.pingPong"))
-        or ("istio" in routing and not resource.get(f"{CANARY}.trafficRouting.istio.destinationRule"))
+        or (
+            "istio" in routing
+            and not resource.get(f"{CANARY}.trafficRouting.istio.destinationRule")
+        )
     )
     if needs_services and not (stable and canary):
         yield _invalid(
@@ -151,7 +156,7 @@ def _check_services(
 
 
 def _missing(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterator[Problem]:
-    """Report a missing object. It may be in the cluster, unless the input has others of its kind."""
+    """Report a missing object. It is a warning unless the input has others of its kind."""
     if resource.get("status.availableReplicas", 0):
         return
     name = resource.get(path, "")

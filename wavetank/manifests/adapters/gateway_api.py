@@ -239,18 +239,21 @@ def _grants(inputs: Inputs, namespace: str) -> Iterator[Grant]:
 def _check_grant(
     resource: Resource, inputs: Inputs, path: str, kind: str, effect: str
 ) -> Iterator[Problem]:
-    """Report a missing grant. If the input has nothing of that namespace, the cluster may have it."""
+    """Report a missing grant. It is a warning if the input has nothing of that namespace."""
     namespace, name = referent(resource, path)
     grants = list(_grants(inputs, namespace))
     if is_permitted(grants, (resource.kind, resource.namespace), (kind, namespace, name)):
         return
-    is_certain = grants or inputs.get(kind, namespace, name) or inputs.get("Namespace", "", namespace)
+    is_certain = (
+        grants or inputs.get(kind, namespace, name) or inputs.get("Namespace", "", namespace)
+    )
     yield Problem(
         NO_GRANT,
         path,
         f"refers to {kind} {namespace}/{name}, but no ReferenceGrant in namespace {namespace} "
         f"permits that (RefNotPermitted): {effect}",
         f"add a ReferenceGrant to namespace {namespace}, with from: [{{group: {GROUP}, kind: "
-        f"{resource.kind}, namespace: {resource.namespace}}}] and to: [{{group: '', kind: {kind}}}]",
+        f"{resource.kind}, namespace: {resource.namespace}}}] and to: "
+        f"[{{group: '', kind: {kind}}}]",
         "error" if is_certain else "warning",
     )

@@ -102,7 +102,9 @@ def _check_bounds(resource: Resource) -> Iterator[Problem]:
         not least and resource.get("spec.minReplicaCount") is not None
     ):
         why = f"idleReplicaCount {idle} is not below minReplicaCount {least}"
-        yield _rejected("spec.idleReplicaCount", why, "raise minReplicaCount, or remove idleReplicaCount")
+        yield _rejected(
+            "spec.idleReplicaCount", why, "raise minReplicaCount, or remove idleReplicaCount"
+        )
     types = {resource.get(f"{each}.type", "") for each in resource.items("spec.triggers")}
     if types and types <= {"cpu", "memory"} and not least:
         yield _rejected(
@@ -176,7 +178,7 @@ def _is_exposed(service: Resource, inputs: Inputs) -> bool:
 
 
 @adapter("ScaledJob.keda.sh")
-def scaled_job(resource: Resource, inputs: Inputs) -> Adapted:
+def scaled_job(resource: Resource, _inputs: Inputs) -> Adapted:
     """Yield one of the Jobs that KEDA creates. Its restart policy defaults to OnFailure."""
     spec = resource.get("spec.jobTargetRef", {})
     pod = {"restartPolicy": "OnFailure", **resource.get("spec.jobTargetRef.template.spec", {})}
