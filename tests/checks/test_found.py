@@ -209,9 +209,8 @@ def test_a_custom_resource_beside_its_operator_is_not_run_and_leaves_it_undecide
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3
     told = capsys.readouterr().out
     assert "not modelled): SearchCluster.search.example.org (1)" in told
-    assert told.splitlines()[-1].startswith(
-        "undecided, the check is incomplete: no problem found in"
-    )
+    assert "SearchCluster default/logs has pods (spec.nodes) that are not simulated" in told
+    assert told.splitlines()[-1].startswith("undecided")
     assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
     assert "(unknown kinds): SearchCluster.search.example.org (1)" in capsys.readouterr().err
 

@@ -41,6 +41,7 @@ from wavetank.checks.routine_operations import OperationsResult, simulate_operat
 from wavetank.checks.rules import declared
 from wavetank.checks.selectors import check_selectors
 from wavetank.checks.small_cluster import estimate_pods
+from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntProgress, HuntResult, hunt
@@ -56,8 +57,8 @@ from wavetank.inventory.kinds import (
 )
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests, read_manifests
+from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.ordering import in_canonical_order
-from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.step_failures import hang_watchdog
 from wavetank.support.deadlines import time_limit
@@ -194,8 +195,7 @@ class CheckResult:
     def is_undecided(self) -> bool:
         """Whether no problem was found but something was left unchecked."""
         left_open = any(cause.undecided for cause in self.causes) or self.result.traces
-        unknown = any(map(may_create_pods, self.manifests.skipped))
-        left_out = self.unseen or unknown or self.not_hunted
+        left_out = self.unseen or self.not_hunted
         return not self.problems and bool(left_open or left_out)
 
 
@@ -212,7 +212,7 @@ def check(
     """
     limit = HuntBudget.parse(budget)
     ends = time.monotonic() + (float("inf") if limit.seconds is None else limit.seconds)
-    manifests = as_installed(in_canonical_order(read_manifests(paths)))
+    manifests = as_installed(in_canonical_order(with_stand_ins(read_manifests(paths))))
     config, made_up = build_kube_config(manifests)
     config = conditions.of(config)
     layer, restrictions = layer_named(MANIFESTS_WORLD), conditions.restrictions
@@ -263,6 +263,7 @@ def check(
                 f"fault injection did not complete a run within the limit of {limit}; increase "
                 "--timeout"
             )
+    causes = list(restate_for_custom_kinds(causes, manifests))
     traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in result.traces)
     return CheckResult(
         tuple(paths),
