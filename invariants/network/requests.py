@@ -146,6 +146,7 @@ def every_service_with_a_ready_pod_answers(
         if (
             service is None
             or seen.outcome.fate == ANSWERED
+            or seen.outcome.is_denied
             or _has_restricted_backends(service, seen)
         ):
             continue
@@ -263,7 +264,7 @@ def last_failures(
     if seen.outcome.fate == ANSWERED or service is None or _has_restricted_backends(service, seen):
         return known
     serving_pod = next(serving_pod_keys(after, service), None)
-    if serving_pod is None:
+    if serving_pod is None or seen.outcome.is_denied:
         return known
     message = f"{seen.sentence()}, although pod {serving_pod} is running and ready"
     if seen.outcome.address:

@@ -32,7 +32,7 @@ def no_request_fails(
     """No request to a Service fails while the Service has a serving pod."""
     for seen in observed:
         service = after.object(Service.kind, seen.service)
-        if service is None or seen.outcome.fate == ANSWERED:
+        if service is None or seen.outcome.fate == ANSWERED or seen.outcome.is_denied:
             continue
         if next(serving_pod_keys(after, service), None) is not None:
             yield f"Service {seen.service} drops requests"

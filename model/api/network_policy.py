@@ -1,7 +1,7 @@
 """NetworkPolicy and IngressClass types, with defaulting and validation.
 
-Models ``NetworkPolicy`` and ``IngressClass`` (networking/v1). The objects are validated and stored
-because manifests include them. Policies are not enforced: the model blocks no connection.
+Models ``NetworkPolicy`` and ``IngressClass`` (networking/v1). ``services/policy.py`` enforces the
+policies.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ A request is one step, from name resolution to the pod that responds. It follows
 of DNS, the node's forwarding rules and the Ingress controller, each of which may be stale, and ends
 at the containers that are actually running. It changes only a node's record of its clients (session
 affinity). The random choice among several pods is a parameter of the action.
+
+A client inside the cluster has no identity here, so NetworkPolicies drop its request only if they
+admit no client at all to that port. ``calls.py`` has requests from particular pods.
 """
 
 from __future__ import annotations
@@ -14,6 +17,8 @@ from typing import Any
 
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.network_policy import NetworkPolicy
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.cluster import ControlPlane
@@ -34,6 +39,14 @@ from wavetank.model.services.outcome import (
     Requested,
     Resolved,
     who,
+)
+from wavetank.model.services.policy import (
+    ANYONE,
+    EXTERNAL_CLIENT,
+    INGRESS_PROXY,
+    Peer,
+    find_denial,
+    peer_of,
 )
 from wavetank.model.sorts import NodeName, ObjectKey
 from wavetank.model.values import frozen
@@ -246,7 +259,8 @@ def ask(plane: ControlPlane, action: Ask) -> Moved:
     else:
         address = records.addresses[action.nth % len(records.addresses)]
         if records.are_pods:
-            moved = _ends(plane, way, reached(plane, Backend(address, door.port)))
+            backend = Backend(address, door.port)
+            moved = _ends(plane, way, delivered(plane, ANYONE, backend, door.protocol))
         else:
             at = destination(address, door.port, door.protocol)
             moved = _through(plane, evolve(way, entry=action.node), at, action.nth)
@@ -266,27 +280,52 @@ def _ask_from_outside(plane: ControlPlane, action: AskFromOutside) -> Moved:
 
 
 def _through(plane: ControlPlane, way: Requested, at: str, nth: int) -> Moved:
-    """Route a connection through the forwarding rules of its entry node."""
-    node = way.entry
+    """Route a request through the forwarding rules of its entry node."""
+    source = ANYONE if way.client else EXTERNAL_CLIENT
+    plane, outcome = forwarded(plane, way.entry, way.client or "outside", at, nth, source)
+    return _ends(plane, way, outcome)
+
+
+def forwarded(
+    plane: ControlPlane, node: NodeName, client: str, at: str, nth: int, source: Peer
+) -> tuple[ControlPlane, Outcome]:
+    """Route a connection to ``at`` through a node's rules. ``client`` keys its session affinity."""
     machine = plane.machines[node]
     chain = machine.forwarding.chains.get(at)
     if chain is None:
-        outcome = Outcome(LOST, f"node {node} has no kube-proxy rules for the Service")
-        return _ends(plane, way, outcome)
-    client = way.client or "outside"
+        return plane, Outcome(LOST, f"node {node} has no kube-proxy rules for the Service")
     rules, backend = chosen(machine.forwarding, client, at, nth, plane.clock)
     if rules is not machine.forwarding:
         machine = evolve(machine, forwarding=rules)
         plane = evolve(plane, machines=plane.machines.set(node, machine))
     if backend is not None:
-        outcome = reached(plane, backend)
+        outcome = delivered(plane, source, backend, at.partition(":")[2].partition("/")[2] or "TCP")
     elif chain.is_dropped:
         outcome = Outcome(LOST, f"node {node} has no local endpoints for the Service")
     else:
         outcome = Outcome(
             REFUSED, f"the kube-proxy rules on node {node} have no endpoints for the Service"
         )
-    return _ends(plane, way, outcome)
+    return plane, outcome
+
+
+def delivered(plane: ControlPlane, source: Peer, backend: Backend, protocol: str) -> Outcome:
+    """Return the outcome of a connection to a backend, which the NetworkPolicies must allow."""
+    outcome = evolve(reached(plane, backend), port=backend.port, protocol=protocol)
+    policies = plane.objects(NetworkPolicy.kind)
+    pod = plane.object(Pod.kind, outcome.pod) if policies and outcome.pod else None
+    if pod is None or pod.metadata.uid != outcome.uid or source.address == backend.address:
+        return outcome
+    denial = find_denial(policies, source, peer_in(plane, pod), backend.port, protocol)
+    return (
+        outcome if denial is None else evolve(outcome, fate=LOST, why=str(denial), is_denied=True)
+    )
+
+
+def peer_in(plane: ControlPlane, pod: Pod) -> Peer:
+    """Return a running pod as NetworkPolicies see it."""
+    namespace = plane.object("Namespace", pod.metadata.namespace)
+    return peer_of(pod, namespace and namespace.metadata.labels, pod_ip(pod.metadata.uid))
 
 
 def reached(plane: ControlPlane, backend: Backend) -> Outcome:
@@ -329,7 +368,7 @@ def _routed(plane: ControlPlane, action: Browse) -> tuple[ObjectKey, Outcome]:
     if not backends:
         why = f"the Ingress controller has no endpoints for Service {way.service} (503)"
         return way.service, Outcome(REFUSED, why)
-    return way.service, reached(plane, backends[action.nth % len(backends)])
+    return way.service, delivered(plane, INGRESS_PROXY, backends[action.nth % len(backends)], "TCP")
 
 
 def _any(domain: Callable[[ControlPlane], Sequence[str]]) -> Callable[[ControlPlane], bool]:

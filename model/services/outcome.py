@@ -22,6 +22,8 @@ class Outcome:
     - ``pod``, ``uid``: the key and UID of the pod that the request reached, or "" if none.
     - ``node``: that pod's node.
     - ``address``: the pod IP that the request was sent to, or "" if no backend was known.
+    - ``port``, ``protocol``: the pod's port that it was sent to, or 0 if it reached no pod.
+    - ``is_denied``: whether a NetworkPolicy dropped it.
     """
 
     fate: str
@@ -30,6 +32,9 @@ class Outcome:
     uid: Uid = Uid("")
     node: NodeName = ""
     address: Address = ""
+    port: int = 0
+    protocol: str = "TCP"
+    is_denied: bool = False
 
     def __str__(self) -> str:
         if self.fate == ANSWERED:
@@ -56,6 +61,27 @@ class Requested(Observation):
 
     def sentence(self) -> str:
         return f"request from {_origin(self.client)} to {self.to} {self.outcome}"
+
+
+@frozen
+class Called(Observation):
+    """Observation: a pod called a Service by name.
+
+    - ``pod``: the key of the calling pod.
+    - ``to``: the name as the pod wrote it, with the port unless it only resolved the name.
+    - ``service``: the key of the Service that the name resolved to, or "".
+    - ``outcome``: the result of the call.
+    """
+
+    pod: ObjectKey
+    to: str
+    service: ObjectKey
+    outcome: Outcome = Outcome(LOST)
+
+    def sentence(self) -> str:
+        if self.outcome.fate == ANSWERED and not self.outcome.pod:
+            return f"pod {self.pod} resolves {self.to} to Service {self.service}"
+        return f"request from pod {self.pod} to {self.to} {self.outcome}"
 
 
 @frozen

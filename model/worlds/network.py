@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.calls import call_rule, has_policies
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
@@ -54,7 +55,7 @@ def network_layer(
         layer,
         name="network",
         config=NetworkConfig,
-        rules=(*layer.rules, *traffic_rules(), *connection_rules()),
+        rules=(*layer.rules, *traffic_rules(), *connection_rules(), call_rule(has_policies)),
         components=(*layer.components, Component("network", lambda plane: plane)),
         calm=_calm,
     )

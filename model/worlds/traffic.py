@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.calls import call_rule
 from wavetank.model.cluster.calm import happenings
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
@@ -73,7 +74,7 @@ def traffic_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
         layer,
         name="traffic",
         start=once(layer.start),
-        rules=(*layer.rules, *traffic_rules()),
+        rules=(*layer.rules, *traffic_rules(), call_rule()),
         shape=lambda plane: plane.clock,
         components=(Component("traffic", lambda plane: plane),),
         calm=_calm,

@@ -1,0 +1,156 @@
+"""Invariants of NetworkPolicy enforcement, and of calls between pods.
+
+Source: Kubernetes documentation (Network Policies). The verdict for a connection is computed
+independently of the model, from the stored policies, pods and namespaces.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from ipaddress import ip_address, ip_network
+from typing import Any
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.selection import selector_matches
+from wavetank.model.api.codec import decode
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.wire import thaw
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.services.outcome import ANSWERED, Called, Requested
+from wavetank.model.world import Action
+
+SOURCE = "Kubernetes documentation: Network Policies"
+NAME_LABEL = "kubernetes.io/metadata.name"
+
+Verdict = bool | None
+"""Whether something is allowed, or None if the state does not determine it."""
+
+
+@transition("network", source=SOURCE, sees=(Requested, Called))
+def requests_obey_network_policies(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Requested | Called, ...],
+) -> Iterator[str]:
+    """A request reaches a pod exactly if the sender's egress and the pod's ingress allow it."""
+    for seen in observed:
+        outcome = seen.outcome
+        target = before.object(Pod.kind, outcome.pod) if outcome.pod else None
+        if target is None or target.metadata.uid != outcome.uid:
+            continue
+        source = before.object(Pod.kind, seen.pod) if isinstance(seen, Called) else None
+        port = outcome.port, outcome.protocol
+        sides = [_allows(before, "Ingress", target, source, target, port)]
+        if source is not None:
+            sides.append(_allows(before, "Egress", source, target, target, port))
+        if outcome.is_denied and (all(sides) or _is_same(source, target)):
+            yield f"{seen.sentence()}, although the NetworkPolicies allow the connection"
+        elif not outcome.is_denied and False in sides and not _is_same(source, target):
+            yield f"{seen.sentence()}, although the NetworkPolicies deny the connection"
+
+
+@transition("network", source=SOURCE, sees=(Called,))
+def dns_queries_obey_network_policies(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Called, ...]
+) -> Iterator[str]:
+    """A pod resolves no name if its egress rules allow no DNS port, and any if it has none."""
+    for seen in observed:
+        rules = _rules(before, "Egress", before.object(Pod.kind, seen.pod))
+        if rules is None:
+            if seen.outcome.is_denied and not seen.service:
+                yield f"{seen.sentence()}, although no NetworkPolicy restricts the pod's egress"
+        elif seen.service and not any(
+            _has_port(rule, None, (number, "UDP")) for rule in rules for number in (53, 5353)
+        ):
+            yield f"{seen.sentence()}, although no egress rule allows the pod's DNS queries"
+
+
+@transition("traffic", source="Kubernetes documentation: DNS for Services and Pods", sees=(Called,))
+def calls_between_pods_succeed(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Called, ...]
+) -> Iterator[str]:
+    """A pod that calls a Service by name gets a response."""
+    yield from (seen.sentence() for seen in observed if seen.outcome.fate != ANSWERED)
+
+
+def _is_same(source: Pod | None, target: Pod) -> bool:
+    return source is not None and source.metadata.uid == target.metadata.uid
+
+
+def _matches(selector: Any, labels: Any) -> bool:
+    return selector_matches(decode(LabelSelector, thaw(selector) or {}), labels)
+
+
+def _rules(plane: ControlPlane, direction: str, pod: Pod) -> list[Any] | None:
+    """Return the rules that apply to the pod, or None if it is not isolated."""
+    specs = [
+        each.spec.rest
+        for each in plane.objects("NetworkPolicy")
+        if each.metadata.namespace == pod.metadata.namespace
+        and direction in each.spec.rest["policyTypes"]
+        and _matches(each.spec.rest.get("podSelector"), pod.metadata.labels)
+    ]
+    if not specs or pod.spec.rest.get("hostNetwork"):
+        return None
+    return [rule for spec in specs for rule in spec.get(direction.lower()) or ()]
+
+
+def _allows(
+    plane: ControlPlane,
+    direction: str,
+    pod: Pod,
+    other: Pod | None,
+    target: Pod,
+    port: tuple[int, str],
+) -> Verdict:
+    """Return whether the pod's rules allow a connection with ``other`` (None: any client)."""
+    rules = _rules(plane, direction, pod)
+    if rules is None:
+        return True
+    verdicts: list[Verdict] = []
+    for rule in rules:
+        if _has_port(rule, None if target.spec.rest.get("hostNetwork") else target, port):
+            peers = rule.get("from") or rule.get("to")
+            verdicts += [_is_peer(plane, each, pod, other) for each in peers] if peers else [True]
+    return True if True in verdicts else None if None in verdicts else False
+
+
+def _has_port(rule: Any, target: Pod | None, port: tuple[int, str]) -> bool:
+    number, protocol = port
+    containers = (*target.spec.containers, *target.spec.init_containers) if target else ()
+    names = {p.name for c in containers for p in c.ports if (p.container_port, p.protocol) == port}
+    for each in rule.get("ports") or ():
+        wanted = each.get("port") or number
+        if each["protocol"] == protocol and (
+            target is None or wanted in names
+            if isinstance(wanted, str)
+            else number in range(wanted, (each.get("endPort") or wanted) + 1)
+        ):
+            return True
+    return not rule.get("ports")
+
+
+def _is_peer(plane: ControlPlane, peer: Any, pod: Pod, other: Pod | None) -> Verdict:
+    if other is None or other.spec.rest.get("hostNetwork"):
+        return None
+    if block := peer.get("ipBlock"):
+        if not other.status.pod_ip:
+            return None
+        ranges = (block["cidr"], *(block.get("except") or ()))
+        inside, *excepted = (
+            ip_address(other.status.pod_ip) in ip_network(each, strict=False) for each in ranges
+        )
+        return inside and not any(excepted)
+    if not _matches(peer.get("podSelector"), other.metadata.labels):
+        return False
+    name, selector = other.metadata.namespace, peer.get("namespaceSelector")
+    if selector is None:
+        return name == pod.metadata.namespace
+    namespace = plane.object("Namespace", name)
+    if namespace is not None:
+        return _matches(selector, {**namespace.metadata.labels, NAME_LABEL: name})
+    keys = {*(selector.get("matchLabels") or ())}
+    keys |= {each["key"] for each in selector.get("matchExpressions") or ()}
+    return _matches(selector, {NAME_LABEL: name}) if keys <= {NAME_LABEL} else None

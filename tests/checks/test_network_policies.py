@@ -1,0 +1,131 @@
+"""NetworkPolicies in ``check`` and in the ``network`` model, whose invariants must agree."""
+
+import pytest
+
+from tests.checks.call_inputs import ORDERS, app, findings, obj, policy, read, service, verdicts
+from wavetank.checks.reproduction import reproduce_finding
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.inventory.configuration import build_kube_config
+from wavetank.model.cluster import calls, traffic
+from wavetank.model.cluster.calls import CallService
+from wavetank.model.services.policy import Denial
+from wavetank.model.worlds.network import NETWORK, NetworkConfig
+from wavetank.runs.run import Run
+
+WEB = app("web", env={"ORDERS_URL": "http://orders"})
+CALL, DNS = "wrong network-policy-blocks-call", "wrong network-policy-blocks-dns"
+UNREACHABLE = "wrong service-unreachable"
+UDP_53 = [{"port": 53, "protocol": "UDP"}]
+
+
+def pods(name, key="app"):
+    return {"podSelector": {"matchLabels": {key: name}}}
+
+
+def spaces(name, key="kubernetes.io/metadata.name"):
+    return {"namespaceSelector": {"matchLabels": {key: name}}}
+
+
+def ingress(*peers, **port):
+    return policy("orders", ingress=[{"from": list(peers), "ports": [port] * bool(port)}])
+
+
+def egress(*rules):
+    return policy("web", egress=list(rules))
+
+
+PUBLIC = {
+    "ipBlock": {"cidr": "0.0.0.0/0", "except": ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]}
+}
+CASES = [
+    (ingress(pods("web"), port="http"), None),
+    (ingress(port=8000, endPort=8100), None),
+    (ingress(spaces("shop") | pods("web")), None),
+    (ingress(spaces("any", "team")), None),
+    (ingress({"ipBlock": {"cidr": "10.0.0.0/8"}}), None),
+    (ingress(PUBLIC), CALL),
+    (ingress(pods("other")), CALL),
+    (ingress(spaces("other") | pods("web")), CALL),
+    (ingress(port=80), UNREACHABLE),
+    (ingress(port="grpc"), UNREACHABLE),
+    (ingress(port=8080, protocol="UDP"), UNREACHABLE),
+    (policy("orders"), UNREACHABLE),
+    (policy("orders", policyTypes=["Egress"]), None),
+    (egress({"to": [pods("orders")]}, {"to": [spaces("kube-system")], "ports": UDP_53}), None),
+    (egress({"to": [pods("orders")]}), DNS),
+    (egress({"ports": [{"port": 53}, {"port": 8080}]}), DNS),
+    (egress({"to": [pods("orders"), pods("kube-dns", "k8s-app")]}), DNS),
+    (egress({"to": [pods("orders"), PUBLIC]}), DNS),
+    (egress({"ports": [*UDP_53, {"port": 80}]}), CALL),
+]
+
+
+@pytest.mark.parametrize(("rules", "expected"), CASES)
+def test_policy(tmp_path, rules, expected):
+    assert verdicts(tmp_path, *ORDERS, WEB, rules) == [expected] * bool(expected)
+
+
+def test_the_labels_of_a_defined_namespace_decide(tmp_path):
+    space = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}
+    assert verdicts(tmp_path, space, *ORDERS, WEB, ingress(spaces("any", "team"))) == [CALL]
+
+
+def test_a_label_that_kube_system_usually_lacks_is_a_warning(tmp_path):
+    rules = egress({"to": [pods("orders"), spaces("kube-system", "name")]})
+    assert verdicts(tmp_path, *ORDERS, WEB, rules) == ["warning network-policy-blocks-dns"]
+
+
+def test_exposed_services_need_a_rule_for_their_clients(tmp_path):
+    backend = {"service": {"name": "orders", "port": {"number": 80}}}
+    route = obj("networking.k8s.io/v1", "Ingress", "shop", spec={"defaultBackend": backend})
+    warning, local = ["warning service-unreachable"], ingress({"podSelector": {}})
+    assert verdicts(tmp_path, *ORDERS, local) == []
+    assert verdicts(tmp_path, *ORDERS, local, route) == warning
+    assert verdicts(tmp_path, *ORDERS, ingress(spaces("ingress-nginx")), route) == []
+    assert verdicts(tmp_path, ORDERS[0], service("orders", type="LoadBalancer"), local) == warning
+
+
+@pytest.mark.parametrize(
+    "rules", [ingress(port=80), ingress(pods("other")), egress({"to": [PUBLIC]})]
+)
+def test_errors_have_a_trace(tmp_path, rules):
+    manifests = read(tmp_path, *ORDERS, WEB, rules)
+    found = reproduce_finding(findings(manifests)[0], build_kube_config(manifests)[0])
+    assert found.shown is not None
+    assert "NetworkPolicy shop/" in found.happened[-1]
+
+
+def call_in_model(tmp_path, rules):
+    """Return a run of the ``network`` model with all invariants, and the outcome of web's call."""
+    config = NetworkConfig(objects=read(tmp_path, *ORDERS, WEB, rules).objects)
+    run = Run(NETWORK, config, Checker.of(NETWORK, invariants_for(NETWORK)))
+    call = CallService(next(key for key in run.world.pods if "/web" in key), "orders:80")
+    (seen,) = NETWORK.step(run.world, call).observed
+    assert run.try_step(call)
+    return run, seen.outcome
+
+
+@pytest.mark.parametrize(("rules", "expected"), CASES)
+def test_the_model_and_its_invariants_agree(tmp_path, rules, expected):
+    run, outcome = call_in_model(tmp_path, rules)
+    assert (outcome.fate, outcome.is_denied) == (
+        ("lost", True) if expected else ("answered", False)
+    )
+    if expected == UNREACHABLE:
+        run.settle()
+    assert not run.findings
+
+
+@pytest.mark.parametrize(
+    ("module", "name", "verdict", "rules"),
+    [
+        (traffic, "find_denial", None, ingress(pods("other"))),
+        (traffic, "find_denial", Denial("Ingress", (), ""), ingress(pods("web"))),
+        (calls, "find_dns_denial", None, egress({"ports": [{"port": 8080}]})),
+    ],
+)
+def test_the_invariants_catch_a_wrong_verdict(tmp_path, monkeypatch, module, name, verdict, rules):
+    monkeypatch.setattr(module, name, lambda *_: verdict)
+    run, _ = call_in_model(tmp_path, rules)
+    assert run.findings[0].invariant.name.endswith("obey_network_policies")

@@ -1,0 +1,128 @@
+"""Who calls whom: Service names and ports in settings, DNS policies and the order of an install."""
+
+import pytest
+
+from tests.checks.call_inputs import ORDERS, app, findings, obj, read, service, verdicts
+from wavetank.checks.reproduction import reproduce_finding
+from wavetank.inventory.configuration import build_kube_config
+
+MISSING, PORT = "wrong called-service-missing", "wrong called-port-missing"
+NO_DNS = "warning dns-policy-hides-services"
+CALL = {"ORDERS_URL": "http://orders"}
+
+
+@pytest.mark.parametrize(
+    ("caller", "expected"),
+    [
+        ({"env": {"A_URL": "http://user:pw@orders.shop.svc.cluster.local/v1"}}, None),
+        ({"env": {"A_URL": "http://orders.shop.svc.corp.example:80"}}, None),
+        ({"env": {"A_URL": "https://orders.example.com", "IMAGE": "orders:123"}}, None),
+        ({"env": {"A_URL": "http://orders.$(UNKNOWN):81", "PUBLIC_URL": "http://orders:1"}}, None),
+        ({"env": {"HOST": "orders", "PORT": "3000"}}, None),
+        ({"env": {"A_URL": "http://orders:8080"}}, PORT),
+        ({"env": {"A_URL": "https://orders"}}, PORT),
+        ({"env": {"DB_HOST": "orders", "DB_PORT": "81"}}, PORT),
+        ({"env": {"H": "orders", "TARGETS": "$(H):80,$(H):81"}}, PORT),
+        ({"args": ["--db-host", "orders", "--db-port=81"]}, PORT),
+        ({"args": ["--upstream=dns:///ordres:80"]}, MISSING),
+        ({"env": {"A_HOST": "orders-svc"}}, MISSING),
+        ({"env": {"A_URL": "http://orders.default.svc"}}, MISSING),
+        ({"env": {"A_URL": "http://orders.svc.cluster.local"}}, MISSING),
+        ({"env": {"A_URL": "http://orders.shop.cluster.local"}}, MISSING),
+        ({"env": CALL, "space": "front"}, MISSING),
+        ({"env": {"A_URL": "http://orders.shop"}, "space": "front"}, None),
+        ({"env": {"A_URL": "http://jaeger.tracing.svc:4317"}}, None),
+        ({"env": {"A_URL": "redis://cache"}}, "note called-service-external"),
+        ({"env": CALL, "pod": {"dnsPolicy": "Default"}}, NO_DNS),
+        ({"env": CALL, "pod": {"hostNetwork": True}}, NO_DNS),
+        ({"env": CALL, "pod": {"hostNetwork": True, "dnsPolicy": "ClusterFirstWithHostNet"}}, None),
+        (
+            {
+                "env": CALL,
+                "pod": {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["10.0.0.10"]}},
+            },
+            NO_DNS,
+        ),
+        ({"wait": "until nc -z -w 2 orders 80; do echo 'no orders:81'; sleep 1; done"}, None),
+        ({"wait": "until nc -z -w 2 orders 8080; do sleep 1; done"}, PORT),
+        ({"wait": 'while ! pg_isready -h "$DB"; do :; done', "env": {"DB": "orders"}}, PORT),
+        ({"wait": "until nslookup old-orders; do sleep 1; done"}, MISSING),
+        ({"wait": "./wait-for-it.sh db:5432 -t 0"}, "warning called-service-missing"),
+        ({"wait": "until </dev/tcp/orders/81; do sleep 1; done"}, PORT),
+    ],
+)
+def test_call(tmp_path, caller, expected):
+    assert verdicts(tmp_path, *ORDERS, app("web", **caller)) == [expected] * bool(expected)
+
+
+def test_a_workload_without_its_service_is_named(tmp_path):
+    (found,) = findings(read(tmp_path, app("orders"), app("web", env=CALL)))
+    assert "no Service orders in namespace shop, although Deployment shop/orders" in found.story[0]
+
+
+def test_addresses_come_from_config_maps_and_credentials_stay_out(tmp_path):
+    settings = obj("v1", "ConfigMap", "settings", data={"DB_URL": "tcp://me:hunter2@orders:81"})
+    web = app("web", envFrom=[{"configMapRef": {"name": "settings"}}])
+    (found,) = findings(read(tmp_path, *ORDERS, settings, web))
+    assert found.field_path == "spec.template.spec.containers[0].envFrom[0]"
+    assert "orders:81" in found.story[0]
+    assert "hunter2" not in found.story[0]
+
+
+@pytest.mark.parametrize(
+    ("address", "expected"),
+    [
+        ("db-1.db:8080", []),
+        ("db-1.db:80", [PORT]),
+        ("db-2.db:8080", ["warning called-service-missing"]),
+        ("database-0.db.shop.svc:8080", [MISSING]),
+    ],
+)
+def test_pods_of_a_headless_service(tmp_path, address, expected):
+    db = app("db", kind="StatefulSet"), service("db", clusterIP="None")
+    assert verdicts(tmp_path, *db, app("web", env={"DB": address})) == expected
+
+
+@pytest.mark.parametrize(
+    ("caller", "outcome"),
+    [
+        ({"env": {"A_URL": "http://orders:8080"}}, "Service shop/orders has no port 8080/TCP"),
+        ({"wait": "until nslookup order; do sleep 1; done"}, "the DNS name does not resolve"),
+        ({"env": CALL, "kind": "Job", "pod": {"dnsPolicy": "Default"}}, "its node's resolver"),
+    ],
+)
+def test_the_simulated_call_fails(tmp_path, caller, outcome):
+    manifests = read(tmp_path, *ORDERS, app("web", **caller))
+    found = reproduce_finding(*findings(manifests), build_kube_config(manifests)[0])
+    assert found.shown is not None
+    assert outcome in found.happened[-1]
+
+
+@pytest.mark.parametrize(
+    ("annotations", "expected"),
+    [
+        ({}, []),
+        ({"helm.sh/hook": "pre-install"}, []),
+        ({"helm.sh/hook": "post-install"}, ["warning install-waits-for-hook"]),
+        ({"argocd.argoproj.io/hook": "PostSync"}, ["wrong install-waits-for-hook"]),
+        ({"argocd.argoproj.io/sync-wave": "1"}, ["wrong install-waits-for-hook"]),
+    ],
+)
+def test_waiting_for_a_job(tmp_path, annotations, expected):
+    web = app("web", wait="kubectl wait --for=condition=complete job/seed")
+    assert verdicts(tmp_path, web, app("seed", kind="Job", meta=annotations)) == expected
+
+
+def test_a_pre_install_hook_cannot_wait_for_the_release(tmp_path):
+    hook = {"helm.sh/hook": "pre-install"}
+    job = app("seed", kind="Job", meta=hook, wait="until nc -z orders 80; do sleep 1; done")
+    assert verdicts(tmp_path, *ORDERS, job) == ["wrong install-waits-for-hook"]
+
+
+@pytest.mark.parametrize(
+    ("test", "expected"), [("nc -z b 80", ["wrong init-containers-deadlock"]), ("nslookup b", [])]
+)
+def test_init_containers_that_wait_for_each_other(tmp_path, test, expected):
+    a = app("a", wait=f"until {test}; do sleep 1; done")
+    b = app("b", wait="until wget -qO- http://a/ready; do sleep 1; done")
+    assert verdicts(tmp_path, a, b, service("a"), service("b")) == expected

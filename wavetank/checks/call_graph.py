@@ -1,0 +1,126 @@
+"""Resolves the calls of workloads with the model's resolver, and reports a failed call."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.experiment import Experiment
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.invariants.network.network_policy import calls_between_pods_succeed
+from wavetank.inventory.calls import Call, template_pod
+from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
+from wavetank.manifests import Manifests
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.service import Service, ServicePort
+from wavetank.model.cluster.calls import CallService
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.forwarding import destination
+from wavetank.model.same import once
+from wavetank.model.services.resolver import search_domains, service_queries
+from wavetank.model.world import Action
+
+
+@once
+def services_by_key(manifests: Manifests) -> dict[str, Service]:
+    """Return the Services of the input."""
+    return {key_of(each): each for each in manifests.of_kind(Service.kind)}
+
+
+def called_service(manifests: Manifests, call: Call) -> Service | None:
+    """Return the Service of the input that the call's name resolves to in cluster DNS."""
+    queries = service_queries(call.address.host, search_domains(template_pod(call.caller)))
+    return next(filter(None, (services_by_key(manifests).get(key) for _, key in queries)), None)
+
+
+def called_port(service: Service, call: Call) -> ServicePort | None:
+    """Return the Service port that the call uses. Without a number, that is the only port."""
+    ports = sorted(service.spec.ports, key=lambda each: each.protocol != "TCP")
+    if not call.address.port:
+        return ports[0] if len(ports) == 1 and not call.address.is_lookup else None
+    return next((each for each in ports if each.port == call.address.port), None)
+
+
+def pod_port(workload: Workload, port: ServicePort) -> int:
+    """Return the pod's port behind a Service port, or 0 if the pod lacks the named port."""
+    if not isinstance(port.target_port, str) or not port.target_port:
+        return int(port.target_port or port.port)
+    containers = (*workload.spec.containers, *workload.spec.init_containers)
+    listed = (each for container in containers for each in container.ports)
+    return next((each.container_port for each in listed if each.name == port.target_port), 0)
+
+
+def is_own(manifests: Manifests, call: Call, service: Service) -> bool:
+    """Return whether the Service selects the caller, which may then only advertise the address."""
+    return any(each.title == call.caller.title for each in selected_workloads(manifests, service))
+
+
+def report_call(
+    manifests: Manifests,
+    call: Call,
+    kind: FindingType,
+    why: str,
+    fix: str,
+    is_certain: bool,
+    says: str | None,
+) -> ManifestFinding:
+    """Report a failed call. ``says`` is text of its outcome in a simulation, or None for none.
+
+    It is an error if the evidence is strong, and the address is not just in a mounted file.
+    """
+    verb = "waits for" if call.blocks else "calls"
+    story = f"{call.caller.title} {verb} {call.address} ({call.where}), but {why}"
+    return ManifestFinding(
+        kind.id,
+        (story + "; its pods never start" * (call.blocks and is_certain),),
+        fix,
+        Severity.WRONG if is_certain and not call.in_file else Severity.WARNING,
+        about=kind_and_key_of(call.caller.template_of),
+        field_path=call.field_path,
+        experiment=None if says is None else _call_experiment(manifests, call, says),
+    )
+
+
+def merge_alike(found: Iterable[tuple[Any, ManifestFinding]]) -> Iterator[ManifestFinding]:
+    """Yield the most severe finding of each key, with a line that names the other objects."""
+    groups: dict[Any, list[ManifestFinding]] = {}
+    for key, finding in found:
+        groups.setdefault((finding.name, key), []).append(finding)
+    for group in groups.values():
+        first = min(group, key=lambda each: (list(Severity).index(each.weight), each.about))
+        others = sorted({each.about for each in group} - {first.about})
+        yield evolve(first, story=(*first.story, *describe_similar(others)))
+
+
+def _call_experiment(manifests: Manifests, call: Call, says: str) -> Experiment:
+    """Return an experiment in which a pod of the caller makes the call."""
+    service, pod = called_service(manifests, call), template_pod(call.caller)
+    port = service and called_port(service, call)
+    number, host = call.address.port or (port.port if port else 0), call.address.host
+    to = destination(host, number, port.protocol if port else "TCP") if number else host
+    caller = call.caller.template_of
+    if call.caller.kind in ("Job", "CronJob"):  # their pods would end before the call
+        caller = evolve(pod, spec=evolve(pod.spec, restart_policy="Always"))
+    serving = (
+        [each.template_of for each in selected_workloads(manifests, service)] if service else []
+    )
+    objects = {kind_and_key_of(each): each for each in (caller, service, *serving) if each}
+    spaces = {each.metadata.namespace for each in objects.values()}
+    policies = (e for e in manifests.of_kind("NetworkPolicy") if e.metadata.namespace in spaces)
+    system = (e for e in manifests.of_kind("Namespace") if e.metadata.name == "kube-system")
+
+    def step(plane: ControlPlane) -> list[Action]:
+        pods = (
+            key_of(each)
+            for each in plane.objects("Pod")
+            if each.metadata.namespace == call.caller.namespace
+            and each.metadata.name.startswith(call.caller.name)
+            and call.caller.labels.items() <= each.metadata.labels.items()
+        )
+        return [CallService(key, to) for key in sorted(pods)[:1]]
+
+    everything = (*system, *objects.values(), *policies)
+    return Experiment(calls_between_pods_succeed, everything, (step,), says)

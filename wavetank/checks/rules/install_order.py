@@ -1,0 +1,208 @@
+"""Checks for installations that wait for themselves.
+
+Helm and Argo CD create objects in phases, and wait for each phase to be ready. A pod that needs an
+object of a later phase never starts. Neither do pods whose init containers wait for each other.
+The installers are not simulated, so these findings have no trace.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from difflib import get_close_matches
+from typing import Any, NamedTuple
+
+from wavetank.checks.call_graph import called_service, merge_alike
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.inventory.addresses import split_commands
+from wavetank.inventory.calls import all_calls, pod_spec_path, script_of, template_pod, waits
+from wavetank.inventory.installation import HELM_HOOK
+from wavetank.inventory.placeholders import config_references
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    selected_workloads,
+)
+from wavetank.manifests import Manifests
+
+LATER_PHASE = FindingType("install-waits-for-hook", "Installation waits for a later phase")
+CYCLE = FindingType("init-containers-deadlock", "Init containers wait for each other")
+MISSING = FindingType("awaited-object-missing", "Init container waits for a missing object")
+
+ARGO_HOOK, ARGO_WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
+BEFORE, MAIN, AFTER = range(3)
+
+AWAITED_KINDS = {
+    "job": "Job",
+    "job-wr": "Job",
+    "job-we": "Job",
+    "secret": "Secret",
+    "svc": "Service",
+    "configmap": "ConfigMap",
+    "cm": "ConfigMap",
+    "service": "Service",
+    "deploy": "Deployment",
+    "deployment": "Deployment",
+    "statefulset": "StatefulSet",
+    "sts": "StatefulSet",
+}
+"""The kinds that kubectl or k8s-wait-for can wait for, by their names on the command line."""
+
+
+class Need(NamedTuple):
+    """An object that a workload needs, by kind and key, with a description and a field path.
+
+    ``is_certain``: the pod cannot start without it. Otherwise the pod only has its address.
+    """
+
+    workload: Workload
+    name: str
+    how: str
+    field_path: str
+    is_certain: bool = True
+
+
+def check_install_order(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield findings for pods that wait for a later phase, a misspelt object or each other."""
+    objects = {kind_and_key_of(each): each for each in manifests.objects}
+    awaited = list(_awaited_objects(manifests))
+    yield from merge_alike(
+        (need.workload.title, finding)
+        for need in (*awaited, *_other_needs(manifests))
+        if need.name in objects
+        for finding in _check_phases(need, objects[need.name])
+    )
+    for need in awaited:
+        prefix, _, name = need.name.partition("/")
+        names = [each.partition("/")[2] for each in objects if each.startswith(f"{prefix}/")]
+        if need.name not in objects and (near := get_close_matches(name, names, 1, 0.75)):
+            story = f"{need.how} {need.name}, which is not in the manifests"
+            yield _report(MISSING, need, story, f"did you mean {near[0]}?", Severity.WARNING)
+    yield from _check_cycles(manifests, awaited)
+
+
+def _report(
+    kind: FindingType, need: Need, story: str, fix: str, weight: Severity
+) -> ManifestFinding:
+    about = kind_and_key_of(need.workload.template_of)
+    return ManifestFinding(kind.id, (story,), fix, weight, about=about, field_path=need.field_path)
+
+
+def _awaited_objects(manifests: Manifests) -> Iterator[Need]:
+    """Yield the objects that init containers wait for through the API."""
+    for workload in all_pod_sources(manifests):
+        for number, container in enumerate(workload.spec.init_containers):
+            script = script_of(manifests, workload, container)
+            if container.restart_policy == "Always" or not waits(container, script):
+                continue
+            how = f"init container {container.name} of {workload.title} waits for"
+            path = f"{pod_spec_path(workload)}.initContainers[{number}]"
+            for words in split_commands(script):
+                text = " ".join(words)
+                is_waiter = "k8s-wait-for" in container.image
+                if not is_waiter and not re.search(r"kubectl.* (wait|get|rollout) ", text):
+                    continue
+                given = re.search(r" (?:-n|--namespace)[= ](\S+)", text)
+                space = given[1] if given else workload.namespace
+                for kind, name in re.findall(_KIND_AND_NAME, text):
+                    if "for=delete" not in text:
+                        yield Need(workload, f"{AWAITED_KINDS[kind]} {space}/{name}", how, path)
+
+
+_KIND_AND_NAME = (
+    rf"(?:^| )({'|'.join(AWAITED_KINDS)})s?(?:\.batch|\.apps)?[/ ]([a-z0-9][a-z0-9.-]*)(?= |$)"
+)
+
+
+def _other_needs(manifests: Manifests) -> Iterator[Need]:
+    """Yield the Services that pods call, their workloads, and required ConfigMaps and Secrets."""
+    for call in all_calls(manifests):
+        service = called_service(manifests, call)
+        is_made = call.blocks or (call.caller.kind == "Job" and call.address.port)
+        if service is None or call.in_file or not is_made:
+            continue
+        how = f"{call.caller.title} ({call.where}) {'waits for' if call.blocks else 'calls'}"
+        serving = () if call.address.is_lookup else selected_workloads(manifests, service)
+        for each in (service, *(w.template_of for w in serving if len(serving) == 1)):
+            yield Need(call.caller, kind_and_key_of(each), how, call.field_path, call.blocks)
+    for workload in all_pod_sources(manifests):
+        for reference in config_references(template_pod(workload)):
+            if not reference.optional and workload.kind != "CronJob":
+                how, path = f"{workload.title} cannot start without", pod_spec_path(workload)
+                yield Need(workload, reference.name, how, path)
+
+
+def _phase(obj: Any) -> tuple[int, int] | None:
+    """Return the phase and the wave of an object in a first installation, or None for none."""
+    annotations = obj.metadata.annotations
+    hooks = f"{annotations.get(HELM_HOOK, '')} {annotations.get(ARGO_HOOK, '')}"
+    wave = annotations.get(ARGO_WAVE, "0")
+    number = int(wave) if re.fullmatch(r"-?[0-9]{1,9}", wave) else 0
+    if re.search("pre-install|PreSync", hooks):
+        return BEFORE, number
+    if re.search("post-install|PostSync", hooks):
+        return AFTER, number
+    return (MAIN, number) if hooks.strip() in ("", "Sync") else None
+
+
+def _check_phases(need: Need, obj: Any) -> Iterator[ManifestFinding]:
+    waiter = need.workload.template_of
+    own, other = _phase(waiter), _phase(obj)
+    if own is None or other is None or other <= own or waiter.metadata.uid:
+        return
+    is_certain = need.is_certain
+    if own[0] == other[0]:
+        why = f"Argo CD creates only in sync wave {other[1]}, after wave {own[1]} is healthy"
+        fix = f"give {need.name} a sync wave of {own[1]} or less"
+    elif own[0] == BEFORE:
+        why = "is created only after this pre-install hook has finished"
+        fix = f"make {need.name} an earlier hook, or run {need.workload.title} later"
+    else:
+        is_helm = ARGO_HOOK not in obj.metadata.annotations
+        tool = "helm --wait, Flux and Argo CD run" if is_helm else "Argo CD runs"
+        hook = "post-install" if is_helm else "PostSync"
+        why = f"{tool} as a {hook} hook, after the pods are ready"
+        fix = f"make {need.name} an ordinary object or a pre-install hook"
+        is_certain = is_certain and not is_helm
+    end = "waits for itself and never ends" if need.is_certain else "fails if the call is made"
+    story = f"{need.how} {need.name}, which {why}: the installation {end}"
+    yield _report(LATER_PHASE, need, story, fix, Severity.WRONG if is_certain else Severity.WARNING)
+
+
+def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[ManifestFinding]:
+    """Report each cycle of workloads whose init containers wait, unconditionally, for the next."""
+    edges: dict[str, dict[str, Need]] = {}
+    needs = [each for each in awaited if each.name.startswith(("Job", "Deployment", "Stateful"))]
+    for call in filter(lambda each: each.blocks, all_calls(manifests)):
+        service = called_service(manifests, call)
+        script = script_of(manifests, call.caller, call.container)
+        if service is None or re.search(r"\b(if|case|break|exit)\b|\|\||\[", script):
+            continue
+        serving, spec = selected_workloads(manifests, service), service.spec
+        needs_no_pod = spec.cluster_ip != "None" or spec.publish_not_ready_addresses
+        if len(serving) == 1 and not (call.address.is_lookup and needs_no_pod):
+            how = f"{call.where} of {call.caller.title} waits for {call.address}, served by"
+            name = kind_and_key_of(serving[0].template_of)
+            needs.append(Need(call.caller, name, how, call.field_path))
+    for need in needs:
+        edges.setdefault(kind_and_key_of(need.workload.template_of), {})[need.name] = need
+    for start in sorted(edges):
+        paths: dict[str, tuple[Need, ...]] = {start: ()}
+        queue = [start]
+        for name in queue:
+            for other, need in sorted(edges.get(name, {}).items()):
+                if other > start and other not in paths:
+                    paths[other] = (*paths[name], need)
+                    queue.append(other)
+            if start in edges.get(name, {}):
+                cycle = (*paths[name], edges[name][start])
+                story = "; ".join(f"{each.how} {each.name}" for each in cycle)
+                fix = "remove one of the waits, and let the application retry"
+                yield _report(CYCLE, cycle[0], f"no pod ever starts: {story}", fix, Severity.WRONG)
+                break
+
+
+FINDING_TYPES = (LATER_PHASE, CYCLE, MISSING)
+STATIC_CHECKS = (check_install_order,)

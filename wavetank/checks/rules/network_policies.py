@@ -1,0 +1,309 @@
+"""Checks that NetworkPolicies allow the workloads' calls, their DNS queries, and some client.
+
+Every verdict comes from the model's policy code. What the manifests do not say, such as the labels
+of a namespace that they do not define, is assumed to allow the traffic.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from difflib import get_close_matches
+
+from attrs import evolve
+
+from wavetank.checks.call_graph import (
+    called_port,
+    called_service,
+    is_own,
+    merge_alike,
+    pod_port,
+    report_call,
+)
+from wavetank.checks.experiment import Experiment, request_service
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.invariants.operations.object_intent import whoever_asks_is_answered
+from wavetank.inventory.calls import Call, all_calls, template_pod
+from wavetank.inventory.workloads import Workload, all_pod_sources, selected_workloads
+from wavetank.manifests import Manifests
+from wavetank.model.api.carried import items_of, within
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.service import Service, ServicePort
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.services import policy
+from wavetank.model.services.ingress import port_of, ways_of
+from wavetank.model.services.policy import EGRESS, INGRESS, Denial, Peer
+from wavetank.model.services.resolver import why_not_cluster_dns
+
+BLOCKS_CALL = FindingType("network-policy-blocks-call", "NetworkPolicy blocks a call")
+BLOCKS_DNS = FindingType("network-policy-blocks-dns", "NetworkPolicy blocks DNS")
+UNREACHABLE = FindingType("service-unreachable", "NetworkPolicy lets no client reach a Service")
+
+OTHER_POLICY_GROUPS = ("cilium.io", "projectcalico.org", "antrea.io", "policy.networking.k8s.io")
+"""The API groups of other policies, which can allow what a NetworkPolicy does not."""
+
+DNS_POD_LABELS = tuple(
+    FrozenMap({"k8s-app": app, "app.kubernetes.io/name": name, "kubernetes.io/name": "CoreDNS"})
+    for app, name in (("kube-dns", "coredns"), ("coredns", "coredns"), ("node-local-dns", ""))
+)
+"""The labels of the DNS pods in common distributions."""
+
+ALLOW_DNS = (
+    "add an egress rule for port 53 (UDP and TCP) to the namespace with the label "
+    "kubernetes.io/metadata.name: kube-system"
+)
+
+
+def check_network_policies(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield findings for blocked DNS, blocked calls and Services that no client can reach."""
+    if not manifests.of_kind("NetworkPolicy"):
+        return
+    found = [*merge_alike(_check_dns(manifests))]
+    reported = set()
+    for service in manifests.of_kind("Service"):
+        for finding in _check_service(manifests, service):
+            found.append(finding)
+            if finding.weight is Severity.WRONG:
+                reported.add(key_of(service))
+    found += merge_alike(_check_calls(manifests, reported))
+    kinds = {*manifests.skipped, *(obj.kind for obj in manifests.objects)}
+    others = sorted(kind for kind in kinds if kind.endswith(OTHER_POLICY_GROUPS))
+    for each in found:
+        if others:
+            story = (f"{each.story[0]}, unless a {others[0]} allows it", *each.story[1:])
+            each = evolve(each, story=story, weight=Severity.NOTE)
+        yield each
+
+
+def _peer(manifests: Manifests, workload: Workload) -> Peer:
+    labels = {each.metadata.name: each.metadata.labels for each in manifests.of_kind("Namespace")}
+    pod = template_pod(workload)
+    if workload.kind == "StatefulSet":
+        first = {"statefulset.kubernetes.io/pod-name": f"{workload.name}-0"}
+        pod = evolve(pod, metadata=evolve(pod.metadata, labels=pod.metadata.labels.update(first)))
+    return policy.peer_of(pod, labels.get(workload.namespace))
+
+
+def _blame(finding: ManifestFinding, denial: Denial) -> ManifestFinding:
+    about, path = f"NetworkPolicy {denial.policies[0]}", f"spec.{denial.direction.lower()}"
+    return evolve(finding, about=about, field_path=path)
+
+
+def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
+    policies, namespaces = manifests.of_kind("NetworkPolicy"), manifests.of_kind("Namespace")
+    for workload in all_pod_sources(manifests):
+        source = _peer(manifests, workload)
+        applying = policy.isolating(policies, source, EGRESS)
+        if not applying or why_not_cluster_dns(template_pod(workload)):
+            continue
+        denial = policy.find_dns_denial(policies, source, namespaces)
+        doubt = None if denial else _find_usual_dns_denial(manifests, source)
+        blamed = denial or doubt
+        if blamed is None:
+            continue
+        why = f"no egress rule of NetworkPolicy {', '.join(blamed.policies)} allows port 53/UDP "
+        why += "to cluster DNS" + ", as its pods and namespace are usually labelled" * (not denial)
+        calls = [each for each in all_calls(manifests) if each.caller.title == workload.title]
+        needed = [
+            each
+            for each in calls
+            if (service := called_service(manifests, each)) and not is_own(manifests, each, service)
+        ]
+        if calls:
+            call = min(needed or calls, key=lambda each: each.in_file)
+            says, why = "DNS query" if denial else None, f"cannot resolve it: {why}"
+            is_certain = bool(denial and (needed or call.blocks))
+            finding = report_call(manifests, call, BLOCKS_DNS, why, ALLOW_DNS, is_certain, says)
+        elif any(True for each in applying for _ in policy.rules_of(each, EGRESS)):
+            story = (f"{workload.title} cannot resolve any name: {why}",)
+            finding = ManifestFinding(BLOCKS_DNS.id, story, ALLOW_DNS, Severity.WARNING)
+        else:
+            continue
+        yield blamed.policies, _blame(finding, blamed)
+
+
+def _find_usual_dns_denial(manifests: Manifests, source: Peer) -> Denial | None:
+    """Return why DNS is blocked if kube-system and its DNS pods have only their usual labels."""
+    policies = manifests.of_kind("NetworkPolicy")
+    known = {each.metadata.name: each.metadata.labels for each in manifests.of_kind("Namespace")}
+    labels = known.get("kube-system", FrozenMap())
+    servers = [(Peer("kube-system", each, labels), 53) for each in DNS_POD_LABELS]
+    servers.append((Peer("openshift-dns", None, FrozenMap()), 5353))
+    denials = [policy.find_denial(policies, source, peer, port, "UDP") for peer, port in servers]
+    return denials[0] if all(denials) else None
+
+
+def _deny(
+    manifests: Manifests, source: Peer, service: Service, port: ServicePort
+) -> tuple[Workload, Denial] | None:
+    """Return a workload and its denial if the source reaches no pod behind a Service port."""
+    policies = manifests.of_kind("NetworkPolicy")
+    found = None
+    for each in selected_workloads(manifests, service):
+        if number := pod_port(each, port):
+            target = _peer(manifests, each)
+            denial = policy.find_denial(policies, source, target, number, port.protocol)
+            if denial is None:
+                return None
+            found = found or (each, denial)
+    return found
+
+
+def _advise(
+    manifests: Manifests, source: Peer, port: ServicePort, target: Workload, denial: Denial
+) -> tuple[str, str]:
+    """Return a remark if a policy has the Service's port in place of the pod's, and the fix."""
+    policies, peer = manifests.of_kind("NetworkPolicy"), _peer(manifests, target)
+    again = policy.find_denial(policies, source, peer, port.port, port.protocol)
+    if again is None or again.direction > denial.direction:
+        remark = f"; it allows the Service's port {port.port}, but a policy sees the pod's port"
+        return remark, f"change the policy's port to {pod_port(target, port)}"
+    return "", f"add an {denial.direction.lower()} rule that allows port {denial.port}"
+
+
+def _check_calls(
+    manifests: Manifests, unreachable: set[str]
+) -> Iterator[tuple[object, ManifestFinding]]:
+    for call in all_calls(manifests):
+        service = called_service(manifests, call)
+        if service is None or call.address.is_lookup or key_of(service) in unreachable:
+            continue
+        source, is_self = _peer(manifests, call.caller), is_own(manifests, call, service)
+        if is_self and (call.caller.replicas < 2 or service.spec.cluster_ip != "None"):
+            continue
+        ports = _ports_of(call, service)
+        denials = [_deny(manifests, source, service, port) for port in ports]
+        if not denials or denials[0] is None or not all(denials):
+            continue
+        target, denial = denials[0]
+        remark, fix = _advise(manifests, source, ports[0], target, denial)
+        other = f"from {call.caller.title}" if denial.direction == INGRESS else f"to {target.title}"
+        why = (
+            f"no {denial.direction.lower()} rule of NetworkPolicy {', '.join(denial.policies)} "
+            f"allows port {denial.port} {other}{remark}"
+        )
+        fix += f" {other}" * (not remark)
+        finding = report_call(manifests, call, BLOCKS_CALL, why, fix, not is_self, "no ")
+        yield (call.caller.title, key_of(service)), _blame(finding, denial)
+
+
+def _ports_of(call: Call, service: Service) -> tuple[ServicePort, ...]:
+    """Return the Service ports that the call may use. A headless Service translates none."""
+    port, number = called_port(service, call), call.address.port
+    if number and service.spec.cluster_ip == "None":
+        return (ServicePort(number, number, protocol=port.protocol if port else "TCP"),)
+    return (port,) if port else () if number else service.spec.ports
+
+
+def _check_service(manifests: Manifests, service: Service) -> Iterator[ManifestFinding]:
+    """Check that some client, and each kind of client that the Service is exposed to, gets in."""
+    ports = service.spec.ports
+    closed = [(p, d) for p in ports if (d := _deny(manifests, policy.ANYONE, service, p))]
+    for port, (target, denial) in closed:
+        remark, fix = _advise(manifests, policy.ANYONE, port, target, denial)
+        if remark or (len(closed) == len(ports) and not _is_reachable(manifests, target)):
+            yield _report(manifests, service, port, "any client", remark, fix, Severity.WRONG)
+            return
+    for port, (_, denial) in closed[:1]:
+        fix = f"allow port {denial.port}, or remove it from the Service"
+        weight = Severity.WARNING if len(closed) == len(ports) else Severity.NOTE
+        yield _report(manifests, service, port, "any client", "", fix, weight)
+    for port, client, who in _exposures(manifests, service):
+        if _deny(manifests, client, service, port):
+            fix = f"add an ingress rule for {who}"
+            yield _report(manifests, service, port, who, "", fix, Severity.WARNING, client)
+            return
+    if not closed:
+        yield from _check_misspelt_clients(manifests, service)
+
+
+def _is_reachable(manifests: Manifests, workload: Workload) -> bool:
+    """Return whether any client reaches the workload through any of its Services."""
+    return any(
+        pod_port(workload, port) and not _deny(manifests, policy.ANYONE, service, port)
+        for service in manifests.of_kind("Service")
+        if any(each.title == workload.title for each in selected_workloads(manifests, service))
+        for port in service.spec.ports
+    )
+
+
+def _exposures(manifests: Manifests, service: Service) -> Iterator[tuple[ServicePort, Peer, str]]:
+    """Yield the ports that an Ingress or a load balancer exposes, with their kind of client."""
+    space = service.metadata.namespace
+    has_own_controller = any(
+        each.namespace == space and any(word in each.name for word in _PROXY_NAMES)
+        for each in all_pod_sources(manifests)
+    )
+    for ingress in () if has_own_controller else manifests.of_kind("Ingress"):
+        for way in ways_of(ingress):
+            if way.service == key_of(service) and (port := port_of(service, way.port)):
+                who = f"the controller of Ingress {way.of}, which runs in another namespace"
+                yield port, policy.INGRESS_PROXY, who
+    if service.spec.type in ("LoadBalancer", "NodePort"):
+        who = f"clients outside the cluster (type {service.spec.type})"
+        ports = service.spec.ports
+        if all(_deny(manifests, policy.EXTERNAL_CLIENT, service, each) for each in ports):
+            yield from ((port, policy.EXTERNAL_CLIENT, who) for port in ports)
+
+
+_PROXY_NAMES = ("ingress", "traefik", "haproxy", "envoy", "kong")
+
+
+def _check_misspelt_clients(manifests: Manifests, service: Service) -> Iterator[ManifestFinding]:
+    """Check for rules that admit only local pods with a label that is nearly a workload's."""
+    space, serving = service.metadata.namespace, selected_workloads(manifests, service)
+    local = [each for each in all_pod_sources(manifests) if each.namespace == space]
+    for port in service.spec.ports[:1] if serving else ():
+        clients = (policy.INGRESS_PROXY, *(_peer(manifests, each) for each in local))
+        if not all(_deny(manifests, each, service, port) for each in clients):
+            return
+        policies = manifests.of_kind("NetworkPolicy")
+        wanted = (
+            label
+            for each in policy.isolating(policies, _peer(manifests, serving[0]), INGRESS)
+            for rule in policy.rules_of(each, INGRESS)
+            for _, peer in items_of(rule, "from")
+            for label in policy.selector_of(within(peer, "podSelector")).match_labels.items()
+        )
+        present = {f"{k}={v}" for each in local for k, v in each.labels.items()}
+        for text in (f"{key}={value}" for key, value in wanted):
+            if text not in present and (near := get_close_matches(text, sorted(present), 1, 0.9)):
+                remark = f"; it admits pods with {text}, which no workload has"
+                fix, who = f"did you mean {near[0]}?", "any pod in the manifests"
+                client = policy.INGRESS_PROXY
+                yield _report(manifests, service, port, who, remark, fix, Severity.WARNING, client)
+                return
+
+
+def _report(
+    manifests: Manifests,
+    service: Service,
+    port: ServicePort,
+    who: str,
+    remark: str,
+    fix: str,
+    weight: Severity,
+    client: Peer = policy.ANYONE,
+) -> ManifestFinding:
+    denied = _deny(manifests, client, service, port)
+    assert denied is not None
+    target, denial = denied
+    story = (
+        f"requests to Service {key_of(service)} on port {port.port} are dropped: no ingress rule "
+        f"of NetworkPolicy {', '.join(denial.policies)} allows port {denial.port} of "
+        f"{target.title} from {who}{remark}"
+    )
+    policies = (e for e in manifests.of_kind("NetworkPolicy") if key_of(e) in denial.policies)
+    experiment = Experiment(
+        whoever_asks_is_answered,
+        (service, target.template_of, *policies),
+        (request_service(service, port),),
+        "NetworkPolicy",
+    )
+    finding = ManifestFinding(UNREACHABLE.id, (story,), fix, weight)
+    is_shown = weight is Severity.WRONG
+    return _blame(evolve(finding, experiment=experiment) if is_shown else finding, denial)
+
+
+FINDING_TYPES = (BLOCKS_CALL, BLOCKS_DNS, UNREACHABLE)
+STATIC_CHECKS = (check_network_policies,)

@@ -1,0 +1,254 @@
+"""Checks the Services that workloads call: name, namespace, port and the caller's DNS policy.
+
+Manifests often name Services that are installed separately or never used. A name that is simply
+absent is therefore a note. It is an error only if the manifests have what was evidently meant.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from difflib import SequenceMatcher
+
+from attrs import evolve
+
+from wavetank.checks.call_graph import (
+    called_port,
+    called_service,
+    is_own,
+    merge_alike,
+    pod_port,
+    report_call,
+    services_by_key,
+)
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.ports import lists_port
+from wavetank.inventory.calls import Call, all_calls, pod_spec_path, template_pod
+from wavetank.inventory.workloads import all_pod_sources, selected_workloads
+from wavetank.manifests import Manifests
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.service import Service
+from wavetank.model.services.cluster_dns import ZONE
+from wavetank.model.services.resolver import DOMAIN, why_not_cluster_dns
+
+MISSING = FindingType("called-service-missing", "Workload calls a Service that does not exist")
+EXTERNAL = FindingType("called-service-external", "Called Service is not in the manifests")
+WRONG_PORT = FindingType("called-port-missing", "Workload calls a port that the Service lacks")
+NO_PODS = FindingType("called-service-scaled-to-zero", "Called Service has no pods")
+NO_DNS = FindingType("dns-policy-hides-services", "Pod cannot resolve Service names")
+
+UNRESOLVED = "does not resolve"
+
+
+def check_service_calls(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield a finding for each address that cannot be resolved or has no such port."""
+    return merge_alike(
+        (call.caller.title if finding.name == NO_DNS.id else call.address.host, finding)
+        for call in all_calls(manifests)
+        for finding in _check_call(manifests, call)
+    )
+
+
+def _check_call(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
+    pod, service = template_pod(call.caller), called_service(manifests, call)
+    why = why_not_cluster_dns(pod)
+    if service is None and pod.spec.rest.get("dnsPolicy") == "None":
+        spec = evolve(pod.spec, rest=pod.spec.rest.discard("dnsPolicy"))
+        service = called_service(manifests, call._replace(caller=evolve(call.caller, spec=spec)))
+        why = why or "with dnsPolicy None the search list lacks the cluster's domains"
+    if service is None:
+        yield from _check_missing(manifests, call)
+    elif why:
+        if not is_own(manifests, call, service) and not call.in_file:
+            policy = f"ClusterFirst{'WithHostNet' * bool(pod.spec.rest.get('hostNetwork'))}"
+            why, fix = f"cannot resolve it: {why}", f"set dnsPolicy: {policy}"
+            finding = report_call(manifests, call, NO_DNS, why, fix, call.blocks, UNRESOLVED)
+            yield evolve(finding, field_path=f"{pod_spec_path(call.caller)}.dnsPolicy")
+    elif service.spec.type != "ExternalName":
+        yield from _check_pod_name(manifests, call, service)
+        yield from _check_port(manifests, call, service)
+        serving = selected_workloads(manifests, service)
+        is_idle = all(not w.replicas and not w.scaled_by and w.kind != "DaemonSet" for w in serving)
+        if serving and is_idle and not call.in_file and not manifests.may_make_more_pods:
+            why, fix = f"{serving[0].title} has 0 replicas", f"scale up {serving[0].title}"
+            yield report_call(manifests, call, NO_PODS, why, fix, False, "no endpoints")
+
+
+def _check_port(manifests: Manifests, call: Call, service: Service) -> Iterator[ManifestFinding]:
+    number, port = call.address.port, called_port(service, call)
+    serving = selected_workloads(manifests, service)
+    is_certain = call.blocks or not is_own(manifests, call, service)
+    if not number:
+        return
+    if service.spec.cluster_ip == "None":
+        targets = {pod_port(each, port) for each in serving} - {0, number} if port else ()
+        if targets and not any(lists_port(each, number) for each in serving):
+            why = (
+                f"Service {key_of(service)} is headless, so port {number} is not translated to "
+                f"the pods' port {min(targets)}"
+            )
+            fix = f"call port {min(targets)}"
+            yield report_call(manifests, call, WRONG_PORT, why, fix, is_certain, None)
+        elif not port and serving and service.spec.ports and not call.address.is_implied:
+            behind = {pod_port(each, p) for each in serving for p in service.spec.ports}
+            if (
+                is_certain
+                and number not in behind
+                and not any(lists_port(w, number) for w in serving)
+            ):
+                why = f"neither Service {key_of(service)} nor its pods declare port {number}"
+                fix = f"call port {min(behind)}, or declare port {number}"
+                yield report_call(manifests, call, WRONG_PORT, why, fix, False, None)
+    elif port is None and (is_certain or not call.address.is_implied):
+        ports = service.spec.ports
+        meant = [p.port for p in ports if any(pod_port(each, p) == number for each in serving)]
+        why = f"Service {key_of(service)} has only port {', '.join(str(p.port) for p in ports)}"
+        why += f"; {number} is its targetPort" * bool(meant)
+        why += f"; {number} is the default of the URL or client" * call.address.is_implied
+        fix = f"call port {(meant or [ports[0].port])[0]}, or add port {number} to the Service"
+        yield report_call(manifests, call, WRONG_PORT, why, fix, is_certain, "has no port")
+
+
+def _check_pod_name(
+    manifests: Manifests, call: Call, service: Service
+) -> Iterator[ManifestFinding]:
+    """Check a name such as ``db-0.db``, which only a StatefulSet of that Service publishes."""
+    host, *rest = call.address.host.split(".")
+    name, _, ordinal = host.rpartition("-")
+    if rest[:1] != [service.metadata.name] or not ordinal.isdecimal():
+        return
+    sets = [w for w in selected_workloads(manifests, service) if w.kind == "StatefulSet"]
+    owner = next((each for each in sets if each.name == name), None)
+    if owner is None:
+        if not sets or manifests.may_make_more_pods:
+            return
+        why = f"the pods of Service {key_of(service)} are named {sets[0].name}-0 and so on"
+        fix = f"call {sets[0].name}-{ordinal}.{'.'.join(rest)}"
+    elif (spec := owner.template_of.spec).service_name != service.metadata.name:
+        why = f"{owner.title} publishes its pods under serviceName {spec.service_name!r}"
+        fix = "use the StatefulSet's serviceName in the name, or correct that field"
+    elif not owner.scaled_by and int(ordinal) - spec.start not in range(owner.replicas):
+        why = f"{owner.title} has no pod {host} (replicas: {owner.replicas})"
+        fix = "remove the address, or raise replicas"
+        yield report_call(manifests, call, MISSING, why, fix, call.blocks, None)
+        return
+    else:
+        return
+    yield report_call(manifests, call, MISSING, why, fix, True, UNRESOLVED)
+
+
+def _intended_service(manifests: Manifests, call: Call) -> tuple[str, str] | None:
+    """Return the namespace and name that an address asks for, or None for an external one."""
+    host = call.address.host.rstrip(".")
+    labels = re.sub(rf"(\.svc)?(\.{re.escape(DOMAIN)})?$", "", host, count=1).split(".")
+    spaces = {"default", *(each.namespace for each in all_pod_sources(manifests))}
+    if len(labels) == 1:
+        return call.caller.namespace, labels[0]
+    if len(labels) <= 3 and (host.endswith((".svc", DOMAIN)) or labels[-1] in spaces):
+        return labels[-1], labels[-2]
+    if len(labels) == 2 and re.search(r"-\d+$", labels[0]) and "-" in labels[1]:
+        return call.caller.namespace, labels[1]
+    is_mistyped = len(labels) == 2 and any(_is_typo(labels[1], each) for each in spaces)
+    return (labels[1], labels[0]) if is_mistyped else None
+
+
+def _check_missing(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
+    intended = _intended_service(manifests, call)
+    if intended is None:
+        return
+    space, name = intended
+    why = f"there is no Service {name} in namespace {space}"
+    workloads = [each for each in all_pod_sources(manifests) if each.namespace == space]
+    near = _find_meant(manifests, call, space, name)
+    namesake = [
+        each
+        for each in workloads
+        if _stem(each.name) == _stem(name)
+        and each.title != call.caller.title
+        and each.kind not in ("Job", "CronJob")
+    ]
+    if near is not None:
+        service, is_certain = near
+        meta = service.metadata
+        if key_of(service) == f"{space}/{name}":
+            why = f"the name lacks a part of <service>.<namespace>{ZONE}"
+        else:
+            why += f" (the nearest is {key_of(service)})"
+        fix = f"call {meta.name}.{meta.namespace}{ZONE}"
+        yield report_call(manifests, call, MISSING, why, fix, is_certain, UNRESOLVED)
+    elif namesake and not manifests.may_make_more_pods:
+        why += f", although {namesake[0].title} exists"
+        fix = f"add a Service {name} that selects the pods of {namesake[0].title}"
+        yield report_call(manifests, call, MISSING, why, fix, call.blocks, UNRESOLVED)
+    elif workloads and not manifests.may_make_more_pods and not call.in_file:
+        fix = f"install Service {name} first, or correct the name"
+        if call.blocks:
+            why += "; unless it is installed separately, the pods never start"
+            yield report_call(manifests, call, MISSING, why, fix, False, UNRESOLVED)
+        elif call.address.port or "." in call.address.host:
+            why = f"Service {space}/{name} is not in the manifests"
+            finding = report_call(manifests, call, EXTERNAL, why, fix, False, None)
+            yield evolve(finding, weight=Severity.NOTE)
+
+
+def _find_meant(
+    manifests: Manifests, call: Call, space: str, name: str
+) -> tuple[Service, bool] | None:
+    """Return the Service that was probably meant, and whether the evidence is strong."""
+    address, found = call.address, []
+    spaces = {each.namespace for each in all_pod_sources(manifests)}
+    for _, service in sorted(services_by_key(manifests).items()):
+        meta = service.metadata
+        has_port = any(address.port in (p.port, p.target_port) for p in service.spec.ports)
+        if address.port and not has_port and not address.is_implied:
+            continue
+        if is_own(manifests, call, service) and not call.blocks:
+            continue
+        if meta.name == name:
+            # Objects without a namespace are read into "default", but may be installed anywhere.
+            if meta.namespace != "default" or space == "default":
+                is_known = space in {*spaces, "default"} or _is_typo(space, meta.namespace)
+                is_unsure = space == "default" == call.caller.namespace != meta.namespace
+                found.append((service, is_known and not is_unsure))
+            elif space in spaces and call.caller.namespace != "default":
+                found.append((service, False))
+        elif meta.namespace != space:
+            continue
+        elif _is_typo(name, meta.name) or _stem(name) == _stem(meta.name):
+            found.append((service, True))
+        elif _is_part(name, meta.name) and not manifests.may_make_more_pods:
+            is_same_port = has_port and not address.is_implied and not call.in_file
+            if call.blocks or is_same_port:
+                found.append((service, call.blocks and not is_own(manifests, call, service)))
+    return max(found, key=lambda each: each[1], default=None)
+
+
+def _stem(name: str) -> str:
+    return re.sub(r"-?(svc|service)$|^svc-|-", "", name)
+
+
+def _is_part(one: str, other: str) -> bool:
+    """Return whether one name is the other with a prefix or a suffix."""
+    short, long = sorted((one, other), key=len)
+    return long.startswith(f"{short}-") or long.endswith(f"-{short}")
+
+
+def _is_typo(one: str, other: str) -> bool:
+    """Return whether two names differ by a slip in one word, and not by a number or version."""
+    words = one.split("-"), other.split("-")
+    if len(words[0]) != len(words[1]) or re.sub(r"\d", "", one) == re.sub(r"\d", "", other):
+        return False
+    differing = [pair for pair in zip(*words, strict=True) if pair[0] != pair[1]]
+    if len(differing) != 1:
+        return False
+    a, b = differing[0]
+    edits = [each for each in SequenceMatcher(None, a, b).get_opcodes() if each[0] != "equal"]
+    size, length = sum(max(i2 - i1, j2 - j1) for _, i1, i2, j1, j2 in edits), max(len(a), len(b))
+    if size == 1:
+        return length >= (4 if len(a) != len(b) else 5)
+    return size == 2 and (length >= 8 or (length >= 3 and sorted(a) == sorted(b)))
+
+
+FINDING_TYPES = (MISSING, EXTERNAL, WRONG_PORT, NO_PODS, NO_DNS)
+STATIC_CHECKS = (check_service_calls,)
