@@ -1,7 +1,7 @@
 """How the scheduler scores nodes: pods that request nothing are spread all the same."""
 
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import Container, Pod, PodSpec, Resources
+from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler import scoring, tally
@@ -27,7 +27,7 @@ def test_kept_scores_choose_the_same_nodes_as_fresh_ones(monkeypatch):
         snapshot, places = take_snapshot(nodes, ()), []
         for number in range(150):
             requests = FrozenMap({"cpu": 100 + 150 * (number % 3), "memory": 2**20 * (number % 2)})
-            container = Container("main", "web:1", resources=Resources(requests))
+            container = Container("main", "web:1", resources=ResourceRequirements(requests))
             pod = Pod(ObjectMeta(f"web-{number}"), PodSpec((container,)))
             places.append(decide(pod, snapshot).node)
             snapshot = with_assumed(snapshot, [(pod, places[-1])])

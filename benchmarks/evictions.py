@@ -1,0 +1,53 @@
+"""CPU time of one simulated eviction in ``whatif``, in a cluster of 1,000 nodes.
+
+python benchmarks/evictions.py [../other-checkout ...]
+
+Each node has ten pods, and each ten pods have a ReplicaSet and a PodDisruptionBudget.
+"""
+
+import gc
+import json
+import warnings
+from importlib import import_module
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from time import process_time
+
+from side_by_side import main
+
+from tests.whatif.dumps import apart, budget, node, pods, spread
+from wavetank.manifests.dump import read_dump
+
+NODES, REPLICAS, DRAINED = 1000, 10, 15
+
+
+def dump() -> str:
+    items = [node(f"n{n}", 16, "abc"[n % 3]) for n in range(NODES)]
+    for number in range(NODES):
+        app = f"app{number}"
+        on = " ".join(f"n{(number * REPLICAS + n) % NODES}" for n in range(REPLICAS))
+        rule = {0: apart(app), 1: spread(app)}.get(number % 10, {})
+        items += pods(app, on, (100 + 50 * (number % 9)) / 1000, **rule)
+        items.append(budget(app, maxUnavailable="20%"))
+    return json.dumps({"apiVersion": "v1", "items": items, "kind": "List"})
+
+
+def measure() -> dict[str, float]:
+    warnings.simplefilter("ignore", DeprecationWarning)  # these names exist in every release
+    load, running, events = (
+        import_module(f"wavetank.whatif.{name}") for name in ("load", "running", "events")
+    )
+    gc.set_threshold(200_000)
+    with TemporaryDirectory() as folder:
+        path = Path(folder, "dump.json")
+        path.write_text(dump())
+        cluster = running.Running(load.cluster_of(read_dump([str(path)])), lambda _: None)
+    events.drain(["n999"], cluster)  # fills the caches
+    began, before = process_time(), cluster.evictions
+    for first in range(0, DRAINED, 5):
+        events.drain([f"n{4 * first + n}" for n in range(5)], cluster)
+    return {"an eviction": 1000 * (process_time() - began) / (cluster.evictions - before)}
+
+
+if __name__ == "__main__":
+    main(measure, "ms", more_is_better=False)
