@@ -13,6 +13,9 @@ from time import monotonic
 TimeLeft = Callable[[], float]
 """A deadline: a function that returns the remaining seconds."""
 
+POLL_COST = 0.0003
+"""The work that a :class:`WorkLimit` assumes between two calls."""
+
 
 class OutOfTime(Exception):
     """The deadline has passed. The caller that set it reports the result as undecided."""
@@ -24,6 +27,28 @@ def start_deadline(seconds: float) -> TimeLeft:
     return lambda: ends - monotonic()
 
 
+class WorkLimit:
+    """A deadline that counts work and not time, so that it passes at the same point everywhere.
+
+    Its unit is roughly a second. Each call counts as :data:`POLL_COST`, and a solver reports its
+    own work with :meth:`charge`. A limit made from a ``parent`` charges that too.
+    """
+
+    def __init__(self, seconds: float, parent: WorkLimit | None = None) -> None:
+        self._remaining, self._parent = seconds, parent
+
+    def __call__(self) -> float:
+        """Return the remaining work."""
+        self.charge(POLL_COST)
+        return self._remaining
+
+    def charge(self, seconds: float) -> None:
+        """Count work that was done."""
+        self._remaining -= seconds
+        if self._parent is not None:
+            self._parent.charge(seconds)
+
+
 def no_deadline() -> float:
     """Return infinity. This function serves as a deadline that never passes."""
     return inf
@@ -33,6 +58,9 @@ def share_of_deadline(left: TimeLeft, part: float, at_most: float = inf) -> Time
     """Return a deadline after the fraction ``part`` of the remaining time, or ``at_most``
     seconds.
     """
+    if isinstance(left, WorkLimit):
+        remaining = left()
+        return WorkLimit(min(remaining * part, remaining, at_most), left)
     own = start_deadline(min(left() * part, at_most))
     return lambda: min(own(), left())
 

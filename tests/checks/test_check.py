@@ -23,7 +23,7 @@ def test_the_port_is_feasible_and_holds(capsys, tmp_path) -> None:
         capsys, "check", str(EXAMPLES / "port"), "--budget", "500", "--save", str(tmp_path)
     )
     assert code == 0, out
-    assert out.splitlines()[-1].startswith("no problem found in")
+    assert out.splitlines()[-1].startswith("no errors; simulated")
 
 
 @pytest.mark.parametrize(
@@ -49,4 +49,4 @@ def test_no_nodes_is_bad_input_for_feasible_and_made_up_for_check(capsys) -> Non
     assert "no Node objects in the input" in capsys.readouterr().err
     code, out = run(capsys, "check", alone, "--budget", "300", "--no-save")
     assert code == 0
-    assert "generated 3 nodes" in out
+    assert "3 generated nodes" in out

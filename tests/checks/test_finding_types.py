@@ -3,26 +3,19 @@
 import re
 
 import pytest
-from attrs import frozen
 
-from wavetank.checks.finding_types import FINDING_TYPES, finding_type
+from wavetank.checks.acceptance import Acceptance
+from wavetank.checks.finding_types import FINDING_TYPES, all_finding_types, finding_type
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.operation_findings import WORDINGS
-from wavetank.cli.check import _apply_accept
 
 
-@frozen
-class Checked:
-    causes: tuple
-
-
-@pytest.mark.parametrize("kind", FINDING_TYPES, ids=lambda kind: kind.id)
+@pytest.mark.parametrize("kind", all_finding_types(), ids=lambda kind: kind.id)
 def test_every_spelling_accepts_exactly_one_type(kind) -> None:
     assert re.fullmatch("[a-z]+(-[a-z]+)+", kind.id)
-    checked = Checked(tuple(ManifestFinding(each.name, (), "") for each in FINDING_TYPES))
-    for spelling in (*kind, kind.name.replace(" ", "-")):
-        left = _apply_accept(checked, spelling).causes
-        assert [each.name for each in checked.causes if each not in left] == [kind.name]
+    findings = [ManifestFinding(each.name or each.id, (), "") for each in all_finding_types()]
+    for spelling in filter(None, (*kind, kind.name.replace(" ", "-"))):
+        assert [each.type for each in findings if Acceptance(spelling).covers(each, "")] == [kind]
 
 
 def test_operation_findings_are_in_the_table() -> None:

@@ -26,7 +26,7 @@ def test_sarif_names_rule_file_and_line(capsys) -> None:
     where = location["physicalLocation"]
     file = Path(where["artifactLocation"]["uri"])
     line = file.read_text().splitlines()[where["region"]["startLine"] - 1]
-    assert line == "apiVersion: policy/v1"
+    assert line.strip() == "minAvailable: 3"
 
 
 def test_junit_has_a_failed_case_for_what_is_wrong(capsys) -> None:

@@ -240,7 +240,7 @@ def test_too_many_replicas_are_told_without_a_run_that_found_nothing(capsys, tmp
     told = capsys.readouterr().out
     assert "100,000 pods of Deployment web must be placed" in told
     assert (
-        told.splitlines()[-1] == "undecided, 1 inconclusive result; nothing was simulated, seed 0"
+        told.splitlines()[-1] == "undecided, the check is incomplete; nothing was simulated, seed 0"
     )
 
 

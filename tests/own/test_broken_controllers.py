@@ -53,6 +53,6 @@ def test_it_is_told_once_and_check_ends(
     done = wavetank("check", PORT, "--with", "mine.py", "--budget", "60")
     assert done.returncode == 1, done.stdout + done.stderr
     assert done.stdout.count(said) == 1, done.stdout
-    assert "\n1 problem in " in done.stdout
+    assert "\n1 error; " in done.stdout
     assert "in 1 step:" in done.stdout
     assert done.stdout.count("\n") < 40

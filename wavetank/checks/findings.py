@@ -27,6 +27,29 @@ class Severity(Enum):
     WARNING = "warning"
     NOTE = "note"
 
+    @property
+    def label(self) -> str:
+        """The word that reports print."""
+        return "error" if self is Severity.WRONG else self.value
+
+    @property
+    def rank(self) -> int:
+        """Its position in a report."""
+        return list(Severity).index(self)
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether this is an error, a warning or a note."""
+        return self is not Severity.UNDECIDED
+
+    def reaches(self, level: Severity) -> bool:
+        """Return whether a finding of this severity fails a check with ``--fail-on level``."""
+        return self.is_decided and self.rank <= level.rank
+
+
+FAIL_LEVELS = {each.label: each for each in Severity if each.is_decided}
+"""The values of ``--fail-on``."""
+
 
 @frozen
 class ManifestFinding:
@@ -63,12 +86,27 @@ class ManifestFinding:
         return finding_type(self.name)
 
     @property
+    def others(self) -> tuple[str, ...]:
+        """The similar objects that this finding also stands for (see :func:`describe_similar`)."""
+        return tuple(
+            n for line in self.story if isinstance(line, SimilarObjects) for n in line.names
+        )
+
+    @property
     def undecided(self) -> bool:
         """Whether the check could not reach a verdict."""
         return self.weight is Severity.UNDECIDED
 
 
+class SimilarObjects(str):
+    """A line of a story that abbreviates a list of objects, and keeps all their ``names``."""
+
+    names: tuple[str, ...] = ()
+
+
 def describe_similar(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     """Return a line that names other objects with the same finding, or () if there are none."""
     more = f" and {format_count(len(others) - most, 'other')}" if len(others) > most else ""
-    return (f"also affects {', '.join(others[:most])}{more}",) if others else ()
+    line = SimilarObjects(f"also affects {', '.join(others[:most])}{more}")
+    line.names = tuple(others)
+    return (line,) if others else ()

@@ -3,16 +3,23 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+import os
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from hashlib import sha256
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 from xml.etree import ElementTree as Xml
 
 from attrs import frozen
 
-from wavetank.checks.finding_types import finding_type
+from wavetank.checks.config_file import find_repository_root
+from wavetank.checks.finding_types import VIOLATION_SUFFIX, finding_type
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.linters import linter_checks_for
+from wavetank.checks.locations import STDIN_NAME, format_location, object_index
 from wavetank.checks.runner import CheckResult
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
@@ -27,20 +34,29 @@ SARIF_LEVELS = {
 }
 """The SARIF level of each severity."""
 
+MAX_SARIF_DESCRIPTION = 1024
+"""The most characters that GitHub accepts in the description of a rule."""
+
+_NOT_XML = re.compile("[^\t\n -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+
 
 @frozen
 class ReportEntry:
     """A finding or a counterexample, in a common form.
 
-    - ``name``: the name of its type of finding, or of the violated invariant.
+    - ``name``: the name of its type of finding.
     - ``lines``: the description.
-    - ``place``: the source location of its object, or None if there is no single object.
+    - ``place``: the source location of its object, or None if the input has no objects.
+    - ``about``: the kind and key of its object, or "".
+    - ``fix``: how to fix it.
     """
 
     name: str
     lines: tuple[str, ...]
     weight: Severity
     place: SourceLocation | None
+    about: str = ""
+    fix: str = ""
 
     @property
     def text(self) -> str:
@@ -48,85 +64,151 @@ class ReportEntry:
         return "\n".join(self.lines)
 
 
+def finding_of_counterexample(trace: Trace) -> ManifestFinding:
+    """Return a counterexample of the hunt as a finding."""
+    return ManifestFinding(
+        trace.invariant.replace("_", " ") + VIOLATION_SUFFIX,
+        trace.evidence,
+        "replay the trace to see how the invariant is violated",
+        Severity.UNDECIDED if trace.verdict == "not_reached" else Severity.WRONG,
+        shown=trace,
+        happened=tuple(f"{n}. {each.sentence()}" for n, each in enumerate(trace.actions, start=1)),
+    )
+
+
 def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
-    """Yield all findings and counterexamples, in the order in which they are printed."""
-    manifests = checked.manifests
-    places = dict(zip(map(kind_and_key_of, manifests.objects), manifests.places, strict=True))
-    for cause in checked.causes:
-        yield _finding_entry(cause, places.get(cause.about))
-    for trace in checked.result.traces:
-        yield _trace_entry(trace)
-
-
-def _finding_entry(cause: ManifestFinding, place: SourceLocation | None) -> ReportEntry:
-    lines = (*cause.story, f"fix: {cause.suggestion}", *cause.happened)
-    return ReportEntry(cause.name, lines, cause.weight, place)
-
-
-def _trace_entry(trace: Trace) -> ReportEntry:
-    steps = (f"{n}. {each.sentence()}" for n, each in enumerate(trace.actions, start=1))
-    weight = Severity.UNDECIDED if trace.verdict == "not_reached" else Severity.WRONG
-    return ReportEntry(trace.invariant, (*trace.evidence, *steps), weight, None)
+    """Yield all findings and counterexamples, errors first."""
+    index = object_index(checked.manifests)
+    findings = (*checked.causes, *map(finding_of_counterexample, checked.result.traces))
+    for each in sorted(findings, key=lambda finding: finding.weight.rank):
+        subject = index.subject(each)
+        yield ReportEntry(
+            each.name,
+            (*each.story, f"fix: {each.suggestion}", *each.happened),
+            each.weight,
+            index.locate(each),
+            each.about if subject is None else kind_and_key_of(subject),
+            each.suggestion,
+        )
 
 
 def format_sarif(checked: CheckResult) -> str:
-    """Return a log in the Static Analysis Results Interchange Format, version 2.1.0."""
-    found = tuple(report_entries(checked))
-    rules = list({finding_type(each.name).id: _sarif_rule(each.name) for each in found}.values())
-    driver = {"name": "wavetank", "version": __version__, "rules": rules}
-    log = {
-        "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
-        "version": "2.1.0",
-        "runs": [{"tool": {"driver": driver}, "results": [_sarif_result(each) for each in found]}],
+    """Return a SARIF 2.1.0 log with all that GitHub's code scanning requires."""
+    by_rule: dict[str, list[ReportEntry]] = {}
+    seen: Counter[str] = Counter()
+    results, root = [], find_repository_root()
+    first = STDIN_NAME if checked.paths[0] == "-" else checked.paths[0]
+    for each in report_entries(checked):
+        kind = finding_type(each.name)
+        by_rule.setdefault(kind.id, []).append(each)
+        # It must not depend on the line, so that an alert survives edits to the file.
+        fingerprint = sha256(ascii((kind.id, each.about)).encode()).hexdigest()[:16]
+        seen[fingerprint] += 1
+        where = _sarif_location(each.place or SourceLocation(first, 1, 1), root)
+        results.append(
+            {
+                "ruleId": kind.id,
+                "ruleIndex": list(by_rule).index(kind.id),
+                "level": SARIF_LEVELS[each.weight],
+                "message": {"text": f"{kind.headline}: {each.text}"},
+                "locations": [{"physicalLocation": where}],
+                "partialFingerprints": {
+                    "primaryLocationLineHash": f"{fingerprint}:{seen[fingerprint]}"
+                },
+            }
+        )
+    rules = [_sarif_rule(entries) for entries in by_rule.values()]
+    notifications = [{"level": "warning", "message": {"text": text}} for text in checked.gaps]
+    run = {
+        "tool": {"driver": {"name": "wavetank", "version": __version__, "rules": rules}},
+        "invocations": [
+            {
+                "executionSuccessful": not checked.result.interrupted,
+                "toolExecutionNotifications": notifications,
+            }
+        ],
+        "results": results,
     }
-    return json.dumps(log, indent=2)
+    schema = "https://json.schemastore.org/sarif-2.1.0.json"
+    return json.dumps({"$schema": schema, "version": "2.1.0", "runs": [run]}, indent=2)
 
 
-def _sarif_rule(name: str) -> dict[str, Any]:
-    """Return the SARIF rule for a type of finding, with the names that linters have for it."""
-    kind = finding_type(name)
-    rule: dict[str, Any] = {"id": kind.id, "name": kind.headline}
-    if known := linter_checks_for(name):
-        rule["properties"] = {"linted_as": list(known)}
+def _sarif_rule(entries: Sequence[ReportEntry]) -> dict[str, Any]:
+    """Return the SARIF rule for findings of one type, with the names that linters have for it."""
+    first = entries[0]
+    kind = finding_type(first.name)
+    description = f"{kind.headline}. For example: {first.lines[0]}"
+    accept = f"To accept this finding, add {kind.id} to the accept list in .wavetank.yaml."
+    rule: dict[str, Any] = {
+        "id": kind.id,
+        "name": kind.headline,
+        "shortDescription": {"text": kind.headline},
+        "fullDescription": {"text": description[:MAX_SARIF_DESCRIPTION]},
+        "help": {"text": f"Fix: {first.fix}" + f"\n\n{accept}" * (first.weight.is_decided)},
+        "defaultConfiguration": {"level": SARIF_LEVELS[first.weight]},
+        "properties": {"tags": ["kubernetes", "reliability"]},
+    }
+    if known := linter_checks_for(first.name):
+        rule["properties"]["linted_as"] = list(known)
     return rule
 
 
-def _sarif_result(found: ReportEntry) -> dict[str, Any]:
-    result: dict[str, Any] = {
-        "ruleId": finding_type(found.name).id,
-        "level": SARIF_LEVELS[found.weight],
-        "message": {"text": f"{finding_type(found.name).headline}: {found.text}"},
-    }
-    if found.place is not None:
-        file, line = found.place.file, found.place.line
-        where = {"artifactLocation": {"uri": quote(file)}, "region": {"startLine": line}}
-        result["locations"] = [{"physicalLocation": where}]
-    return result
+def _sarif_location(place: SourceLocation, root: Path) -> dict[str, Any]:
+    """Return a location relative to the repository's root.
 
-
-def format_junit(checked: CheckResult) -> str:
-    """Return a JUnit XML test suite. Problems are failed cases, and undecided findings are skipped.
-
-    A warning passes, with its text as output. Without findings there is one case, which passes, or
-    is skipped if something was left unchecked.
+    Standard input is in no file, so a Helm template stands in for it. Rendered lines are not the
+    template's lines.
     """
-    found = tuple(report_entries(checked))
+    file, line = place.file, place.line
+    if file == STDIN_NAME:
+        file, line = (_find_template(place.template), 1) if place.template else ("stdin", line)
+    uri = quote(os.fsencode(Path(os.path.relpath(file, root)).as_posix()))
+    region = {"startLine": line, "startColumn": 1, "endLine": line}
+    return {"artifactLocation": {"uri": uri}, "region": region}
+
+
+def _find_template(template: str) -> str:
+    """Return the path of a Helm template, whose name starts with that of its chart."""
+    inside = template.partition("/")[2]
+    candidates = (
+        *(Path(folder, template) for folder in ("", "charts", "helm", "deploy")),
+        *(Path(folder, inside) for folder in ("", "chart", "helm")),
+    )
+    return str(next(filter(os.path.isfile, candidates), template))
+
+
+def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> str:
+    """Return a JUnit XML test suite with one case per finding.
+
+    A case fails from the severity ``fail_on``, is skipped if undecided, and otherwise passes with
+    its text as output. Without findings there is one case. An incomplete check adds a skipped one.
+    """
     suite = Xml.Element("testsuite", name="wavetank check", time=f"{checked.result.seconds:.3f}")
-    for each in found:
-        where = each.place.file if each.place is not None else ", ".join(checked.paths)
-        case = Xml.SubElement(suite, "testcase", classname=where, name=finding_type(each.name).id)
-        tag = {Severity.WRONG: "failure", Severity.UNDECIDED: "skipped"}.get(each.weight)
-        if tag is None:
-            Xml.SubElement(case, "system-out").text = each.text
+    inputs = ", ".join(checked.paths)
+    for each in report_entries(checked):
+        name = finding_type(each.name).id
+        case = Xml.SubElement(suite, "testcase", classname=each.about or inputs, name=name)
+        text = each.text
+        if each.place is not None:
+            case.attrib |= {"file": each.place.file, "line": str(each.place.line)}
+            text = f"{format_location(each.place)}\n{text}"
+        if not each.weight.is_decided:
+            Xml.SubElement(case, "skipped", message=each.lines[0]).text = text
+        elif each.weight.reaches(fail_on):
+            Xml.SubElement(case, "failure", message=each.lines[0]).text = text
         else:
-            Xml.SubElement(case, tag, message=each.lines[0]).text = each.text
-    if not found:
-        name = "no problem found"
-        case = Xml.SubElement(suite, "testcase", classname=", ".join(checked.paths), name=name)
-        if checked.is_undecided:
-            Xml.SubElement(case, "skipped", message="the check is incomplete")
-    suite.set("tests", str(max(len(found), 1)))
-    suite.set("failures", str(checked.problems))
+            Xml.SubElement(case, "system-out").text = text
+    if checked.gaps:
+        case = Xml.SubElement(suite, "testcase", classname=inputs, name="complete check")
+        Xml.SubElement(case, "skipped", message="; ".join(checked.gaps))
+    if not len(suite):
+        Xml.SubElement(suite, "testcase", classname=inputs, name="no problem found")
+    suite.set("tests", str(len(suite)))
+    suite.set("failures", str(len(suite.findall("testcase/failure"))))
+    suite.set("errors", "0")
     suite.set("skipped", str(len(suite.findall("testcase/skipped"))))
     Xml.indent(suite)
-    return Xml.tostring(suite, encoding="unicode", xml_declaration=True)
+    # XML 1.0 cannot represent most control characters, not even as character references.
+    text = _NOT_XML.sub(lambda bad: ascii(bad[0])[1:-1], Xml.tostring(suite, encoding="unicode"))
+    body = text.encode("ascii", "xmlcharrefreplace").decode()
+    return f'<?xml version="1.0" encoding="UTF-8"?>\n{body}'

@@ -15,6 +15,12 @@ from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 
 NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
 
+DEFAULT_STEPS = 100
+"""The default budget of the hunt. With built-in invariants alone, it rarely finds anything."""
+
+THOROUGH_STEPS = 5_000
+"""The default budget if the user has loaded an extension or set an option of the hunt."""
+
 MAX_WARM_UP = 100
 MAX_USER_OPERATIONS = 1_000
 

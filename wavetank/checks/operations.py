@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from enum import Enum
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.checks.experiment import rollout_action
+from wavetank.checks.shapes import pod_size, workload_shapes
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
@@ -53,13 +55,17 @@ class OperationKind(Enum):
 
 @frozen
 class RoutineOperation:
-    """One operation. ``actions``: taken in order without a pause. ``said``: its description, or
-    "".
+    """One operation.
+
+    - ``actions``: taken in order without a pause.
+    - ``said``: its description, or "".
+    - ``stands_for``: easier operations of the same shape, which are simulated only if this fails.
     """
 
     kind: OperationKind
     actions: tuple[Action, ...] = ()
     said: str = ""
+    stands_for: tuple[RoutineOperation, ...] = ()
 
     def sentence(self) -> str:
         """Describe the operation."""
@@ -68,11 +74,11 @@ class RoutineOperation:
 
 def plan_operations(plane: ControlPlane) -> Iterator[RoutineOperation]:
     """Yield the operations worth simulating in this cluster, the most common first."""
-    on = _pods_by_node(plane)
+    on, shapes = _pods_by_node(plane), workload_shapes(plane)
     yield from _plan_drains(on)
-    yield from _plan_rollouts(plane)
+    yield from _plan_rollouts(plane, shapes)
     yield from _plan_zone_losses(plane, on)
-    yield from _plan_service_disruptions(plane)
+    yield from _plan_service_disruptions(plane, shapes)
     yield from _plan_scaling(plane)
 
 
@@ -95,10 +101,33 @@ def _plan_drains(on: dict[NodeName, tuple[str, ...]]) -> Iterator[RoutineOperati
             yield RoutineOperation(OperationKind.DRAIN, (Drain(node),))
 
 
-def _plan_rollouts(plane: ControlPlane) -> Iterator[RoutineOperation]:
-    for kind in WORKLOADS:
-        for owner in plane.objects(kind.kind):
-            yield RoutineOperation(OperationKind.ROLLOUT, (rollout_action(owner),))
+def _representatives(
+    operations: Iterable[tuple[RoutineOperation, Counter[str]]],
+) -> Iterator[RoutineOperation]:
+    """Yield the operations whose demands no other covers, each standing for those it covers."""
+    numbered = sorted(enumerate(operations), key=lambda each: -each[1][1].total())
+    groups: dict[int, tuple[Counter[str], list[RoutineOperation]]] = {}
+    for number, (operation, demands) in numbered:
+        covering = (members for most, members in groups.values() if demands <= most)
+        if (members := next(covering, None)) is None:
+            groups[number] = demands, [operation]
+        else:
+            members.append(operation)
+    for number in sorted(groups):
+        first, *others = groups[number][1]
+        yield evolve(first, stands_for=tuple(others))
+
+
+def _plan_rollouts(plane: ControlPlane, shapes: Mapping[str, str]) -> Iterator[RoutineOperation]:
+    """Yield a rollout of the largest workloads of each shape."""
+    return _representatives(
+        (
+            RoutineOperation(OperationKind.ROLLOUT, (rollout_action(owner),)),
+            pod_size(owner) + Counter([shapes[kind_and_key_of(owner)]]),
+        )
+        for kind in WORKLOADS
+        for owner in plane.objects(kind.kind)
+    )
 
 
 def _plan_scaling(plane: ControlPlane) -> Iterator[RoutineOperation]:
@@ -145,22 +174,35 @@ def _plan_zone_losses(
             yield RoutineOperation(OperationKind.ZONE, tuple(map(SwitchOff, nodes)), description)
 
 
-def _plan_service_disruptions(plane: ControlPlane) -> Iterator[RoutineOperation]:
+def _plan_service_disruptions(
+    plane: ControlPlane, shapes: Mapping[str, str]
+) -> Iterator[RoutineOperation]:
     """For a Service whose pods share one node, yield its loss. For two nodes, yield both drains."""
-    seen: set[tuple[NodeName, ...]] = set()
+    at_risk: dict[tuple[NodeName, ...], Counter[str]] = {}
     pods = [pod for pod in plane.objects(Pod.kind) if pod.status.ready and not is_terminal(pod)]
     for service in plane.objects(Service.kind):
         serving = _selected_pods(service, pods)
         nodes = tuple(sorted({NodeName(pod.spec.node_name) for pod in serving}))
         # Draining every node at once is not realistic.
-        if len(serving) < 2 or not 0 < len(nodes) < min(3, len(plane.nodes)) or nodes in seen:
-            continue
-        seen.add(nodes)
+        if len(serving) >= 2 and 0 < len(nodes) < min(3, len(plane.nodes)):
+            owners = sorted(shapes.get(_workload_of(plane, pod), key_of(pod)) for pod in serving)
+            at_risk.setdefault(nodes, Counter())[" ".join(owners)] = 1
+    pairs = []
+    for nodes, services in at_risk.items():
         if len(nodes) == 2:
             description = f"nodes {nodes[0]} and {nodes[1]} are drained at once"
-            yield RoutineOperation(OperationKind.DRAINS, tuple(map(Drain, nodes)), description)
+            drains = RoutineOperation(OperationKind.DRAINS, tuple(map(Drain, nodes)), description)
+            pairs.append((drains, services))
         else:
             yield RoutineOperation(OperationKind.NODE, (SwitchOff(nodes[0]),))
+    yield from _representatives(pairs)
+
+
+def _workload_of(plane: ControlPlane, obj: Any) -> str:
+    """Return the kind and key of the topmost controller of an object."""
+    owner = controller_of(obj)
+    above = owner and plane.object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
+    return _workload_of(plane, above) if above else kind_and_key_of(obj)
 
 
 def find_single_pod_services(plane: ControlPlane) -> set[str]:

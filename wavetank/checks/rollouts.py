@@ -23,6 +23,7 @@ from wavetank.invariants.feasibility import (
     Undecided,
     decide_feasibility,
 )
+from wavetank.invariants.feasibility.deadline import TimeLeft, start_deadline
 from wavetank.invariants.feasibility.problem import affinity_of, anti_affinity_of, spreads_of
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit
 from wavetank.invariants.operations.object_intent import what_is_asked_for_runs
@@ -43,8 +44,9 @@ from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.same import once
 
 
-def check_rollouts(wanted: PodDemand, ends: float) -> Iterator[ManifestFinding]:
-    """Yield rollout findings, given that all pods fit. ``ends`` is a monotonic deadline."""
+def check_rollouts(wanted: PodDemand, ends: TimeLeft | float) -> Iterator[ManifestFinding]:
+    """Yield rollout findings, given that all pods fit. A float ``ends`` is a monotonic time."""
+    left = ends if callable(ends) else start_deadline(ends - time.monotonic())
     manifests = wanted.manifests
     tight: list[Workload] = []
     for workload in workloads_of(manifests):
@@ -58,17 +60,17 @@ def check_rollouts(wanted: PodDemand, ends: float) -> Iterator[ManifestFinding]:
             yield from _check_full_unavailability(manifests, workload)
         elif steps.max_unavailable == 0:
             tight.append(workload)
-    if len(tight) > 1 and isinstance(_solve_with_surge_pods(tight, wanted, ends), Feasible):
+    if len(tight) > 1 and isinstance(_solve_with_surge_pods(tight, wanted, left), Feasible):
         return
     for place, workload in enumerate(tight):
-        if time.monotonic() >= ends:
+        if left() <= 0:
             yield _report_timeout(tight[place:])
             return
-        yield from _check_surge_capacity(workload, wanted, ends)
+        yield from _check_surge_capacity(workload, wanted, left)
 
 
 def _solve_with_surge_pods(
-    surging: Sequence[Workload], wanted: PodDemand, ends: float
+    surging: Sequence[Workload], wanted: PodDemand, left: TimeLeft
 ) -> Feasible | Infeasible | Undecided:
     """Decide whether everything fits with one extra pod for each of these workloads.
 
@@ -82,7 +84,7 @@ def _solve_with_surge_pods(
         for each in problem.groups
     )
     groups += tuple(wanted.template(workload, 1, "next") for workload in more.values())
-    return decide_feasibility(evolve(problem, groups=groups), left=lambda: ends - time.monotonic())
+    return decide_feasibility(evolve(problem, groups=groups), left=left)
 
 
 def _ignores_revisions(group: PodGroup) -> bool:
@@ -97,19 +99,19 @@ def _report_timeout(remaining: Sequence[Workload]) -> ManifestFinding:
     more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
     return ManifestFinding(
         "a rollout is undecided",
-        (f"{names}{more}: the time limit was reached before capacity for a surge pod was checked",),
-        "increase --timeout",
+        (f"{names}{more}: the limit was reached before capacity for a surge pod was checked",),
+        "run `wavetank feasible --rollout all` with a longer --timeout",
         Severity.UNDECIDED,
         about=kind_and_key_of(remaining[0].template_of),
     )
 
 
 def _check_surge_capacity(
-    workload: Workload, wanted: PodDemand, ends: float
+    workload: Workload, wanted: PodDemand, left: TimeLeft
 ) -> Iterator[ManifestFinding]:
     """Report a rollout whose first surge pod does not fit while no old pod may be deleted."""
     unavailable = workload.template_of.spec.strategy.max_unavailable
-    answer = _solve_with_surge_pods((workload,), wanted, ends)
+    answer = _solve_with_surge_pods((workload,), wanted, left)
     if isinstance(answer, Infeasible):
         yield ManifestFinding(
             "a rollout never completes",

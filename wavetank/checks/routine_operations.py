@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Callable, Container, Hashable, Iterable, Sequence
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Sequence
+from functools import partial
 from itertools import count
 from typing import Any
 
@@ -43,6 +44,7 @@ from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS, hang_watchdog
 from wavetank.support.deadlines import time_limit
+from wavetank.support.forking import forked_map
 from wavetank.traces.record import build_trace
 from wavetank.traces.trace import Trace
 from wavetank.worlds import OPERATIONS_WORLD, layer_named
@@ -56,8 +58,13 @@ MAX_SHRINK_RUNS = 40
 MAX_OUTAGES = 3
 """How many times Services with an outage are removed, to find which one fails next."""
 
+MIN_PARALLEL_WORK = 60
+"""Operations times pods below which worker processes cost more than they save."""
+
 CAPACITY_INVARIANTS = ("a_drain_ends", "a_workload_has_its_pods")
 """Invariants reported for single drains only. Two drains may just remove too much capacity."""
+
+DISRUPTIONS = (OperationKind.DRAIN, OperationKind.DRAINS, OperationKind.NODE, OperationKind.ZONE)
 
 
 @frozen
@@ -125,6 +132,8 @@ class _OperationRunner:
 
     on_progress: Callable[[HuntProgress], None]
     builtin_only: bool = False
+    jobs: int = 1
+    all_traces: bool = True
     layer: Layer[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
     outcomes: dict[tuple[OperationKind, str, str], OperationFailure] = field(factory=dict)
     tried: list[RoutineOperation] = field(factory=list)
@@ -148,7 +157,7 @@ class _OperationRunner:
                 break
             if run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 return
-            self._keep(RoutineOperation(OperationKind.REST), run, part)
+            self._keep(self._failures(RoutineOperation(OperationKind.REST), run, part))
             stuck = _group_evidence(run.findings[0].evidence)
             rest = tuple(obj for obj in config.objects if kind_and_key_of(obj) not in stuck)
             if len(rest) == len(config.objects):
@@ -157,26 +166,57 @@ class _OperationRunner:
         rounds = MAX_WARM_UP_ROUNDS if run.calm is None or run.findings else run.calm.rounds
         base = Run(self.layer, evolve(config, warm_up=rounds), checker)
         self.is_at_rest = True
-        operations = tuple(plan_operations(base.world))
-        self.possible += len(operations)
-        for plan in operations:
-            self.of_plan(base, plan, part)
+        self.of_plans(base, tuple(plan_operations(base.world)), part)
 
-    def of_plan(
-        self, base: Run[Any], plan: RoutineOperation, small: ClusterPartition | IsolatedTrial | None
+    def of_plans(
+        self,
+        base: Run[Any],
+        plans: Sequence[RoutineOperation],
+        small: ClusterPartition | IsolatedTrial | None,
     ) -> None:
-        """Simulate one operation.
+        """Simulate the operations, and then those that a failed one stands for.
+
+        Results are merged in the order of the operations, so the number of jobs changes nothing.
+        """
+        self.possible += len(plans)
+        is_large = len(plans) * len(base.world.objects("Pod")) >= MIN_PARALLEL_WORK
+        simulate, further = partial(self._simulate, base, small=small), list[RoutineOperation]()
+        with forked_map(simulate, plans, self.jobs if is_large else 1) as results:
+            for plan, (has_failed, failures) in zip(plans, results, strict=True):
+                self._keep(failures)
+                further += plan.stands_for if has_failed else ()
+                self.tried.append(plan)
+                doing = f"simulating user operations, {len(self.tried):,} of {self.possible:,}"
+                seconds = time.monotonic() - self.began
+                self.on_progress(HuntProgress(len(self.tried), 0, seconds, doing))
+        if further:
+            self.of_plans(base, further, small)
+
+    def _simulate(
+        self, base: Run[Any], plan: RoutineOperation, small: ClusterPartition | IsolatedTrial | None
+    ) -> tuple[bool, list[OperationFailure]]:
+        """Return whether the operation fails, and those failures that are not known yet."""
+        runs, owner = list(self._failing_runs(base, plan, small)), _rollout_target(base.world, plan)
+        return bool(runs), [
+            each for run in runs for each in self._failures(plan, run, small, owner)
+        ]
+
+    def _failing_runs(
+        self, base: Run[Any], plan: RoutineOperation, small: ClusterPartition | IsolatedTrial | None
+    ) -> Iterator[Run[Any]]:
+        """Simulate one operation, and yield the runs that violate an invariant.
 
         A violation ends a run and may hide others, so repeat without the failed Service or
         invariant.
         """
         for turn in count():
             run = Run.resume(base)
-            if not run.follow(plan.actions):
-                run.settle()
+            with hang_watchdog():  # a worker process inherits no timer
+                if not run.follow(plan.actions):
+                    run.settle()
             if not run.findings or run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 break
-            self._keep(plan, run, small, _rollout_target(base.world, plan))
+            yield run
             if (
                 run.calm is not None
                 or isinstance(small, IsolatedTrial)
@@ -192,9 +232,6 @@ class _OperationRunner:
                 continue
             left = [inv for inv in base.checker.invariants if inv is not broken.invariant]
             base = Run(self.layer, base.config, Checker.of(self.layer, left))
-        self.tried.append(plan)
-        doing = f"simulating user operations, {len(self.tried):,} of {self.possible:,}"
-        self.on_progress(HuntProgress(len(self.tried), 0, time.monotonic() - self.began, doing))
 
     def _without(self, base: Run[Any], names: set[str]) -> Run[Any]:
         """Return the same cluster without these Services, whose outage would hide that of
@@ -206,13 +243,18 @@ class _OperationRunner:
             self.bases[key] = Run(self.layer, evolve(base.config, objects=rest), base.checker)
         return self.bases[key]
 
-    def _keep(
+    def _keep(self, failures: Iterable[OperationFailure]) -> None:
+        for each in failures:
+            if self._is_new(each.plan.kind, each.invariant, each.about):
+                self.outcomes[each.plan.kind, each.invariant, each.about] = each
+
+    def _failures(
         self,
         plan: RoutineOperation,
         run: Run[Any],
         small: ClusterPartition | IsolatedTrial | None,
         owner: Any = None,
-    ) -> None:
+    ) -> Iterator[OperationFailure]:
         invariant, found = run.findings[0].invariant.name, _group_evidence(run.findings[0].evidence)
         new = [name for name in found if self._is_new(plan.kind, invariant, name)]
         is_about_capacity = (
@@ -220,16 +262,17 @@ class _OperationRunner:
         )
         if not new or (small is not None and is_about_capacity):
             return
-        run = _shrink_run(run)
-        trace, others = build_trace(run, None, "ordinary day", None), small.others if small else ()
+        is_minor = invariant == "a_service_keeps_a_ready_pod" and plan.kind in DISRUPTIONS
+        is_saved = self.all_traces or not is_minor
+        run, others = _shrink_run(run) if is_saved else run, small.others if small else ()
+        trace = build_trace(run, None, "ordinary day", None, digested=is_saved)
         for name in new:
             single = Run.resume(run)
             evidence = _group_evidence(trace.evidence)[name]
             single.findings, single.calm = (evolve(run.findings[0], evidence=evidence),), run.calm
-            outcome = OperationFailure(
+            yield OperationFailure(
                 plan, name, trace, evidence, summarize_run(single), owner, others
             )
-            self.outcomes[plan.kind, invariant, name] = outcome
 
     def _is_new(self, kind: OperationKind, invariant: str, name: str) -> bool:
         """Return whether a failure is new, and does not also occur when idle or with a single
@@ -275,27 +318,30 @@ def simulate_operations(
     alone: Iterable[IsolatedTrial] = (),
     parts: Sequence[ClusterPartition] = (),
     builtin_only: bool = False,
+    jobs: int = 1,
+    all_traces: bool = True,
 ) -> OperationsResult:
     """Simulate all operations, for at most ``seconds`` (None for no limit).
 
     ``alone``: trials in small clusters of their own. ``parts``: the partitions to simulate instead
     of a cluster that is too large. ``builtin_only`` leaves out the user's own invariants.
+    ``jobs``: the number of processes. Without ``all_traces``, the trace of an outage after a drain
+    or a loss, which is never an error, is not shrunk and has no digests.
     """
-    day = _OperationRunner(on_progress, builtin_only)
+    day = _OperationRunner(on_progress, builtin_only, jobs, all_traces)
     with time_limit(seconds) as end, hang_watchdog():
         for part in parts:
             day.of_cluster(part.config, part)
         if not parts:
             day.of_cluster(config)
         for trial in alone if day.is_at_rest else ():
-            day.possible += 1
             base = Run(
                 day.layer,
                 evolve(trial.config, wishes=1),
                 build_operations_checker(day.layer, builtin_only),
             )
             actions = trial.plan.actions if trial.step is None else tuple(trial.step(base.world))
-            day.of_plan(base, evolve(trial.plan, actions=actions), trial)
+            day.of_plans(base, [evolve(trial.plan, actions=actions)], trial)
     found = tuple(day.outcomes.values())
     return OperationsResult(
         found, tuple(day.tried), day.possible, day.is_at_rest, not end.passed, len(parts)

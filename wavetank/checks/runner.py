@@ -1,17 +1,20 @@
-"""``wavetank check``: runs all checks on a set of manifests, within one time budget.
+"""``wavetank check``: runs all checks on a set of manifests.
 
 First come the static checks: unschedulable pods (with all reasons), budgets that block every drain,
 rollouts without capacity for a surge pod, and dangling references. Then each rollout and drain is
 simulated without faults. Last comes a hunt with fault injection. Findings are grouped by cause and
 returned as values; nothing is printed here.
+
+Unless the budget has a time limit, no result depends on the clock.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from math import inf
 
-from attrs import evolve, frozen
+from attrs import define, evolve, field, frozen
 
 from wavetank.checks.autoscalers import TWO_SCALERS, check_autoscalers
 from wavetank.checks.budgets import check_budgets
@@ -20,7 +23,12 @@ from wavetank.checks.cluster_health import check_cluster_health
 from wavetank.checks.dependencies import check_dependencies
 from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.hunt_options import DEFAULT_HUNT_OPTIONS, HuntOptions
+from wavetank.checks.hunt_options import (
+    DEFAULT_HUNT_OPTIONS,
+    DEFAULT_STEPS,
+    THOROUGH_STEPS,
+    HuntOptions,
+)
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.misconfigurations import suspect_misconfigurations
 from wavetank.checks.operation_findings import CHURN, PODS_REJECTED, ROLLOUT_OUTAGE, merge_findings
@@ -40,14 +48,20 @@ from wavetank.checks.rollouts import (
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
 from wavetank.checks.rules import declared
 from wavetank.checks.selectors import check_selectors
-from wavetank.checks.small_cluster import estimate_pods
+from wavetank.checks.severities import lower_if_routine
+from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
-from wavetank.extensions import invariants_for
+from wavetank.extensions import invariants_for, loaded_extensions
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntProgress, HuntResult, hunt
 from wavetank.invariants.feasibility import Infeasible, Undecided
+from wavetank.invariants.feasibility.deadline import TimeLeft, WorkLimit, start_deadline
 from wavetank.invariants.invariant import Kind
-from wavetank.inventory.configuration import build_kube_config, describe_excess_pods
+from wavetank.inventory.configuration import (
+    build_kube_config,
+    describe_excess_pods,
+    describe_unsimulated_kinds,
+)
 from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.installation import as_installed
 from wavetank.inventory.kinds import (
@@ -88,7 +102,10 @@ EXCLUDED_FROM_HUNT = (CHURN, PODS_REJECTED, NO_VOLUME, TWO_SCALERS)
 MAX_HUNT_FINDINGS = 5
 
 STATIC_SECONDS = 20.0
-"""The most seconds for static checks. A smaller budget lowers it."""
+"""The limit for the solvers: seconds if the budget has a time limit, else the equivalent work."""
+
+STEPS_PER_POD = 10
+"""With fewer steps per pod, the hunt does not wait for convergence, which costs more than that."""
 
 EXPERIMENT_SHARE = 0.4
 OPERATIONS_SHARE = 0.75
@@ -109,11 +126,12 @@ GRACE_SECONDS = 0.3
 
 
 def run_static_checks(
-    manifests: Manifests, config: KubeConfig, ends: float = float("inf")
+    manifests: Manifests, config: KubeConfig, ends: float = inf
 ) -> Iterator[ManifestFinding]:
     """Yield the findings that need no simulation. ``ends`` is a deadline on the monotonic clock."""
-    ends = min(ends, time.monotonic() + STATIC_SECONDS)
-    about_room = _check_placement(manifests, config, ends)
+    seconds = min(ends - time.monotonic(), STATIC_SECONDS)
+    left = WorkLimit(seconds) if ends == inf else start_deadline(seconds)
+    about_room = _check_placement(manifests, config, left)
     yield from (
         about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
     )
@@ -122,11 +140,11 @@ def run_static_checks(
 
 
 def _check_placement(
-    manifests: Manifests, config: KubeConfig, ends: float
+    manifests: Manifests, config: KubeConfig, left: TimeLeft
 ) -> Iterator[ManifestFinding]:
     """Yield findings for pods that do not fit on the nodes, now or during a rollout."""
     wanted = PodDemand(manifests, config.nodes)
-    answer = find_placement(wanted, Question(), lambda: ends - time.monotonic()).answer
+    answer = find_placement(wanted, Question(), left).answer
     if isinstance(answer, Infeasible):
         for reasons in (answer.reasons, *answer.further):
             yield ManifestFinding(
@@ -137,10 +155,13 @@ def _check_placement(
             )
     elif isinstance(answer, Undecided):
         yield ManifestFinding(
-            "placement is undecided", (answer.why,), "increase --timeout", Severity.UNDECIDED
+            "placement is undecided",
+            (answer.why,),
+            "run `wavetank feasible` with a longer --timeout",
+            Severity.UNDECIDED,
         )
     else:
-        yield from check_rollouts(wanted, ends)
+        yield from check_rollouts(wanted, left)
 
 
 def _downgrade_for_generated_nodes(cause: ManifestFinding) -> ManifestFinding:
@@ -168,6 +189,7 @@ class CheckResult:
     - ``result``: the result of the hunt.
     - ``unseen``: the workload kinds that the model does not simulate.
     - ``not_hunted``: why nothing was simulated, or "".
+    - ``accepted``: the findings that the user has accepted, which are not in ``causes``.
     """
 
     paths: tuple[str, ...]
@@ -179,10 +201,11 @@ class CheckResult:
     unseen: tuple[str, ...]
     not_hunted: str = ""
     days: OperationsResult = OperationsResult()
+    accepted: tuple[ManifestFinding, ...] = ()
 
     @property
     def problems(self) -> int:
-        """The number of definite problems: findings and counterexamples."""
+        """The number of errors: findings and counterexamples."""
         wrong = sum(cause.weight is Severity.WRONG for cause in self.causes)
         return wrong + sum(trace.verdict != "not_reached" for trace in self.result.traces)
 
@@ -192,90 +215,175 @@ class CheckResult:
         return sum(cause.weight is Severity.WARNING for cause in self.causes)
 
     @property
+    def notes(self) -> int:
+        """The number of routine findings."""
+        return sum(cause.weight is Severity.NOTE for cause in self.causes)
+
+    @property
+    def gaps(self) -> tuple[str, ...]:
+        """Messages about the parts of the input that were not checked."""
+        messages = describe_unsimulated_kinds(self.unseen) if self.unseen else "", self.not_hunted
+        return tuple(filter(None, messages))
+
+    @property
     def is_undecided(self) -> bool:
         """Whether no problem was found but something was left unchecked."""
         left_open = any(cause.undecided for cause in self.causes) or self.result.traces
-        left_out = self.unseen or self.not_hunted
-        return not self.problems and bool(left_open or left_out)
+        return not self.problems and bool(left_open or self.gaps)
 
 
 def check(
     paths: Sequence[str],
     *,
-    budget: str | HuntBudget = "20s",
+    budget: str | HuntBudget | None = None,
     seed: int = 0,
     conditions: HuntOptions = DEFAULT_HUNT_OPTIONS,
     on_progress: Callable[[HuntProgress], None] = lambda progress: None,
+    jobs: int = 1,
+    all_traces: bool = True,
 ) -> CheckResult:
-    """Read the manifests, check them, simulate routine operations, and hunt. Raises
-    ``BadInput``.
+    """Read the manifests, check them, simulate routine operations, and hunt.
+
+    - ``budget``: steps limit the hunt, and seconds limit everything. None is a number of steps.
+    - ``jobs``: the number of processes, which changes no result.
+    - ``all_traces``: if False, only the traces of errors are sure to be shrunk and have digests.
+
+    An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
     """
-    limit = HuntBudget.parse(budget)
-    ends = time.monotonic() + (float("inf") if limit.seconds is None else limit.seconds)
-    manifests = as_installed(in_canonical_order(with_stand_ins(read_manifests(paths))))
-    config, made_up = build_kube_config(manifests)
-    config = conditions.of(config)
-    layer, restrictions = layer_named(MANIFESTS_WORLD), conditions.restrictions
+    is_custom = bool(loaded_extensions()) or conditions != DEFAULT_HUNT_OPTIONS
+    default = HuntBudget(steps=THOROUGH_STEPS if is_custom else DEFAULT_STEPS)
+    limit = default if budget is None else HuntBudget.parse(budget)
+    ends = time.monotonic() + (inf if limit.seconds is None else limit.seconds)
+    no_hunt = HuntResult(MANIFESTS_WORLD, seed, limit, None, 0, 0, 0.0, ())
+    with time_limit(limit.seconds) as reading:
+        manifests = as_installed(in_canonical_order(with_stand_ins(read_manifests(paths))))
+        config, made_up = build_kube_config(manifests)
+    if reading.passed:
+        why = f"the manifests were not read within the limit of {limit}; increase --timeout"
+        return CheckResult(tuple(paths), Manifests(()), KubeConfig(), False, (), no_hunt, (), why)
+    config = conditions.of(with_short_jobs(config))
+    restrictions = conditions.restrictions
     # Reject unknown names before any time is spent.
-    evolve(restrictions, start_converged=False).apply(layer, config)
-
-    def share(part: float) -> float | None:
-        return None if limit.seconds is None else max(ends - time.monotonic(), 0.1) * part
-
-    causes = list(run_static_checks(manifests, config, ends))
-    not_hunted = why_not_simulated(manifests)
-    days, result = OperationsResult(), HuntResult(MANIFESTS_WORLD, seed, limit, None, 0, 0, 0.0, ())
-    with time_limit(share(EXPERIMENT_SHARE)) as suspecting, hang_watchdog():
-        causes += adjust_for_generated_nodes(
-            _keep_confirmed(_suspect(manifests), config), manifests
-        )
-        for simulate in declared("SIMULATED_CHECKS"):
-            causes += adjust_for_generated_nodes(simulate(manifests, config), manifests)
-    with time_limit(share(EXPERIMENT_SHARE)), hang_watchdog():
-        _reproduce_findings(causes, config)
-    if not not_hunted:
-        partitions = partition_cluster(manifests, config) if is_large(config) else ()
-        has_time = (limit.seconds or 0) >= SECONDS_PER_POD * estimate_pods(config)
-        isolated = plan_trials(manifests, config)
-        days = simulate_operations(
-            config,
-            share(OPERATIONS_SHARE),
-            on_progress,
-            isolated,
-            () if has_time else partitions,
-            builtin_only=restrictions != UNRESTRICTED,
-        )
-        causes = list(adjust_for_generated_nodes(merge_findings(causes, days.outcomes), manifests))
-        with time_limit(share(REQUESTS_SHARE)) as asking, hang_watchdog():
-            down = {cause.about for cause in causes if cause.name == ROLLOUT_OUTAGE}
-            causes += check_rollout_traffic(manifests, config, down) if days.is_at_rest else ()
-        if suspecting.passed or asking.passed or not days.is_whole:
-            causes.append(_report_timeout(limit))
-        excluded = {cause.about for cause in causes if cause.name.startswith(EXCLUDED_FROM_HUNT)}
-        config = evolve(
-            config, objects=tuple(o for o in config.objects if kind_and_key_of(o) not in excluded)
-        )
-        config, not_hunted = _restrict(config, restrictions, share(1))
-        if not not_hunted:
-            result = _run_hunt(config, evolve(limit, seconds=share(1)), seed, on_progress) or result
-        if not (not_hunted or result.episodes or result.interrupted):
-            not_hunted = (
-                f"fault injection did not complete a run within the limit of {limit}; increase "
-                "--timeout"
-            )
-    causes = list(restate_for_custom_kinds(causes, manifests))
-    traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in result.traces)
+    evolve(restrictions, start_converged=False).apply(layer_named(MANIFESTS_WORLD), config)
+    work = _Check(manifests, config, no_hunt, ends, restrictions, on_progress, all_traces)
+    try:
+        work.check_statically()
+        work.run_experiments()
+        if not work.not_hunted:
+            work.simulate_operations(1 if loaded_extensions() else jobs)
+            work.hunt(is_custom)
+    except KeyboardInterrupt:
+        work.result = evolve(work.result, interrupted=True)
+    if work.is_cut_short:
+        work.causes.append(_report_timeout(limit))
+    graded = [lower_if_routine(cause, manifests) for cause in work.causes]
+    causes = restate_for_custom_kinds(graded, manifests)
+    traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in work.result.traces)
     return CheckResult(
         tuple(paths),
         manifests,
-        config,
+        work.config,
         made_up,
-        tuple(sorted(causes, key=lambda cause: list(Severity).index(cause.weight))),
-        evolve(result, budget=limit, traces=traces),
+        tuple(sorted(causes, key=lambda cause: cause.weight.rank)),
+        evolve(work.result, budget=limit, traces=traces),
         list_skipped_workloads(manifests, SIMULATED_KINDS),
-        not_hunted,
-        days,
+        work.not_hunted,
+        work.days,
     )
+
+
+@define
+class _Check:
+    """The phases of one check, and their results so far. ``ends`` is on the monotonic clock."""
+
+    manifests: Manifests
+    config: KubeConfig
+    result: HuntResult
+    ends: float
+    restrictions: Restrictions
+    on_progress: Callable[[HuntProgress], None]
+    all_traces: bool
+    causes: list[ManifestFinding] = field(factory=list)
+    days: OperationsResult = OperationsResult()
+    not_hunted: str = ""
+    is_cut_short: bool = False
+
+    def _share(self, part: float) -> float | None:
+        """Return this part of the remaining seconds, or None if there is no time limit."""
+        return None if self.ends == inf else max(self.ends - time.monotonic(), 0.1) * part
+
+    def _collect(self, findings: Iterator[ManifestFinding], seconds: float | None) -> None:
+        """Keep the findings that are produced within this time."""
+        with time_limit(seconds) as end, hang_watchdog():
+            for finding in findings:
+                self.causes.append(finding)
+        self.is_cut_short |= end.passed
+
+    def check_statically(self) -> None:
+        self.not_hunted = why_not_simulated(self.manifests)
+        seconds = self._share(1)
+        findings = run_static_checks(self.manifests, self.config, self.ends)
+        self._collect(findings, seconds and seconds + GRACE_SECONDS)
+
+    def run_experiments(self) -> None:
+        """Confirm the suspected findings, and reproduce the first findings of each type."""
+        simulated = _simulate_checks(self.manifests, self.config)
+        confirmed = adjust_for_generated_nodes(simulated, self.manifests)
+        self._collect(confirmed, self._share(EXPERIMENT_SHARE))
+        places: dict[tuple[str, Severity], list[int]] = {}
+        for place, cause in enumerate(self.causes):
+            weight = lower_if_routine(cause, self.manifests).weight
+            if self.all_traces or weight is not Severity.NOTE:
+                places.setdefault((cause.name, weight), []).append(place)
+        with time_limit(self._share(EXPERIMENT_SHARE)), hang_watchdog():
+            for nth in range(MAX_REPRODUCED):
+                for place in (alike[nth] for alike in places.values() if nth < len(alike)):
+                    self.causes[place] = reproduce_finding(self.causes[place], self.config)
+
+    def simulate_operations(self, jobs: int) -> None:
+        """Simulate the routine operations, and then rollouts under traffic."""
+        manifests, config = self.manifests, self.config
+        has_time = (self.result.budget.seconds or 0) >= SECONDS_PER_POD * estimate_pods(config)
+        self.days = simulate_operations(
+            config,
+            self._share(OPERATIONS_SHARE),
+            self.on_progress,
+            plan_trials(manifests, config),
+            partition_cluster(manifests, config) if is_large(config) and not has_time else (),
+            builtin_only=self.restrictions != UNRESTRICTED,
+            jobs=jobs,
+            all_traces=self.all_traces,
+        )
+        self.is_cut_short |= not self.days.is_whole
+        merged = merge_findings(self.causes, self.days.outcomes)
+        self.causes = list(adjust_for_generated_nodes(merged, manifests))
+        if self.days.is_at_rest:
+            down = {cause.about for cause in self.causes if cause.name == ROLLOUT_OUTAGE}
+            findings = check_rollout_traffic(manifests, config, down)
+            self._collect(findings, self._share(REQUESTS_SHARE))
+
+    def hunt(self, is_custom: bool) -> None:
+        """Inject faults. ``is_custom``: the user has set up the hunt, so it checks liveness."""
+        excluded = {each.about for each in self.causes if each.name.startswith(EXCLUDED_FROM_HUNT)}
+        objects = tuple(o for o in self.config.objects if kind_and_key_of(o) not in excluded)
+        self.config, self.not_hunted = _restrict(
+            evolve(self.config, objects=objects), self.restrictions, self._share(1)
+        )
+        if self.not_hunted:
+            return
+        limit, config = self.result.budget, self.config
+        can_converge = is_custom or (limit.steps or inf) >= STEPS_PER_POD * estimate_pods(config)
+        budget, liveness = (
+            evolve(limit, seconds=self._share(1)),
+            can_converge and not is_large(config),
+        )
+        found = _run_hunt(config, budget, self.result.seed, self.on_progress, liveness)
+        self.result = found or self.result
+        if not (self.result.episodes or self.result.interrupted):
+            self.not_hunted = (
+                f"fault injection did not complete a run within the limit of {limit}; increase "
+                "--timeout"
+            )
 
 
 def _restrict(
@@ -296,30 +404,13 @@ def _restrict(
     return config, why
 
 
-def _suspect(manifests: Manifests) -> Iterator[ManifestFinding]:
+def _simulate_checks(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
+    """Yield the suspected findings that their experiments confirm, then the simulated checks."""
     for suspect in (suspect_misconfigurations, *declared("CONFIRMED_CHECKS")):
-        yield from suspect(manifests)
-
-
-def _keep_confirmed(
-    suspected: Iterable[ManifestFinding], config: KubeConfig
-) -> Iterator[ManifestFinding]:
-    """Yield the suspected findings that their experiments confirm."""
-    tried = (reproduce_finding(cause, config) for cause in suspected)
-    return (cause for cause in tried if cause.shown is not None)
-
-
-def _reproduce_findings(causes: list[ManifestFinding], config: KubeConfig) -> None:
-    """Attach reproductions to the first findings of each headline.
-
-    The list is updated in place, because the deadline may interrupt at any point.
-    """
-    places: dict[tuple[str, Severity], list[int]] = {}
-    for place, cause in enumerate(causes):
-        places.setdefault((cause.name, cause.weight), []).append(place)
-    for nth in range(MAX_REPRODUCED):
-        for place in (alike[nth] for alike in places.values() if nth < len(alike)):
-            causes[place] = reproduce_finding(causes[place], config)
+        tried = (reproduce_finding(cause, config) for cause in suspect(manifests))
+        yield from (cause for cause in tried if cause.shown is not None)
+    for simulate in declared("SIMULATED_CHECKS"):
+        yield from simulate(manifests, config)
 
 
 def _report_timeout(limit: HuntBudget) -> ManifestFinding:
@@ -330,16 +421,16 @@ def _report_timeout(limit: HuntBudget) -> ManifestFinding:
 
 
 def _run_hunt(
-    config: KubeConfig, budget: HuntBudget, seed: int, on_progress: Callable[[HuntProgress], None]
+    config: KubeConfig,
+    budget: HuntBudget,
+    seed: int,
+    on_progress: Callable[[HuntProgress], None],
+    liveness: bool,
 ) -> HuntResult | None:
-    """Run the hunt. Return None if the time runs out before it starts.
-
-    Liveness invariants are skipped for a large cluster, where one convergence would use all the
-    time.
-    """
+    """Run the hunt. Return None if the time runs out before it starts."""
     layer, result = layer_named(MANIFESTS_WORLD), None
     invariants = invariants_for(layer)
-    if is_large(config):
+    if not liveness:
         invariants = tuple(each for each in invariants if each.kind is not Kind.EVENTUALLY)
     with time_limit(None if budget.seconds is None else budget.seconds + GRACE_SECONDS) as end:
         result = hunt(
@@ -364,7 +455,7 @@ def adjust_for_generated_nodes(
     for cause in causes:
         if cause.shown is None or manifests.of_kind("Node"):
             yield cause
-        elif not (cause.about_nodes and cause.weight is Severity.WARNING):
+        elif not (cause.about_nodes and cause.weight in (Severity.WARNING, Severity.NOTE)):
             yield _downgrade_for_generated_nodes(cause)
 
 

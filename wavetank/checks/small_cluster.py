@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.inventory.installation import as_initial_object
 from wavetank.inventory.placeholders import find_external_dependencies
 from wavetank.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
+from wavetank.model.api.batch import CronJob, Job, JobSpec
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
@@ -26,6 +27,8 @@ from wavetank.model.frozen_map import FrozenMap
 
 MAX_SMALL_CLUSTER_NODES = 4
 
+MAX_EXTRA_COMPLETIONS = 6
+
 ADMISSION_KINDS = ("LimitRange", "PriorityClass", "RuntimeClass", "CustomResourceDefinition")
 """The kinds that affect the admission of pods and custom resources."""
 
@@ -34,7 +37,7 @@ def isolate_objects(
     config: KubeConfig, objects: Sequence[Any], nodes: int = MAX_SMALL_CLUSTER_NODES
 ) -> KubeConfig:
     """Return the configuration with only these objects, at most ``nodes`` nodes, and no faults."""
-    objects = [_without_unmet_affinity(obj, objects) for obj in objects]
+    objects = [shorten_job(_without_unmet_affinity(obj, objects)) for obj in objects]
     spaces = {"", *(obj.metadata.namespace for obj in objects)}
     names = set(map(kind_and_key_of, objects))
     is_custom = any(isinstance(obj, CustomResource) for obj in objects)
@@ -95,6 +98,29 @@ def _choose_nodes(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> t
         return against, seen[sort]
 
     return tuple(sorted(nodes, key=rank)[:most])
+
+
+def with_short_jobs(config: KubeConfig) -> KubeConfig:
+    """Cap each Job's completions. Further pods only repeat what the first ones did."""
+    return evolve(config, objects=tuple(map(shorten_job, config.objects)))
+
+
+def shorten_job(obj: Any) -> Any:
+    """Return a Job or CronJob with a few completions beyond its parallelism, or any other as is."""
+    if isinstance(obj, CronJob):
+        template = obj.spec.job_template
+        template = evolve(template, spec=_with_few_completions(template.spec))
+        return evolve(obj, spec=evolve(obj.spec, job_template=template))
+    return evolve(obj, spec=_with_few_completions(obj.spec)) if isinstance(obj, Job) else obj
+
+
+def _with_few_completions(spec: JobSpec) -> JobSpec:
+    most = (spec.parallelism or 1) + MAX_EXTRA_COMPLETIONS
+    if (spec.completions or 0) <= most:
+        return spec
+    failed = spec.max_failed_indexes and min(spec.max_failed_indexes, most)
+    # A success policy may name indexes that no longer exist.
+    return evolve(spec, completions=most, max_failed_indexes=failed, success_policy=None)
 
 
 def estimate_pods(config: KubeConfig) -> int:

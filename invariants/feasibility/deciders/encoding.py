@@ -16,7 +16,7 @@ from typing import Any
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, WorkLimit, check_deadline
 from wavetank.invariants.feasibility.deciders.constraints import (
     COUNTS,
     OWNS,
@@ -36,6 +36,9 @@ Pair = tuple[int, int]
 
 ConstraintRow = tuple[list[tuple[int, Pair]], int]
 """A linear constraint: (weight, pair) terms and an upper bound on their sum."""
+
+Z3_UNITS_PER_SECOND = 1_000_000
+"""Converts a :class:`WorkLimit` to z3's deterministic resource limit."""
 
 
 def smt_sum(terms: Iterable[str]) -> str:
@@ -86,13 +89,22 @@ class Z3Solver:
         self.solver.from_string("\n".join(self.text))
         self.text = []
         check_deadline(left)
-        self.solver.set("timeout", int(min(max(left() * 950, 1), 2**31)))
-        answer = self.solver.check(*map(self.z3.Bool, switches))
+        if isinstance(left, WorkLimit):
+            self.solver.set("rlimit", int(min(max(left() * Z3_UNITS_PER_SECOND, 1), 2**31)))
+            before = self._units_used()
+            answer = self.solver.check(*map(self.z3.Bool, switches))
+            left.charge((self._units_used() - before) % 2**32 / Z3_UNITS_PER_SECOND)
+        else:
+            self.solver.set("timeout", int(min(max(left() * 950, 1), 2**31)))
+            answer = self.solver.check(*map(self.z3.Bool, switches))
         if answer == self.z3.unknown:
             if "keyboard" in self.solver.reason_unknown():
                 raise KeyboardInterrupt
             raise OutOfTime
         return bool(answer == self.z3.sat)
+
+    def _units_used(self) -> int:
+        return int(getattr(self.solver.statistics(), "rlimit_count", 0))
 
     def numbers(self) -> dict[Pair, int]:
         """Return the non-zero values of the pair variables in z3's model."""

@@ -6,8 +6,11 @@ from typing import Any
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, check_deadline
+from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, WorkLimit, check_deadline
 from wavetank.invariants.feasibility.deciders.constraints import Array
+
+WORK_PER_SECOND = 10_000, 100
+"""The simplex iterations and branch-and-bound nodes in one unit of a :class:`WorkLimit`."""
 
 
 class LinearProgram:
@@ -50,6 +53,20 @@ class LinearProgram:
 
     def _run(self, left: TimeLeft) -> Any:
         check_deadline(left)
-        self.highs.setOptionValue("time_limit", self.highs.getRunTime() + max(left(), 0.001))
-        self.highs.run()
+        if isinstance(left, WorkLimit):
+            self._run_within(left)
+        else:
+            self.highs.setOptionValue("time_limit", self.highs.getRunTime() + max(left(), 0.001))
+            self.highs.run()
         return self.highs.getSolution()
+
+    def _run_within(self, left: WorkLimit) -> None:
+        """Run with limits on iterations and on branch-and-bound nodes, and none on time."""
+        iterations, nodes = (int(max(left() * rate, 1)) for rate in WORK_PER_SECOND)
+        self.highs.setOptionValue("simplex_iteration_limit", iterations)
+        self.highs.setOptionValue("ipm_iteration_limit", iterations)
+        self.highs.setOptionValue("mip_max_nodes", nodes)
+        self.highs.run()
+        info = self.highs.getInfo()
+        done = info.simplex_iteration_count, info.mip_node_count
+        left.charge(max(0, *(n / rate for n, rate in zip(done, WORK_PER_SECOND, strict=True))))

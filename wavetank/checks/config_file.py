@@ -1,0 +1,93 @@
+"""Reads ``.wavetank.yaml``, the configuration file of ``check``."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from pathlib import Path
+
+from attrs import frozen
+
+from wavetank.checks.acceptance import Acceptance
+from wavetank.checks.findings import FAIL_LEVELS
+from wavetank.manifests.files import read_texts
+from wavetank.manifests.located_yaml import Located, parse_documents
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+
+CONFIG_NAME = ".wavetank.yaml"
+
+
+@frozen
+class CheckConfig:
+    """The settings in a configuration file. Options on the command line take precedence."""
+
+    namespace: str = ""
+    fail_on: str = ""
+    accept: tuple[Acceptance, ...] = ()
+
+
+def find_repository_root() -> Path:
+    """Return the root of the Git repository around the working directory, or else that itself."""
+    here = Path.cwd()
+    return next((each for each in (here, *here.parents) if (each / ".git").exists()), here)
+
+
+def find_config() -> Path | None:
+    """Return the nearest configuration file, from the working directory up to the Git root."""
+    here, root = Path.cwd(), find_repository_root()
+    folders = (each for each in (here, *here.parents) if each.is_relative_to(root))
+    found = next((each for each in folders if (each / CONFIG_NAME).is_file()), None)
+    return found and (Path(CONFIG_NAME) if found == here else found / CONFIG_NAME)
+
+
+def read_config(path: Path | None) -> CheckConfig:
+    """Read a configuration file, or return the defaults for None. Raises ``BadInput``."""
+    if path is None:
+        return CheckConfig()
+    if not path.is_file():
+        raise BadInput(f"--config {path}: no such file")
+    ((file, text),) = read_texts(str(path.absolute()))
+    documents = [document for _, document in parse_documents(text, file)]
+    if len(documents) > 1:
+        raise _error(path, documents[1], "expected one YAML document")
+    keys = ("accept", "fail-on", "namespace")
+    fields = _mapping(path, documents[0], keys) if documents else {}
+    fail_on = _text(path, fields.get("fail-on"))
+    if fail_on and fail_on not in FAIL_LEVELS:
+        raise _error(path, fields["fail-on"], f"fail-on: choose from: {', '.join(FAIL_LEVELS)}")
+    entries = fields.get("accept", Located(None, 1))
+    if not isinstance(entries.value, list | None):
+        raise _error(path, entries, "accept: expected a list, such as [drain-outage]")
+    accept = tuple(_acceptance(path, entry) for entry in entries.value or ())
+    return CheckConfig(_text(path, fields.get("namespace")), fail_on, accept)
+
+
+def _acceptance(path: Path, entry: Located) -> Acceptance:
+    origin = f"{path}:{entry.line}"
+    if isinstance(entry.value, str):
+        return Acceptance.parse(entry.value, origin)
+    fields = _mapping(path, entry, ("id", "object", "reason"))
+    if not (name := _text(path, fields.get("id"))):
+        raise _error(path, entry, "the key id is missing; expected an id such as drain-outage")
+    return Acceptance(name, _text(path, fields.get("object")), origin)
+
+
+def _mapping(path: Path, node: Located, keys: Collection[str]) -> dict[str, Located]:
+    if not isinstance(node.value, dict):
+        raise _error(path, node, f"expected a mapping with the keys {', '.join(keys)}")
+    for key, value in node.value.items():
+        if key not in keys:
+            hint = did_you_mean(key, keys) or f"; choose from: {', '.join(keys)}"
+            raise _error(path, value, f"unknown key {truncate_name(key)!r}{hint}")
+    return node.value
+
+
+def _text(path: Path, node: Located | None) -> str:
+    if node is None:
+        return ""
+    if not isinstance(node.value, str):
+        raise _error(path, node, "expected a string")
+    return node.value
+
+
+def _error(path: Path, node: Located, message: str) -> BadInput:
+    return BadInput(f"{path}: line {node.line}: {message}")

@@ -1,0 +1,142 @@
+"""Finds the object, file and line that a finding of ``check`` points at."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.findings import ManifestFinding
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
+from wavetank.manifests import Manifests
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.model.same import once
+
+STDIN_NAME = "standard input"
+"""The ``file`` of a location in standard input."""
+
+_STRATEGY = ("spec.strategy", "spec.updateStrategy", "spec.replicas")
+_POD_SPEC = ("spec.template.spec", "spec.jobTemplate.spec.template.spec")
+_CONTAINERS = tuple(f"{path}.containers" for path in _POD_SPEC)
+_BUDGET = ("spec.minAvailable", "spec.maxUnavailable")
+
+WORKLOAD_FIELDS = {
+    "drain-outage": ("spec.replicas",),
+    "drain-two-nodes-outage": ("spec.replicas",),
+    "node-loss-outage": _POD_SPEC,
+    "zone-loss-outage": _POD_SPEC,
+    "rollout-outage": _STRATEGY,
+    "rollout-drops-requests": _CONTAINERS,
+}
+"""Findings about a Service that are fixed in its workload, with the fields to look for there."""
+
+USUAL_FIELDS = WORKLOAD_FIELDS | {
+    "deployment-paused": ("spec.paused",),
+    "hpa-exceeds-capacity": ("spec.maxReplicas",),
+    "hpa-fixed-replicas": ("spec.maxReplicas",),
+    "hpa-replicas-conflict": ("spec.replicas",),
+    "hpa-target-missing": ("spec.scaleTargetRef",),
+    "pdb-allows-all-evictions": _BUDGET,
+    "pdb-blocks-drain": _BUDGET,
+    "pdb-overlap": ("spec.selector",),
+    "pdb-selects-no-pods": ("spec.selector",),
+    "pods-unschedulable": _POD_SPEC,
+    "probe-port-undeclared": _CONTAINERS,
+    "rollout-blocked-by-volume": _STRATEGY,
+    "rollout-stuck": _STRATEGY,
+    "selector-overlap": ("spec.selector",),
+    "service-selects-no-pods": ("spec.selector",),
+    "service-selects-wrong-pods": ("spec.selector",),
+    "service-target-port-missing": ("spec.ports",),
+}
+"""For a finding without a ``field_path``, by id: the first of these fields that is set is used."""
+
+_MENTION = re.compile(r"\b(?=([A-Z][A-Za-z]+ [a-z0-9](?:[\w./-]*\w)?))")
+
+
+class ObjectIndex:
+    """Looks up the objects of manifests by the names that findings use for them."""
+
+    def __init__(self, manifests: Manifests) -> None:
+        self._manifests = manifests
+        self._places = dict(zip(map(id, manifests.objects), manifests.places, strict=False))
+        self._named = {
+            name: obj
+            for obj in manifests.objects
+            for meta in (obj.metadata,)
+            for name in (
+                kind_and_key_of(obj),
+                format_object_name(obj.kind, meta.namespace, meta.name),
+            )
+        }
+
+    def named(self, name: str) -> Any:
+        """Return the object ``Service default/web`` or ``Service web``, or None."""
+        return self._named.get(name)
+
+    def mentioned(self, lines: Iterable[str]) -> Any:
+        """Return the first object that the lines name, or None."""
+        names = (name for line in lines for name in _MENTION.findall(line))
+        return next((self._named[name] for name in names if name in self._named), None)
+
+    def subject(self, finding: ManifestFinding) -> Any:
+        """Return the object that the finding is about, or else the first that it names."""
+        return self.named(finding.about) or self.mentioned(finding.story)
+
+    def workloads_behind(self, obj: Any) -> list[Any]:
+        """Return the workloads that a Service or PodDisruptionBudget selects."""
+        if obj is None or obj.kind not in ("Service", "PodDisruptionBudget"):
+            return []
+        found = selected_workloads(self._manifests, obj)
+        return [self._named[kind_and_key_of(each.template_of)] for each in found]
+
+    def to_change(self, finding: ManifestFinding) -> Any:
+        """Return the object in which the finding is fixed, or None."""
+        subject = self.subject(finding)
+        if finding.field_path or finding.type.id not in WORKLOAD_FIELDS:
+            return subject
+        behind, text = self.workloads_behind(subject), " ".join(finding.story)
+        named = (obj for obj in behind if kind_and_key_of(obj) in text)
+        return next(named, behind[0] if behind else subject)
+
+    def place_of(self, obj: Any, fields: Iterable[str] = ()) -> SourceLocation | None:
+        """Return the location of the first of these fields that is set, or of the object.
+
+        Without an object, return that of the first workload, so that every finding has a location.
+        """
+        if obj is None:
+            objects = self._manifests.objects
+            obj = next(filter(pod_of, objects), objects[0] if objects else None)
+            fields = ()
+        place = self._places.get(id(obj))
+        if place is None or place.tree is None:
+            return place
+        for path in fields:
+            if (line := place.tree.line_of(path)) != place.tree.line_of(path.rpartition(".")[0]):
+                return evolve(place, line=line, path=path)
+        return place
+
+    def locate(self, finding: ManifestFinding) -> SourceLocation | None:
+        """Return the location of the finding, or None if the input has no objects."""
+        obj = self.to_change(finding)
+        place = self.place_of(obj, USUAL_FIELDS.get(finding.type.id, ()))
+        if finding.field_path and obj is not None and place is not None and place.tree is not None:
+            path = finding.field_path
+            return evolve(place, line=place.tree.line_of(path), path=path)
+        return place
+
+
+@once
+def object_index(manifests: Manifests) -> ObjectIndex:
+    """Return the index of these manifests, which is built once."""
+    return ObjectIndex(manifests)
+
+
+def format_location(place: SourceLocation, *, with_template: bool = True) -> str:
+    """Format a location as ``file:line``, followed by its Helm template if it has one."""
+    file = "<stdin>" if place.file == STDIN_NAME else place.file
+    template = f" ({place.template})" if place.template and with_template else ""
+    return f"{file}:{place.line}{template}"

@@ -1,0 +1,122 @@
+"""The shape of a workload: all that affects its rollout or eviction, apart from its size.
+
+Of workloads with one shape, only the largest needs to be simulated. A field is part of the shape
+unless it is listed here as irrelevant, so an unknown field makes more simulations and hides none.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.model.api.codec import decode
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.kubectl import WORKLOADS
+
+IRRELEVANT_CONTAINER_FIELDS = frozenset(
+    {"name", "image", "imagePullPolicy", "command", "args", "workingDir", "env", "envFrom"}
+    | {"resources", "volumeMounts", "securityContext", "ports"}
+)
+IRRELEVANT_POD_FIELDS = frozenset(
+    {"serviceAccount", "serviceAccountName", "automountServiceAccountToken", "securityContext"}
+    | {"imagePullSecrets"}
+)
+"""These decide whether a pod starts at all, which is checked for every workload at startup."""
+
+PROBE_HANDLERS = frozenset({"exec", "grpc", "httpGet", "tcpSocket"})
+NODE_LOCAL_VOLUMES = frozenset({"configMap", "secret", "emptyDir", "projected", "downwardAPI"})
+
+
+def workload_shapes(plane: ControlPlane) -> dict[str, str]:
+    """Return the shape of each workload, by kind and key."""
+    owners = {kind_and_key_of(o): o for kind in WORKLOADS for o in plane.objects(kind.kind)}
+    related: dict[str, list[str]] = {name: [] for name in owners}
+
+    def selected(selector: LabelSelector | None, namespace: str | None) -> list[str]:
+        return [
+            name
+            for name, owner in owners.items()
+            if namespace in (None, owner.metadata.namespace)
+            and matches(selector, owner.spec.template.labels)
+        ]
+
+    def relate(obj: Any, selector: LabelSelector | None, description: str) -> None:
+        """An object that selects several workloads is named, since it ties them together."""
+        names = selected(selector, obj.metadata.namespace)
+        for name in names:
+            related[name].append(description if len(names) == 1 else kind_and_key_of(obj))
+
+    for service in plane.objects("Service"):
+        if service.spec.selector:
+            relate(service, LabelSelector(service.spec.selector), service.kind)
+    for budget in plane.objects("PodDisruptionBudget"):
+        spec = encode_object(budget)["spec"] | {"selector": None}
+        relate(budget, budget.spec.selector, json.dumps(spec, sort_keys=True))
+    for scaler in plane.objects("HorizontalPodAutoscaler"):
+        to = scaler.spec.scale_target_ref
+        target = f"{to.kind} {scaler.metadata.namespace}/{to.name}"
+        related.get(target, []).append(kind_and_key_of(scaler))
+    specs = {name: _relevant_spec(owner) for name, owner in owners.items()}
+    for name, spec in specs.items():
+        for term in _selecting_terms(spec["template"]):
+            names = selected(decode(LabelSelector, term["labelSelector"]), None)
+            if names == [name]:
+                term["labelSelector"] = "own pods"
+            else:
+                for other in names:
+                    related[other].append(name)
+    return {
+        name: json.dumps(
+            (owner.kind, owner.metadata.namespace, specs[name], sorted(related[name])),
+            sort_keys=True,
+        )
+        for name, owner in owners.items()
+    }
+
+
+def pod_size(owner: Any) -> Counter[str]:
+    """Return the requests and limits of a workload's pod, summed for each kind of container."""
+    spec, size = owner.spec.template.spec, Counter[str]()
+    for part, containers in (("init", spec.init_containers), ("main", spec.containers)):
+        for resources in (each.resources for each in containers):
+            for bound, amounts in (("requests", resources.requests), ("limits", resources.limits)):
+                size.update({f"{part} {bound} {name}": n for name, n in amounts.items()})
+    return size
+
+
+def _relevant_spec(owner: Any) -> dict[str, Any]:
+    spec = encode_object(owner)["spec"]
+    pod = _without(spec["template"]["spec"], IRRELEVANT_POD_FIELDS)
+    for part in ("containers", "initContainers"):
+        pod[part] = [_relevant_container(each, pod) for each in pod.get(part) or ()]
+    pod["volumes"] = [each for each in pod.get("volumes") or () if not NODE_LOCAL_VOLUMES & {*each}]
+    annotations = owner.spec.template.annotations.items()
+    declared = {key: value for key, value in annotations if "wavetank" in key}
+    return _without(spec, {"selector", "serviceName"}) | {"template": [pod, declared]}
+
+
+def _relevant_container(container: dict[str, Any], pod: dict[str, Any]) -> dict[str, Any]:
+    kept = {
+        key: _without(value, PROBE_HANDLERS) if key.endswith("Probe") else value
+        for key, value in _without(container, IRRELEVANT_CONTAINER_FIELDS).items()
+    }
+    ports = container.get("ports") or ()
+    return kept | {"ports": [p for p in ports if p.get("hostPort") or pod.get("hostNetwork")]}
+
+
+def _without(fields: dict[str, Any], keys: frozenset[str] | set[str]) -> dict[str, Any]:
+    return {key: value for key, value in fields.items() if key not in keys}
+
+
+def _selecting_terms(data: Any) -> Iterator[dict[str, Any]]:
+    """Yield the affinity terms and spread constraints in JSON data."""
+    if isinstance(data, dict) and data.get("labelSelector") is not None:
+        yield data
+    elif isinstance(data, dict | list):
+        for each in data.values() if isinstance(data, dict) else data:
+            yield from _selecting_terms(each)

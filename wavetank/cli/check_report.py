@@ -1,0 +1,193 @@
+"""The text report of ``wavetank check``: errors first, then warnings, one-line notes, a summary."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+
+from wavetank.checks.config_file import CONFIG_NAME
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.formats import finding_of_counterexample
+from wavetank.checks.locations import ObjectIndex, format_location, object_index
+from wavetank.checks.runner import SECONDS_PER_POD, CheckResult
+from wavetank.checks.severities import routine_note_of
+from wavetank.checks.small_cluster import estimate_pods
+from wavetank.cli.options import format_skipped
+from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_line
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.plurals import format_count
+from wavetank.inventory.nodes import describe_generated_nodes
+from wavetank.report.terminal import format_counterexample, replay_command
+from wavetank.traces.trace import Trace
+from wavetank.variants.restrictions import fault_limits
+
+WIDTH = 120
+"""Lines are wrapped at this width, because CI logs do not wrap them between words."""
+
+SEPARATELY_SIMULATED_KINDS = (
+    *("Ingress", "ServiceAccount", "PersistentVolumeClaim", "PriorityClass", "RuntimeClass"),
+    *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
+)
+"""Kinds that have dedicated simulations, although a hunt may only store them."""
+
+MAX_PRINTED_WARNINGS = 3
+"""Maximum number of warnings printed per type and fix. Errors use :data:`MAX_LISTED_FINDINGS`."""
+
+MAX_LISTED_FINDINGS = 20
+"""Maximum number of omitted findings whose objects are listed by name."""
+
+SavedTraces = Mapping[Trace, Path | None]
+
+
+def print_report(checked: CheckResult, saved: SavedTraces) -> None:
+    """Print the findings, what was not checked, and the summary."""
+    index = object_index(checked.manifests)
+    for severity in Severity:
+        groups = list(group_causes([each for each in checked.causes if each.weight is severity]))
+        for group in groups:
+            if severity is Severity.NOTE and not is_verbose():
+                print_line(_format_note(group, index))
+            else:
+                _print_block(group[0], _format_findings(group, index, saved))
+        for trace in checked.result.traces:
+            if (finding := finding_of_counterexample(trace)).weight is severity:
+                _print_block(finding, _format_counterexample(finding, trace, index, saved))
+    for line in _format_scope(checked):
+        print_line(wrap_line(line, WIDTH))
+    print_result(format_summary(checked))
+
+
+def group_causes(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFinding]]:
+    """Group findings by type and severity, in order of first appearance."""
+    groups: dict[tuple[str, Severity], list[ManifestFinding]] = {}
+    for cause in causes:
+        groups.setdefault((cause.type.headline, cause.weight), []).append(cause)
+    yield from groups.values()
+
+
+def _print_block(finding: ManifestFinding, lines: Iterator[str]) -> None:
+    print_line(f"{finding.weight.label}: {finding.type.headline} [{finding.type.id}]", style="bold")
+    for line in lines:
+        print_line(wrap_line(f"  {line}", WIDTH))
+    print_line()
+
+
+def _format_findings(
+    findings: Sequence[ManifestFinding], index: ObjectIndex, saved: SavedTraces
+) -> Iterator[str]:
+    """Format findings of one type: for each fix, the affected objects and one reproduction."""
+    is_detailed = findings[0].weight is Severity.WRONG or is_verbose()
+    limit = MAX_LISTED_FINDINGS if is_detailed else MAX_PRINTED_WARNINGS
+    for suggestion in dict.fromkeys(each.suggestion for each in findings):
+        same_fix = [each for each in findings if each.suggestion == suggestion]
+        for each in same_fix[:limit]:
+            if place := index.locate(each):
+                yield format_location(place)
+            yield from (f"  {line}" for line in each.story)
+        omitted = [each.about or each.story[0] for each in same_fix[limit:]]
+        yield from describe_similar(omitted, MAX_LISTED_FINDINGS)
+        yield f"fix: {suggestion}"
+        first = next((each for each in same_fix if each.shown is not None), same_fix[0])
+        if first.shown is not None:
+            if is_detailed and first.happened:
+                yield "steps to reproduce (no random faults):"
+                yield from (f"  {line}" for line in first.happened)
+            yield from _format_replay(first.shown, saved)
+
+
+def _format_counterexample(
+    finding: ManifestFinding, trace: Trace, index: ObjectIndex, saved: SavedTraces
+) -> Iterator[str]:
+    if place := index.locate(finding):
+        yield format_location(place)
+    yield f"{trace.invariant} in {format_count(len(trace.actions), 'step')}:"
+    yield from format_counterexample(trace)
+    yield from _format_replay(trace, saved)
+
+
+def _format_replay(trace: Trace, saved: SavedTraces) -> Iterator[str]:
+    if (path := saved.get(trace)) is not None:
+        yield f"replay it: {replay_command(trace, path)}"
+
+
+def _format_note(notes: Sequence[ManifestFinding], index: ObjectIndex) -> str:
+    """Format all notes of one type as one line, with the location of the first."""
+    first = notes[0]
+    place, obj = index.locate(first), index.to_change(first)
+    where = f"{format_location(place, with_template=False)}: " if place else ""
+    changed = {id(index.to_change(each) or each) for each in notes}
+    others = len(changed) + len({name for each in notes for name in each.others}) - 1
+    more = f" and {others:,} more" if others else ""
+    short = routine_note_of(first)
+    if short is not None and obj is not None:
+        text = f"{obj.metadata.name}{more}: {short.problem}; {short.fix}"
+        return f"note: {where}{text} [{first.type.id}]"
+    text = f"{first.story[0]}{more and f' ({more.strip()})'}; fix: {first.suggestion}"
+    return wrap_line(f"note: {where}{text} [{first.type.id}]", WIDTH)
+
+
+def _format_scope(checked: CheckResult) -> Iterator[str]:
+    """Yield what was not checked and, with ``--verbose``, what was assumed and simulated."""
+    manifests, days = checked.manifests, checked.days
+    if is_verbose():
+        yield from format_skipped(manifests, SEPARATELY_SIMULATED_KINDS)
+        if checked.made_up and days.is_at_rest:
+            yield describe_generated_nodes(checked.config.nodes)
+        if not checked.not_hunted:
+            yield from _format_coverage(checked)
+    else:
+        if checked.is_undecided and manifests.skipped:
+            yield format_skipped(manifests)[0]
+        for line in manifests.passed_over:
+            if "Helm creates it only" not in line and f"{CONFIG_NAME}: " not in line:
+                yield f"skipped: {line}"
+    yield from checked.gaps
+    if not (checked.not_hunted or days.is_at_rest or checked.result.interrupted):
+        yield "no rollout or drain was simulated: the cluster did not converge"
+    if days.parts:
+        seconds = round(SECONDS_PER_POD * estimate_pods(checked.config)) + 1
+        yield (
+            f"this large cluster was simulated in parts, one per workload type ({days.parts:,}); "
+            f"to check capacity after a drain or a zone loss, use --timeout {seconds}s"
+        )
+
+
+def _format_coverage(checked: CheckResult) -> Iterator[str]:
+    result, config = checked.result, checked.config
+    invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
+    faults = ", ".join(f"{name}={n}" for name, n in fault_limits(config).items()) or "none"
+    yield f"simulated without random faults, one at a time: {checked.days}"
+    yield (
+        f"fault injection: {format_count(result.episodes, 'run')}, "
+        f"{format_count(len(config.objects), 'object')}, "
+        f"{format_count(len(config.nodes), 'node')}, {format_count(len(invariants), 'invariant')}"
+    )
+    yield f"maximum faults per run: {faults}"
+    if result.unreached:
+        yield f"{format_count(len(result.unreached), 'coverage target')} not reached:"
+        docs = {inv.name: inv.doc.partition("\n\n")[0] for inv in result.invariants}
+        yield from (f"  {' '.join(docs[name].split())} [{name}]" for name in result.unreached)
+
+
+def format_summary(checked: CheckResult) -> str:
+    """Return the last line: the verdict, the numbers of findings, and what was simulated."""
+    result, days = checked.result, checked.days
+    if checked.problems:
+        counts = [format_count(checked.problems, "error")]
+    elif checked.is_undecided or result.interrupted:
+        counts = ["undecided, the check is incomplete"]
+    else:
+        counts = ["no errors"]
+    numbers = (checked.warnings, "warning"), (checked.notes, "note")
+    counts += [format_count(number, noun) for number, noun in numbers if number]
+    if checked.accepted:
+        counts.append(f"{len(checked.accepted):,} accepted")
+    done = []
+    if days.tried:
+        done.append(format_count(len(days.tried), "operation"))
+    if result.episodes:
+        done.append(f"{format_count(result.steps, 'step')} with faults")
+    nodes = format_count(len(checked.config.nodes), "generated node" if checked.made_up else "node")
+    scope = f"simulated {' and '.join(done)} on {nodes}" if done else "nothing was simulated"
+    suffix = ", interrupted" if result.interrupted else ""
+    return f"{', '.join(counts)}; {scope}, seed {result.seed}{suffix}"
