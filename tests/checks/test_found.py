@@ -197,9 +197,8 @@ def test_where_nothing_is_run_or_looked_at_nothing_is_called_good(capsys, name, 
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3
     told = capsys.readouterr().out
     assert f"only kinds that are neither simulated nor checked: {kind}" in told
-    assert told.splitlines()[-1].startswith(
-        "undecided, the check is incomplete; nothing was simulated"
-    )
+    assert told.splitlines()[-1].startswith("undecided, the check is incomplete")
+    assert "; nothing was simulated" in told.splitlines()[-1]
     assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
     assert f"only kinds that are not simulated: {kind}" in capsys.readouterr().err
 

@@ -12,7 +12,7 @@ from wavetank.checks.findings import ManifestFinding
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
 from wavetank.manifests import Manifests
-from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.located_yaml import Located, SourceLocation
 from wavetank.model.same import once
 
 STDIN_NAME = "standard input"
@@ -72,6 +72,12 @@ class ObjectIndex:
                 format_object_name(obj.kind, meta.namespace, meta.name),
             )
         }
+        for each in manifests.stand_ins:
+            if (obj := self._named.get(each.title)) is not None:
+                resource = each.resource
+                short = format_object_name(resource.kind, resource.namespace, resource.name)
+                self._named.setdefault(resource.title, obj)
+                self._named.setdefault(short, obj)
 
     def named(self, name: str) -> Any:
         """Return the object ``Service default/web`` or ``Service web``, or None."""
@@ -115,8 +121,8 @@ class ObjectIndex:
         if place is None or place.tree is None:
             return place
         for path in fields:
-            if (line := place.tree.line_of(path)) != place.tree.line_of(path.rpartition(".")[0]):
-                return evolve(place, line=line, path=path)
+            if _is_set(place.tree, path):
+                return evolve(place, line=place.tree.line_of(path), path=path)
         return place
 
     def locate(self, finding: ManifestFinding) -> SourceLocation | None:
@@ -127,6 +133,13 @@ class ObjectIndex:
             path = finding.field_path
             return evolve(place, line=place.tree.line_of(path), path=path)
         return place
+
+
+def _is_set(node: Located, path: str) -> bool:
+    """Return whether the manifest sets the field. Keys may contain dots."""
+    fields = node.value if isinstance(node.value, dict) else {}
+    key, _, rest = path.partition(".")
+    return path in fields or (key in fields and _is_set(fields[key], rest))
 
 
 @once
