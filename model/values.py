@@ -6,8 +6,8 @@ methods differ:
 - ``__init__`` stores the fields directly, where attrs calls ``object.__setattr__`` for each. A
   large instance belongs to a writable subclass until it is filled, and no other code sees it.
 - ``__eq__`` does not descend into identical fields. Successive states share most of their parts.
-- Methods are compiled once for each number of fields, not for each class, which halves the time
-  that it takes to import the model.
+- Methods are compiled once for each number of fields, not for each class, and only on first use.
+  That more than halves the time that it takes to import the model.
 
 ``plain_classes.py`` builds most classes without running attrs. A class with options or fields
 that these methods do not support keeps those of attrs.
@@ -118,10 +118,25 @@ def _compared_fields(cls: Any) -> list[str]:
     return [each.name for each in fields if each.eq]
 
 
+class _LazyMethod:
+    """A descriptor that builds a method on first access and replaces itself with it."""
+
+    __slots__ = ("_build", "_name", "_owner")
+
+    def __init__(self, owner: type, name: str, build: Callable[[], Any]) -> None:
+        self._owner, self._name, self._build = owner, name, build
+
+    def __get__(self, instance: Any, owner: type | None = None) -> Any:
+        method = self._build()
+        setattr(self._owner, self._name, method)
+        return method.__get__(instance, owner)
+
+
 def _add_comparison(cls: Any, names: list[str], caches_hash: bool) -> None:
     scope = {"_salt": hash(cls.__qualname__), "_set": object.__setattr__}
-    cls.__eq__ = _method(cls, _eq_source, names, scope)
-    cls.__hash__ = _method(cls, _cached_hash_source if caches_hash else _hash_source, names, scope)
+    hash_source = _cached_hash_source if caches_hash else _hash_source
+    cls.__eq__ = _LazyMethod(cls, "__eq__", partial(_method, cls, _eq_source, names, scope))
+    cls.__hash__ = _LazyMethod(cls, "__hash__", partial(_method, cls, hash_source, names, scope))
 
 
 def _is_plain(cls: Any, fields: Sequence[Any]) -> bool:
@@ -141,20 +156,32 @@ def _is_plain(cls: Any, fields: Sequence[Any]) -> bool:
 
 
 def _add_construction(cls: Any, fields: Sequence[Any]) -> None:
+    scope: dict[str, Any] = {"_frozen": cls, "_set_class": _set_class, "_new": object.__new__}
+    cls.__init__ = _LazyMethod(cls, "__init__", partial(_constructor, cls, fields, scope))
+    WRITABLE_COPIERS[cls] = partial(_first_copy, cls, fields, scope)
+
+
+def _add_writable_class(cls: Any, scope: dict[str, Any]) -> None:
+    if "_writable" not in scope:
+        unguarded = {"__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
+        scope["_writable"] = type(cls)(cls.__name__, (cls,), {"__slots__": (), **unguarded})
+
+
+def _first_copy(cls: Any, fields: Sequence[Any], scope: dict[str, Any], instance: Any) -> Any:
+    """Build and register the copier of a class, and return a writable copy of the instance."""
+    _add_writable_class(cls, scope)
+    names, caches_hash = [each.name for each in fields], hasattr(cls, CACHED_HASH)
+    copier = WRITABLE_COPIERS[cls] = _method(cls, _copy_source, names, scope, caches_hash)
+    return copier(instance)
+
+
+def _constructor(cls: Any, fields: Sequence[Any], scope: dict[str, Any]) -> Any:
     caches_hash = hasattr(cls, CACHED_HASH)
     names = [each.name for each in fields]
     slots = [*names, CACHED_HASH] if caches_hash else names
-    unguarded = {"__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
-    scope = {
-        "_frozen": cls,
-        "_writable": type(cls)(cls.__name__, (cls,), {"__slots__": (), **unguarded}),
-        "_general": partial(_fill_slots, slots),
-        "_set_class": _set_class,
-        "_new": object.__new__,
-        "_type": type,
-    }
-    WRITABLE_COPIERS[cls] = _method(cls, _copy_source, names, scope, caches_hash)
     if len(slots) > _FEW_SLOTS:
+        _add_writable_class(cls, scope)
+        scope.update(_general=partial(_fill_slots, slots), _type=type)
         init = _method(cls, _init_source, names, scope, caches_hash)
     else:
         for number, name in enumerate(slots):
@@ -166,7 +193,7 @@ def _add_construction(cls: Any, fields: Sequence[Any]) -> None:
     declared.__annotations__ = {f.name: f.type for f in fields if f.type} | {"return": None}
     defaults = tuple([each.default for each in fields if each.default is not attrs.NOTHING])
     init.__defaults__ = declared.__defaults__ = defaults or None
-    cls.__init__ = update_wrapper(init, declared)
+    return update_wrapper(init, declared)
 
 
 def _fill_slots(slots: list[str], instance: Any, *values: Any) -> None:
