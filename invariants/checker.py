@@ -108,7 +108,7 @@ class Checker(Generic[W]):
         readings = CheckerState(monitors, tuple(possible), ghosts)
         views = self._turns.sides(None, world).now
         evidence: EvidenceList = []
-        for group in self._turns.asked(_ALL_CHANGED):
+        for group in self._turns.asked(_ALL_CHANGED, self._turns.unmet(views)):
             for inv in (*group.whole, *group.each):
                 evaluate_in_full(inv, views[group.place], ghosts, evidence)
         return self.reach(readings, world), group_findings(without_excused(evidence, ghosts))
@@ -123,32 +123,41 @@ class Checker(Generic[W]):
         turns, observed = self._turns, transition.observed
         sides = turns.sides(before, transition.world)
         was, now, changed = sides.was, sides.now, sides.changed
-        subscribers = turns.concerned_by(observed) if observed else _NO_SUBSCRIBERS
+        unmet = moved = 0
+        for place in turns.unmet_places:  # turns.unmet(now), inlined
+            unmet |= now[place]
+        subscribers = turns.concerned_by(observed, unmet) if observed else _NO_SUBSCRIBERS
         old_ghosts = ghosts = readings.ghosts
         ghost_history: list[NamedValues] = []
-        for seen, folded in zip(observed, subscribers.ghosts):  # noqa: B905  (equally long)
+        for folded in subscribers.ghosts:
+            seen = observed[len(ghost_history)]
             ghost_history.append(ghosts)
-            for name, fold, place in folded:
+            for name, fold, place, bit in folded:
                 previous = ghosts.get(name)  # faster than `[]` on a subclass of dict
                 if (value := fold(previous, was[place], seen, now[place])) is not previous:
                     ghosts = ghosts.set(name, value)
-        for name, fold, place in turns.folded(changed):
-            ghosts = ghosts.set(name, fold(ghosts[name], was[place], None, now[place]))
+                    moved |= bit
+        for name, fold, place, bit in turns.folded(changed, unmet):
+            previous = ghosts.get(name)
+            if (value := fold(previous, was[place], None, now[place])) is not previous:
+                ghosts = ghosts.set(name, value)
+                moved |= bit
         if ghosts is not old_ghosts:
-            changed |= turns.moved(old_ghosts, ghosts)
+            turns.last_moved = old_ghosts, ghosts, moved
+            changed |= moved
         evidence: EvidenceList = []
-        if due := turns.asked(changed):
+        if due := turns.asked(changed, unmet, type(action)):
             evaluate_groups(due, sides, action, ghosts, evidence)
-        rows = []
+        rows = [observed]
         for select in subscribers.shown:
             rows.append(select(observed))
-        for inv, check, place, row, read in subscribers.seeing:
+        for inv, check, place, row, read, reads_several in subscribers.seeing:
             if read is None:
                 messages = check(was[place], action, now[place], rows[row])
-            elif len(inv.ghosts) == 1:  # a call that unpacks its arguments is much slower
-                messages = check(was[place], action, now[place], rows[row], read(ghosts))
-            else:
+            elif reads_several:  # a call that unpacks its arguments is much slower
                 messages = check(was[place], action, now[place], rows[row], *read(ghosts))
+            else:
+                messages = check(was[place], action, now[place], rows[row], read(ghosts))
             for sentence in messages:
                 evidence.append((inv, sentence))
         monitors = readings.monitors

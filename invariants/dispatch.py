@@ -14,7 +14,7 @@ from typing import Any
 from wavetank.invariants.evaluation import Deliveries, InvariantGroup, NamedValues
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.step_diff import ComponentViews, Projection, StepDiff
+from wavetank.invariants.step_diff import ComponentViews, Projection, StepDiff, canonical_view, depending_on_all
 from wavetank.invariants.topics import Filtered, passes_filters, topic_getter
 from wavetank.model.values import frozen
 from wavetank.model.world import Observation
@@ -25,11 +25,17 @@ _CACHE_SIZE = 4096
 _TARGET_SETS = 256
 """Maximum number of sets of unreached coverage targets for which the selection is cached."""
 
-IndexedGhosts = tuple[tuple[str, Callable[..., Any], int], ...]
-"""Ghost variables, each as its name, its fold function and the view index of its component."""
+_CHECK_THEIR_NEEDS = (Kind.SOMETIMES, Kind.EVENTUALLY)
+"""The kinds whose ``needs`` the checker evaluates directly."""
+
+IndexedGhosts = tuple[tuple[str, Callable[..., Any], int, int], ...]
+"""Ghost variables, each as its name, its fold function, the view index of its component, and its
+bit in change masks (0 if no state invariant reads it).
+"""
 
 _Readers = tuple[list[Ghost[Any]], list[tuple[int, Invariant]]]
-_Receivers = tuple[IndexedGhosts, list[int]]
+_Receivers = tuple[list[Ghost[Any]], list[int]]
+_Predicate = Callable[[Any], bool]
 
 
 @frozen
@@ -37,15 +43,17 @@ class Subscribers:
     """The ghost variables and invariants that receive a sequence of observations.
 
     - ``ghosts``: for each observation, the ghost variables that receive it.
-    - ``shown``: functions that each select a subsequence of the observations.
+    - ``shown``: functions that each select a subsequence of the observations. Index 0 stands for
+      all of them, so the first function has index 1.
     - ``seeing``: the ``transition`` invariants that receive any, each with its function, its view
-      index, its index in ``shown``, and a getter of its ghost variables if it reads any.
+      index, its index in ``shown``, a getter of its ghost variables if it reads any, and whether it
+      reads several.
     - ``histories``: the monitors that receive any.
     """
 
     ghosts: tuple[IndexedGhosts, ...] = ()
     shown: tuple[Projection, ...] = ()
-    seeing: tuple[tuple[Invariant, Callable[..., Any], int, int, Projection | None], ...] = ()
+    seeing: tuple[tuple[Invariant, Callable[..., Any], int, int, Projection | None, bool], ...] = ()
     histories: Deliveries = ()
 
 
@@ -84,12 +92,24 @@ def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
     return tuple(found.values())
 
 
+def _unmet_mask(bits: Mapping[_Predicate, int]) -> Projection:
+    """Return a view that gives the bits of the predicates that are false of a component."""
+
+    def unmet(part: Any) -> int:
+        return sum([bit for needs, bit in bits.items() if not needs(part)])
+
+    return depending_on_all(unmet, bits)
+
+
 class Dispatcher:
     """An index of invariants and their ``ghosts`` by the views of the ``parts`` that they read.
 
     Each view and each ghost variable has a bit. Given the mask of changed bits, ``asked`` returns
     the invariants to evaluate, and ``folded`` the ghost variables to update. ``targets`` is the
     last result of ``seek``.
+
+    Each ``needs`` predicate has a bit in a second mask, ``unmet``, which the views at
+    ``unmet_places`` add up to. Readers whose bit is set there are left out of every selection.
     """
 
     def __init__(self, parts: Mapping[str, Projection], invariants: tuple[Invariant, ...]) -> None:
@@ -103,10 +123,15 @@ class Dispatcher:
         readers: tuple[Invariant | Ghost[Any], ...] = (*invariants, *self.ghosts)
         for reader in readers:
             reads = None if isinstance(reader, Ghost) else reader.reads or reader.each
+            reads, when = canonical_view(reads), canonical_view(reader.when)
             views.setdefault((reader.component, None), len(views))
             place = self._places[reader] = views.setdefault((reader.component, reads), len(views))
-            trigger = views.setdefault((reader.component, reader.when or reads), len(views))
+            trigger = views.setdefault((reader.component, when or reads), len(views))
             self._needs[reader] = 1 << place | 1 << trigger
+        self._gates: dict[Any, int] = dict.fromkeys(readers, 0)
+        gates = self._number_gates(readers)
+        self.unmet_places = tuple([views.setdefault(each, len(views)) for each in gates])
+        unread = set(views.values()) - {*self._places.values(), *self.unmet_places}
         self._nothing = [None] * (2 * len(views))  # each component also has a spare place
         self._branches = tuple(
             ComponentViews(
@@ -114,6 +139,7 @@ class Dispatcher:
                 place,
                 tuple((at, view) for (of, view), at in views.items() if of == name and view),
                 len(views) + place,
+                unread,
             )
             for (name, whole), place in views.items()
             if whole is None
@@ -123,7 +149,7 @@ class Dispatcher:
         self._bits = {
             g.name: 1 << at for at, g in enumerate(_collect_ghosts(state_checks), len(views))
         }
-        self._last_moved: tuple[NamedValues | None, NamedValues | None, int] = None, None, 0
+        self.last_moved: tuple[NamedValues | None, NamedValues | None, int] = None, None, 0
         self._woken_by = {i: sum({self._bits[g.name] for g in i.ghosts}) for i in state_checks}
         self._ghost_getters = {
             i: itemgetter(*(g.name for g in i.ghosts)) if i.ghosts else None for i in invariants
@@ -140,6 +166,21 @@ class Dispatcher:
         self.targets = self._targets_of(())
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
         self._of_type: Callable[[type], _Readers] = lru_cache(_CACHE_SIZE)(self._readers_of)
+
+    def _number_gates(self, readers: Iterable[Invariant | Ghost[Any]]) -> list[tuple[str, Projection]]:
+        """Give each ``needs`` predicate a bit, and return each component's view of those bits."""
+        gates: dict[str, dict[_Predicate, int]] = {}
+        for reader in readers:
+            is_stepwise = isinstance(reader, Ghost) or reader.kind not in _CHECK_THEIR_NEEDS
+            if reader.needs is not None and is_stepwise:
+                bit = 1 << sum(map(len, gates.values()))
+                bits = gates.setdefault(reader.component, {})
+                self._gates[reader] = bits.setdefault(reader.needs, bit)
+        return [(component, _unmet_mask(bits)) for component, bits in gates.items()]
+
+    def unmet(self, views: list[Any]) -> int:
+        """Return the mask of the ``needs`` predicates that are false in a state."""
+        return sum([views[place] for place in self.unmet_places])
 
     def sides(self, before: Any, after: Any) -> StepDiff:
         """Return the views before and after a step, reusing those of the previous call."""
@@ -170,7 +211,7 @@ class Dispatcher:
 
     def moved(self, had: NamedValues | None, ghosts: NamedValues) -> int:
         """Return the mask of ghost variables that differ from ``had``, or of all if it is None."""
-        last_had, last_ghosts, bits = self._last_moved
+        last_had, last_ghosts, bits = self.last_moved
         if last_had is had and last_ghosts is ghosts:
             return bits
         bits, changed = 0, None if had is None else ghosts.keys_changed(had)
@@ -178,38 +219,43 @@ class Dispatcher:
             bit = self._bits.get(name)
             if bit and (had is None or had[name] is not ghosts[name]):
                 bits |= bit
-        self._last_moved = had, ghosts, bits
+        self.last_moved = had, ghosts, bits
         return bits
 
     def _by_change(
         self, invariants: Iterable[Invariant]
-    ) -> Callable[[int], tuple[InvariantGroup, ...]]:
+    ) -> Callable[..., tuple[InvariantGroup, ...]]:
         groups: dict[int, list[tuple[Invariant, int, int]]] = {}
         for inv in invariants:
             row = inv, self._needs[inv], self._woken_by.get(inv, 0)
             groups.setdefault(self._places[inv], []).append(row)
 
         @lru_cache(_CACHE_SIZE)
-        def turns(changed: int) -> tuple[InvariantGroup, ...]:
+        def turns(changed: int, unmet: int = 0, action: type = object) -> tuple[InvariantGroup, ...]:
             found = []
             for place, group in groups.items():
                 due = [inv for inv, needs, by in group if changed & needs == needs or changed & by]
+                due = [inv for inv in due if self._applies(inv, unmet, action)]
                 if due:
                     found.append(InvariantGroup.of(place, due))
             return tuple(found)
 
         return turns
 
-    def _folded(self, changed: int) -> IndexedGhosts:
+    def _applies(self, inv: Invariant, unmet: int, action: type) -> bool:
+        return not self._gates[inv] & unmet and (not inv.actions or issubclass(action, inv.actions))
+
+    def _folded(self, changed: int, unmet: int = 0) -> IndexedGhosts:
         due = (g for g in self.ghosts if not g.sees and not self._needs[g] & ~changed)
-        return self._indexed(due)
+        return self._indexed(due, unmet)
 
-    def _indexed(self, ghosts: Iterable[Ghost[Any]]) -> IndexedGhosts:
-        return tuple([(g.name, g.fold, self._places[g]) for g in ghosts])
+    def _indexed(self, ghosts: Iterable[Ghost[Any]], unmet: int) -> IndexedGhosts:
+        live = (g for g in ghosts if not self._gates[g] & unmet)
+        return tuple([(g.name, g.fold, self._places[g], self._bits.get(g.name, 0)) for g in live])
 
-    def concerned_by(self, observed: tuple[Observation, ...]) -> Subscribers:
+    def concerned_by(self, observed: tuple[Observation, ...], unmet: int = 0) -> Subscribers:
         """Return the subscribers to these observations, cached by their topics."""
-        topics: tuple[Hashable, ...] = ()
+        topics: tuple[Hashable, ...] = (unmet,)
         for seen in observed:
             topic_of = self._topic_getters.get(type(seen)) or self._add_topic_getter(type(seen))
             topics += (topic_of(seen),)
@@ -218,8 +264,8 @@ class Dispatcher:
             if len(self._concerned) >= _CACHE_SIZE:
                 self._concerned.clear()
                 self._of_topic.clear()
-            receivers = list(map(self._receivers_of, observed, topics))
-            found = self._concerned[topics] = self._subscribers(receivers)
+            receivers = list(map(self._receivers_of, observed, topics[1:]))
+            found = self._concerned[topics] = self._subscribers(receivers, unmet)
         return found
 
     def _add_topic_getter(self, seen: type) -> Callable[[Any], Hashable]:
@@ -228,23 +274,26 @@ class Dispatcher:
         getter = self._topic_getters[seen] = topic_getter(seen, readers)
         return getter
 
-    def _subscribers(self, receivers: list[_Receivers]) -> Subscribers:
+    def _subscribers(self, receivers: list[_Receivers], unmet: int) -> Subscribers:
         received: dict[int, tuple[int, ...]] = {}
         for at, (_, numbers) in enumerate(receivers):
             for number in numbers:
                 received[number] = (*received[number], at) if number in received else (at,)
-        rows: dict[tuple[int, ...], int] = {}
+        rows = {tuple(range(len(receivers))): 0}
         seeing, histories = [], []
         for number in sorted(received):
             inv, places = self._invariants[number], received[number]
+            if self._gates[inv] & unmet:
+                continue
+            reading = self._ghost_getters[inv], len(inv.ghosts) > 1
             if inv.kind is Kind.HISTORY:
-                histories.append((inv, inv.check, self._ghost_getters[inv], places))
+                histories.append((inv, inv.name, inv.start, inv.check, *reading, places))
             else:
                 row = rows.setdefault(places, len(rows))
-                seeing.append((inv, inv.check, self._places[inv], row, self._ghost_getters[inv]))
+                seeing.append((inv, inv.check, self._places[inv], row, *reading))
         return Subscribers(
-            tuple([ghosts for ghosts, _ in receivers]),
-            tuple(map(_tuple_getter, rows)),
+            tuple([self._indexed(ghosts, unmet) for ghosts, _ in receivers]),
+            tuple(map(_tuple_getter, list(rows)[1:])),
             tuple(seeing),
             tuple(histories),
         )
@@ -255,7 +304,7 @@ class Dispatcher:
         if found is None:
             ghosts, invariants = self._of_type(type(seen))
             found = self._of_topic[topic] = (
-                self._indexed(g for g in ghosts if passes_filters(seen, g)),
+                [g for g in ghosts if passes_filters(seen, g)],
                 [number for number, inv in invariants if passes_filters(seen, inv)],
             )
         return found

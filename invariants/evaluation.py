@@ -34,10 +34,11 @@ EvidenceList: TypeAlias = list[tuple[Invariant, str]]
 """Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
 
 Deliveries: TypeAlias = tuple[
-    tuple[Invariant, Callable[..., Any], Projection | None, tuple[int, ...]], ...
+    tuple[Invariant, str, Hashable, Callable[..., Any], Projection | None, bool, tuple[int, ...]],
+    ...,
 ]
-"""Monitors, each with its function, a getter of its ghost variables if it reads any, and the
-indexes of the observations that it receives.
+"""Monitors, each with its name, initial state and function, a getter of its ghost variables if it
+reads any, whether it reads several, and the indexes of the observations that it receives.
 """
 
 
@@ -187,19 +188,19 @@ def run_monitors(
     running monitor and the new states of all. A state of None is omitted if it is the initial one:
     most monitors are stateless, and a small map is cheaper to update.
     """
-    for inv, check, read, places in deliveries:
+    for inv, name, start, check, read, reads_several, places in deliveries:
         progress[0] = inv
-        previous = state = monitors.get(inv.name, inv.start)
+        previous = state = monitors.get(name, start)
         for place in places:
             if read is None:
                 state = yield from check(state, observed[place])
-            elif len(inv.ghosts) == 1:  # a call that unpacks its arguments is much slower
-                state = yield from check(state, observed[place], read(ghost_history[place]))
-            else:
+            elif reads_several:  # a call that unpacks its arguments is much slower
                 state = yield from check(state, observed[place], *read(ghost_history[place]))
+            else:
+                state = yield from check(state, observed[place], read(ghost_history[place]))
         if state is not previous:
-            is_omitted = state is None and inv.start is None
-            monitors = monitors.discard(inv.name) if is_omitted else monitors.set(inv.name, state)
+            is_omitted = state is None and start is None
+            monitors = monitors.discard(name) if is_omitted else monitors.set(name, state)
     progress[1] = monitors
 
 

@@ -46,6 +46,7 @@ class Ghost(Generic[V]):
     - ``when``: selects the part of the component that such a step must have changed.
     - ``by``, ``of``: filter the observations by process name prefix and by object kind.
     - ``only``: further filters on the observations.
+    - ``needs``: a predicate on the component. Where it is false, the initial value never changes.
     """
 
     name: str
@@ -58,6 +59,7 @@ class Ghost(Generic[V]):
     by: tuple[str, ...] = ()
     of: tuple[str, ...] = ()
     only: Only = NO_FILTER
+    needs: Callable[[Any], bool] | None = None
 
     def __call__(self, value: V, before: Any, seen: Any, after: Any) -> V:
         """Call the declared function and return the value after one observation."""
@@ -74,17 +76,18 @@ def ghost(
     of: tuple[str, ...] = (),
     only: Only = NO_FILTER,
     when: Callable[[Any], Any] | None = None,
+    needs: Callable[[Any], bool] | None = None,
 ) -> Callable[[Callable[[V, Any, Any, Any], V]], Ghost[V]]:
     """Declare a ghost (history) variable, which invariants can list in their ``ghosts`` argument.
 
     ``start(part)`` returns its initial value. The decorated ``fold(value, before, seen, after)``
     returns its next value: for each observation of a type in ``sees`` or, without ``sees``, after
     each step that changes the component. ``by``, ``of`` and ``only`` filter the observations, as
-    for :func:`history`.
+    for :func:`history`. ``needs`` is as for :func:`always`.
     """
 
     def declare(function: Callable[[V, Any, Any, Any], V]) -> Ghost[V]:
-        doc = describe_function(function)
-        return Ghost(function.__name__, component, doc, start, function, sees, when, by, of, only)
+        name, doc = function.__name__, describe_function(function)
+        return Ghost(name, component, doc, start, function, sees, when, by, of, only, needs)
 
     return declare

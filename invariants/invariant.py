@@ -103,11 +103,12 @@ class Invariant:
     - ``by``: name prefixes that filter observations by their ``process``.
     - ``of``: object kinds that filter observations by their ``kind``.
     - ``only``: further filters on observations (see :class:`invariants.topics.Only`).
+    - ``actions``: the action types that a ``transition`` invariant is limited to, if any.
     - ``within``: the bound of an ``eventually`` invariant in rounds of the fair schedule, or a
       function that computes it from the component at the start of the calm phase (see ``rounds``).
     - ``lasting``: the number of rounds for which an ``eventually`` invariant must keep holding.
     - ``needs``: a predicate on the component: whether a ``sometimes`` coverage target is reachable
-      in that configuration, or whether an ``eventually`` invariant applies to it.
+      in that configuration, or whether another kind of invariant applies to it.
     - ``anomaly``: the id of the known anomaly by which real systems violate it too, or "".
     - ``unless``: the trigger that excuses a violation, except in a hunt for ``anomaly``. An
       invariant with an anomaly and no trigger is checked only in that hunt.
@@ -133,6 +134,7 @@ class Invariant:
     of: tuple[str, ...] = ()
     unless: Ghost[Any] | None = None
     only: Only = NO_FILTER
+    actions: tuple[type[Any], ...] = ()
     violation: type[InvariantViolation] = field(init=False, repr=False)
 
     @violation.default
@@ -256,6 +258,7 @@ def always(
     unless: Ghost[Any] | None = None,
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
+    needs: Callable[[Any], bool] | None = None,
 ) -> Callable[[F], F]:
     """Declare an invariant that must hold in every state.
 
@@ -268,6 +271,8 @@ def always(
     - ``reads``: selects the function's argument from the component.
     - ``each``: selects a map instead; ``check(key, value)`` is called for each changed value.
     - ``when``: selects the value that must change for the function to be called again.
+    - ``needs``: a predicate on the component that stays the same throughout a run, such as whether
+      a controller is configured. Where it is false, the invariant is not evaluated.
     - ``ghosts``: ghost variables, whose values are passed as further arguments.
     - ``anomaly``: the id of a known anomaly that violates it. Without ``unless``, the invariant is
       checked only in a hunt for that anomaly.
@@ -275,7 +280,7 @@ def always(
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     more |= {"anomaly": anomaly, "unless": unless}
-    return lambda f: _declare(f, component, Kind.ALWAYS, source, **more)
+    return lambda f: _declare(f, component, Kind.ALWAYS, source, needs=needs, **more)
 
 
 @with_usage('"kube"')
@@ -293,6 +298,8 @@ def transition(
     unless: Ghost[Any] | None = None,
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
+    needs: Callable[[Any], bool] | None = None,
+    actions: tuple[type[Any], ...] = (),
 ) -> Callable[[F], F]:
     """Declare an invariant on steps: ``check(before, action, after)`` yields evidence.
 
@@ -302,8 +309,14 @@ def transition(
     With ``sees``, ``check(before, action, after, observed)`` is called for every step that has
     observations of these types, such as the step's writes. ``by`` filters the observations by
     process name prefix, ``of`` by object kind, and ``only`` by request type, verb or writer.
+
+    Without ``sees``, ``actions`` limits it to steps of these action types. ``needs`` is as for
+    :func:`always`.
     """
+    if actions and sees is not None:
+        raise TypeError("@transition takes either actions= or sees=, not both")
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
+    more |= {"needs": needs, "actions": actions}
     more |= {"sees": sees, "by": by, "of": of, "only": only, "anomaly": anomaly, "unless": unless}
     return lambda f: _declare(f, component, Kind.TRANSITION, source, **more)
 
@@ -321,6 +334,7 @@ def history(
     of: tuple[str, ...] = (),
     only: Only = NO_FILTER,
     ghosts: tuple[Ghost[Any], ...] = (),
+    needs: Callable[[Any], bool] | None = None,
 ) -> Callable[[F], F]:
     """Declare a monitor over the sequence of observations.
 
@@ -328,7 +342,8 @@ def history(
     next state, an immutable value (the same object if the observation is irrelevant). ``sees``
     lists the observation types that it receives; None means all. ``by`` filters observations by a
     prefix of their ``process``, and ``of`` by their exact ``kind``. An observation without that
-    attribute passes the filter. ``only`` filters by request type, verb or writer.
+    attribute passes the filter. ``only`` filters by request type, verb or writer. ``needs`` is as
+    for :func:`always`.
     """
     more: dict[str, Any] = {
         "start": start,
@@ -339,7 +354,7 @@ def history(
         "ghosts": ghosts,
     }
     more |= {"anomaly": anomaly, "unless": unless}
-    return lambda f: _declare(f, component, Kind.HISTORY, source, **more)
+    return lambda f: _declare(f, component, Kind.HISTORY, source, needs=needs, **more)
 
 
 DEFAULT_LASTING_ROUNDS = 2

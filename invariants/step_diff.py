@@ -7,7 +7,8 @@ a value that a step does not change remains the same object.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from functools import cache
 from itertools import compress
 from operator import attrgetter, is_
 from typing import Any, TypeVar
@@ -42,7 +43,27 @@ def _fields_read(view: Projection) -> set[str]:
     return {path.partition(".")[0] for path in paths}
 
 
-class ComponentViews(dict[tuple[bool, ...], _Views]):
+def canonical_view(view: Projection | None) -> Projection | None:
+    """Return one shared object for all ``attrgetter`` views of the same attributes."""
+    return _getter_of(view.__reduce__()[1]) if type(view) is attrgetter else view
+
+
+@cache
+def _getter_of(paths: tuple[str, ...]) -> Projection:
+    return attrgetter(*paths)
+
+
+def depending_on_all(view: P, parts: Iterable[Projection]) -> P:
+    """Declare that a view reads only what ``parts`` read, provided that all of that is known."""
+    read = [_fields_read(each) for each in parts]
+    return depends_on(*set().union(*read))(view) if all(read) else view
+
+
+def _selects_whole_fields(view: Projection) -> bool:
+    return type(view) is attrgetter and "." not in "".join(view.__reduce__()[1])
+
+
+class ComponentViews(dict[tuple[bool, ...], tuple[int, _Views]]):
     """A component of the state and its views, each with an index in the list of all views.
 
     - ``of``: extracts the component from the state.
@@ -51,21 +72,32 @@ class ComponentViews(dict[tuple[bool, ...], _Views]):
     - ``fields``: returns the fields that the views are known to read, or is None if they are few.
     - ``fields_place``: a spare index, for those fields.
 
-    Indexing it with whether each of those fields is unchanged gives the views that may differ.
+    Indexing it with whether each of those fields is unchanged gives a mask of the views that are
+    known to differ, and the other views that may differ. The mask covers only views in ``unread``,
+    whose value is not needed.
     """
 
-    __slots__ = ("_names", "fields", "fields_place", "of", "place", "views")
+    __slots__ = ("_names", "_unread", "fields", "fields_place", "of", "place", "views")
 
-    def __init__(self, of: Projection, place: int, views: _Views, fields_place: int) -> None:
+    def __init__(self, of: Projection, place: int, views: _Views, fields_place: int, unread: Container[int] = ()) -> None:
+        self._unread = unread
         self.of, self.place, self.views, self.fields_place = of, place, views, fields_place
         self._names = sorted({name for _, view in views for name in _fields_read(view)})
         self.fields = attrgetter(*self._names) if len(self._names) > 2 else None
 
-    def __missing__(self, is_same: tuple[bool, ...]) -> _Views:
+    def __missing__(self, is_same: tuple[bool, ...]) -> tuple[int, _Views]:
         same = set(compress(self._names, is_same))
         read = [(each, _fields_read(each[1])) for each in self.views]
-        views = self[is_same] = tuple([each for each, names in read if not names or names - same])
-        return views
+        mask, views = 0, []
+        for (place, view), names in read:
+            if names and names <= same:
+                continue
+            if place in self._unread and _selects_whole_fields(view):
+                mask |= 1 << place
+            else:
+                views.append((place, view))
+        found = self[is_same] = mask, tuple(views)
+        return found
 
 
 MapChanges = tuple[tuple[Any, Any, Any], ...]
@@ -102,7 +134,8 @@ class StepDiff:
                 had = was[branch.fields_place]
                 has = now[branch.fields_place] = branch.fields(component)
                 if had is not None:
-                    views = branch[tuple(map(is_, had, has))]
+                    known, views = branch[tuple(map(is_, had, has))]
+                    changed |= known
             for place, view in views:
                 old, new = was[place], view(component)
                 if new is not old and not (

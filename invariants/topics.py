@@ -20,12 +20,14 @@ class Only:
     - ``verbs``: the values of its ``verb``, such as ``"created"``.
     - ``writers``: name prefixes of the process that it is ``by``.
     - ``streams``: name prefixes of its watch ``stream``.
+    - ``where``: a predicate on the observation. It is called once for all readers that share it.
     """
 
     requests: tuple[type[Any], ...] = ()
     verbs: tuple[str, ...] = ()
     writers: tuple[str, ...] = ()
     streams: tuple[str, ...] = ()
+    where: Callable[[Any], bool] | None = None
 
 
 NO_FILTER = Only()
@@ -63,6 +65,7 @@ def passes_filters(seen: Any, reader: Filtered) -> bool:
         and (not only.verbs or not hasattr(seen, "verb") or seen.verb in only.verbs)
         and (not only.writers or _has_prefix(getattr(seen, "by", None), only.writers))
         and (not only.streams or _has_prefix(getattr(seen, "stream", None), only.streams))
+        and (only.where is None or only.where(seen))
     )
 
 
@@ -72,6 +75,21 @@ def _has_prefix(name: str | None, prefixes: tuple[str, ...]) -> bool:
 
 def topic_getter(cls: type, readers: Iterable[Filtered]) -> Callable[[Any], Hashable]:
     """Return a function that extracts what these readers' filters read from a ``cls`` instance."""
+    readers = list(readers)
+    getter = _attribute_getter(cls, readers)
+    for where in dict.fromkeys(each.only.where for each in readers):
+        if where is not None:
+            getter = _with_predicate(getter, where)
+    return getter
+
+
+def _with_predicate(
+    getter: Callable[[Any], Hashable], where: Callable[[Any], bool]
+) -> Callable[[Any], Hashable]:
+    return lambda seen: (getter(seen), not where(seen))
+
+
+def _attribute_getter(cls: type, readers: Iterable[Filtered]) -> Callable[[Any], Hashable]:
     used: set[str] = set()
     for each in readers:
         filters = {
