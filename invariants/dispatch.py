@@ -14,7 +14,13 @@ from typing import Any
 from wavetank.invariants.evaluation import Deliveries, InvariantGroup, NamedValues
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.step_diff import ComponentViews, Projection, StepDiff, canonical_view, depending_on_all
+from wavetank.invariants.step_diff import (
+    ComponentViews,
+    Projection,
+    StepDiff,
+    canonical_view,
+    depending_on_all,
+)
 from wavetank.invariants.topics import Filtered, passes_filters, topic_getter
 from wavetank.model.values import frozen
 from wavetank.model.world import Observation
@@ -167,7 +173,9 @@ class Dispatcher:
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
         self._of_type: Callable[[type], _Readers] = lru_cache(_CACHE_SIZE)(self._readers_of)
 
-    def _number_gates(self, readers: Iterable[Invariant | Ghost[Any]]) -> list[tuple[str, Projection]]:
+    def _number_gates(
+        self, readers: Iterable[Invariant | Ghost[Any]]
+    ) -> list[tuple[str, Projection]]:
         """Give each ``needs`` predicate a bit, and return each component's view of those bits."""
         gates: dict[str, dict[_Predicate, int]] = {}
         for reader in readers:
@@ -231,7 +239,9 @@ class Dispatcher:
             groups.setdefault(self._places[inv], []).append(row)
 
         @lru_cache(_CACHE_SIZE)
-        def turns(changed: int, unmet: int = 0, action: type = object) -> tuple[InvariantGroup, ...]:
+        def turns(
+            changed: int, unmet: int = 0, action: type = object
+        ) -> tuple[InvariantGroup, ...]:
             found = []
             for place, group in groups.items():
                 due = [inv for inv, needs, by in group if changed & needs == needs or changed & by]

@@ -79,7 +79,14 @@ class ComponentViews(dict[tuple[bool, ...], tuple[int, _Views]]):
 
     __slots__ = ("_names", "_unread", "fields", "fields_place", "of", "place", "views")
 
-    def __init__(self, of: Projection, place: int, views: _Views, fields_place: int, unread: Container[int] = ()) -> None:
+    def __init__(
+        self,
+        of: Projection,
+        place: int,
+        views: _Views,
+        fields_place: int,
+        unread: Container[int] = (),
+    ) -> None:
         self._unread = unread
         self.of, self.place, self.views, self.fields_place = of, place, views, fields_place
         self._names = sorted({name for _, view in views for name in _fields_read(view)})

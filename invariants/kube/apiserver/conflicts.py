@@ -12,8 +12,9 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import sometimes, transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
-from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.kube.oracle.state import is_not_a_success, stored
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.apiserver.requests import Create, Delete, Patch, Update, UpdateStatus
 from wavetank.model.client.observed import Answered
@@ -77,6 +78,7 @@ def concurrent_quota_writes(
     source=f"{CONVENTIONS}: concurrency control; resourcequota/controller.go: checkQuotas",
     sees=(Answered,),
     ghosts=(concurrent_quota_writes,),
+    only=Only(where=is_not_a_success),
 )
 def a_conflict_needs_a_precondition(
     before: ControlPlane,

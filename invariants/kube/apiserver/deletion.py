@@ -9,7 +9,12 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
-from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects, written_objects
+from wavetank.invariants.kube.oracle.state import (
+    ApiEvents,
+    is_terminating_write,
+    updated_objects,
+    written_objects,
+)
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -19,7 +24,12 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action, Observation
 
 
-@transition("kube", source="API conventions: deletion, finalizers", sees=(ApiEvent,))
+@transition(
+    "kube",
+    source="API conventions: deletion, finalizers",
+    sees=(ApiEvent,),
+    only=Only(where=is_terminating_write),
+)
 def deletion_is_not_taken_back(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
@@ -40,7 +50,12 @@ _PROPAGATION_FINALIZERS = ("orphan", "foregroundDeletion")
 """Finalizers that record the propagation policy. A later DELETE may change them."""
 
 
-@transition("kube", source=f"{CONVENTIONS}: finalizers", sees=(ApiEvent,))
+@transition(
+    "kube",
+    source=f"{CONVENTIONS}: finalizers",
+    sees=(ApiEvent,),
+    only=Only(where=is_terminating_write),
+)
 def no_finalizer_comes_after_the_deletion(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:

@@ -78,7 +78,13 @@ def uids_given(given: UidSet, before: ControlPlane, seen: ApiEvent, after: Contr
     return given.add(seen.uid) if seen.verb == "created" else given
 
 
-@history("kube", source="API conventions: uid", sees=(ApiEvent,), ghosts=(uids_given,))
+@history(
+    "kube",
+    source="API conventions: uid",
+    sees=(ApiEvent,),
+    ghosts=(uids_given,),
+    only=Only(verbs=("created",)),
+)
 def uids_are_never_reused(
     nothing: None, seen: ApiEvent, given: UidSet
 ) -> Generator[str, None, None]:

@@ -20,6 +20,7 @@ from wavetank.model.world import Action
     "kube",
     source="Kubernetes API concepts: efficient detection of changes",
     when=informers,
+    actions=(Receive,),
 )
 def a_watch_leaves_nothing_out(
     before: ControlPlane, action: Action, after: ControlPlane

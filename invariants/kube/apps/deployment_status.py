@@ -20,7 +20,8 @@ from wavetank.invariants.kube.oracle.rollouts import (
     rollout_bounds,
 )
 from wavetank.invariants.kube.oracle.status_updates import find_stale_fields
-from wavetank.invariants.kube.oracle.workload_syncs import Syncs, final_status, workload_syncs
+from wavetank.invariants.kube.oracle.syncs import Syncs, syncs_in_progress
+from wavetank.invariants.kube.oracle.workload_syncs import final_status
 from wavetank.model.api.meta import Condition, condition, is_deleting
 from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
@@ -70,7 +71,7 @@ def _describe(found: Condition | None) -> str:
     source="API reference: DeploymentStatus; sync.go: calculateStatus",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_deployment_sync_leaves_a_current_status(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -143,7 +144,7 @@ def _progress_reason(sync: DeploymentSync, status: DeploymentStatus) -> str | No
     source="Deployment documentation: progressing, complete and failed Deployment",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_deployment_sync_reports_its_progress(
     nothing: None, seen: ReconcileRan, syncs: Syncs

@@ -32,12 +32,8 @@ from wavetank.invariants.kube.oracle.rollouts import (
     is_fully_rolled_out,
     rollout_bounds,
 )
-from wavetank.invariants.kube.oracle.workload_syncs import (
-    Syncs,
-    final_status,
-    requests_of_type,
-    workload_syncs,
-)
+from wavetank.invariants.kube.oracle.syncs import Syncs, syncs_in_progress
+from wavetank.invariants.kube.oracle.workload_syncs import final_status, requests_of_type
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
@@ -166,7 +162,7 @@ def _format_sizes(sizes: Mapping[str, int]) -> str:
     source="Deployment documentation: rolling update, Recreate, proportional scaling",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_deployment_sync_takes_the_next_step(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -215,7 +211,7 @@ def a_deployment_sync_takes_the_next_step(
     source="sync.go: getNewReplicaSet; deployment_util.go: SetNewReplicaSetAnnotations",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def the_new_replica_set_follows_its_deployment(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -280,7 +276,7 @@ def _check_history(before: ReplicaSet, after: ReplicaSet) -> Iterator[str]:
     source="API reference: DeploymentStatus.collisionCount; sync.go: getNewReplicaSet",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def only_hash_collisions_are_counted(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -307,7 +303,7 @@ def only_hash_collisions_are_counted(
     source="Deployment documentation: clean up policy; sync.go: cleanupDeployment",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def surplus_revisions_are_deleted(nothing: None, seen: ReconcileRan, syncs: Syncs) -> Iterator[str]:
     """A complete or paused Deployment deletes its oldest revisions beyond revisionHistoryLimit.
@@ -358,7 +354,7 @@ def _is_rolled_back(sync: DeploymentSync, sent: Deployment) -> bool:
     source="deployment/rollback.go; deployment_util.go: SetDeploymentRevision",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_deployment_is_edited_only_for_its_revision(
     nothing: None, seen: ReconcileRan, syncs: Syncs

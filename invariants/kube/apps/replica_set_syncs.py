@@ -24,16 +24,15 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.invariants.kube.oracle.ownership import created_dependent
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
 from wavetank.invariants.kube.oracle.status_updates import find_stale_fields
+from wavetank.invariants.kube.oracle.syncs import Syncs, syncs_in_progress
 from wavetank.invariants.kube.oracle.workload_syncs import (
     Claim,
-    Syncs,
     claim_of,
     completed_claim,
     final_status,
     is_claimable,
     is_failure,
     requests_of_type,
-    workload_syncs,
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
@@ -72,7 +71,7 @@ def _without_reference(obj: Any, owner: Any) -> Any:
     source="controller_ref_manager.go: ClaimPods, ClaimReplicaSets",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_sync_first_claims_its_dependents(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -111,7 +110,7 @@ def a_sync_first_claims_its_dependents(
     source="replica_set.go: processNextWorkItem; deployment_controller.go: handleErr",
     sees=(ReconcileRan,),
     by=(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_forbidden_creation_is_retried(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -149,7 +148,7 @@ def workload_updates_are_conditional(nothing: None, seen: Asked) -> Iterator[str
     source="replica_set.go: syncReplicaSet, manageReplicas",
     sees=(ReconcileRan,),
     by=(REPLICA_SET_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_replica_set_sync_closes_the_gap(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -221,7 +220,7 @@ def _pod_counts(rs: ReplicaSet, pods: tuple[Pod, ...], now: int) -> dict[str, in
     source="API reference: ReplicaSetStatus; replica_set_utils.go: calculateStatus",
     sees=(ReconcileRan,),
     by=(REPLICA_SET_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_replica_set_sync_leaves_a_current_status(
     nothing: None, seen: ReconcileRan, syncs: Syncs

@@ -14,7 +14,8 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.status_updates import find_stale_fields
-from wavetank.invariants.kube.oracle.workload_syncs import Syncs, final_status, workload_syncs
+from wavetank.invariants.kube.oracle.syncs import Syncs, syncs_in_progress
+from wavetank.invariants.kube.oracle.workload_syncs import final_status
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.apiserver.requests import Get, Update, UpdateStatus
@@ -43,7 +44,7 @@ def _check_rescale(read: Answered, write: Answered) -> Iterator[str]:
     source="API reference: HorizontalPodAutoscalerStatus; horizontal.go: reconcileAutoscaler",
     sees=(ReconcileRan,),
     by=(HPA_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def an_autoscaler_reports_what_it_did(
     nothing: None, seen: ReconcileRan, syncs: Syncs

@@ -27,7 +27,8 @@ from wavetank.invariants.kube.autoscaling.scaling_rules import (
 )
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
-from wavetank.invariants.kube.oracle.workload_syncs import Sync, Syncs, final_status, workload_syncs
+from wavetank.invariants.kube.oracle.syncs import Sync, Syncs, syncs_in_progress
+from wavetank.invariants.kube.oracle.workload_syncs import final_status
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting
@@ -355,7 +356,7 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     start=ScalingHistory(),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=(HPA_CONTROLLER,),
-    ghosts=(workload_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def an_autoscaler_follows_its_metrics(
     book: ScalingHistory, seen: ReconcileBegan | Answered | ReconcileRan, syncs: Syncs

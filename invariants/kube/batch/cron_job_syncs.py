@@ -10,14 +10,6 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.batch.cron_jobs import DOCS, SCHEDULED_TIME_ANNOTATION
-from wavetank.invariants.kube.oracle.batch_syncs import (
-    CRON_JOB_CONTROLLER,
-    Sync,
-    Syncs,
-    batch_syncs,
-    describe_requeue,
-    is_requeued_within,
-)
 from wavetank.invariants.kube.oracle.cron import (
     LOOKBACK_MINUTES,
     every_interval,
@@ -25,7 +17,15 @@ from wavetank.invariants.kube.oracle.cron import (
     scheduled_times,
 )
 from wavetank.invariants.kube.oracle.jobs import terminal_condition, true_condition
+from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.syncs import (
+    Sync,
+    Syncs,
+    describe_requeue,
+    is_requeued_within,
+    syncs_in_progress,
+)
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.service import ObjectReference
@@ -117,7 +117,7 @@ def _next_time(cron: CronJob, now: int) -> int | None:
     source=f"{DOCS}, Job creation, concurrency policy, schedule suspension",
     sees=(ReconcileRan,),
     by=(CRON_JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_cron_job_starts_each_job_when_it_is_due(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -155,7 +155,7 @@ def a_cron_job_starts_each_job_when_it_is_due(
     source="CronJobStatus: active, lastScheduleTime, lastSuccessfulTime",
     sees=(ReconcileRan,),
     by=(CRON_JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_cron_job_sync_leaves_an_exact_status(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -226,7 +226,7 @@ def _beyond_history(sync: Sync, cron: CronJob) -> set[str]:
     source=f"{DOCS}, jobs history limits; cronjob/injection.go: DeleteJob",
     sees=(ReconcileRan,),
     by=(CRON_JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_cron_job_deletes_its_old_jobs(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -252,7 +252,7 @@ def a_cron_job_deletes_its_old_jobs(
     source=f"{DOCS}, Job template",
     sees=(ReconcileRan,),
     by=(CRON_JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_scheduled_job_is_named_after_its_time(
     nothing: None, seen: ReconcileRan, syncs: Syncs

@@ -11,7 +11,6 @@ from collections.abc import Generator, Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.admission import has_quota_on
-from wavetank.invariants.kube.oracle.batch_syncs import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.cron import (
     LOOKBACK_MINUTES,
@@ -22,6 +21,7 @@ from wavetank.invariants.kube.oracle.cron import (
 )
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.jobs import true_condition
+from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.batch import CronJob, Job

@@ -10,7 +10,6 @@ from collections import Counter
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.oracle.batch_syncs import Syncs, batch_syncs
 from wavetank.invariants.kube.oracle.job_syncs import JobSync, is_done, job_sync
 from wavetank.invariants.kube.oracle.jobs import (
     FAILURE_COUNTS,
@@ -23,6 +22,7 @@ from wavetank.invariants.kube.oracle.jobs import (
 )
 from wavetank.invariants.kube.oracle.names import COMPLETION_INDEX_ANNOTATION, JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
+from wavetank.invariants.kube.oracle.syncs import Syncs, syncs_in_progress
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import key_of
@@ -38,7 +38,7 @@ INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
     source=f"{JOB_DOCS}, controlling parallelism, pod replacement policy",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_creates_only_the_pods_that_it_needs(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -86,7 +86,7 @@ def _check_victims(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
     source=f"{JOB_DOCS}, suspending a Job, termination and cleanup, elastic Indexed Jobs",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_deletes_exactly_its_surplus_pods(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -127,7 +127,7 @@ def a_job_deletes_exactly_its_surplus_pods(
     source="JobStatus: active, ready, terminating",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_sync_updates_the_pod_counts(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -185,7 +185,7 @@ def _check_index(sync: JobSync, pod: Pod) -> Iterator[str]:
     source=f"{JOB_DOCS}, completion mode, backoff limit per index",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_pod_has_its_index_and_metadata(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -222,7 +222,7 @@ Finished = frozenset[tuple[str, str]]
     start=Finished(),
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_finished_job_is_not_synced_again(
     finished: Finished, seen: ReconcileRan, syncs: Syncs

@@ -11,12 +11,6 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.admission import is_admissible
-from wavetank.invariants.kube.oracle.batch_syncs import (
-    Syncs,
-    batch_syncs,
-    describe_requeue,
-    is_requeued_within,
-)
 from wavetank.invariants.kube.oracle.job_syncs import MAX_PODS_PER_SYNC, JobSync, job_sync
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
@@ -35,6 +29,12 @@ from wavetank.invariants.kube.oracle.jobs import (
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.invariants.kube.oracle.syncs import (
+    Syncs,
+    describe_requeue,
+    is_requeued_within,
+    syncs_in_progress,
+)
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -67,7 +67,7 @@ def _outcomes(sync: JobSync) -> dict[tuple[str, str], str]:
     source=f"{JOB_DOCS}, termination and cleanup, pod failure policy, success policy",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_is_over_by_its_policies(nothing: None, seen: ReconcileRan, syncs: Syncs) -> Iterator[str]:
     """A Job ends exactly when one of its policies requires it, and reports a reason that applies.
@@ -98,7 +98,7 @@ def a_job_is_over_by_its_policies(nothing: None, seen: ReconcileRan, syncs: Sync
     source=f"{JOB_DOCS}, terminal Job conditions",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_finishes_when_its_pods_have(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -132,7 +132,7 @@ def a_job_finishes_when_its_pods_have(
     source=f"{JOB_DOCS}, suspending a Job; JobStatus: startTime",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_starts_its_clock_when_resumed(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -227,7 +227,7 @@ BACKOFF_DOCS = f"{JOB_DOCS}, pod backoff failure policy, backoff limit per index
     start=Streaks(),
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_failed_pod_is_made_again_later(
     streaks: Streaks, seen: ReconcileRan, syncs: Syncs
@@ -251,7 +251,7 @@ def a_failed_pod_is_made_again_later(
     start=Streaks(),
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_creates_missing_pods_in_time(
     streaks: Streaks, seen: ReconcileRan, syncs: Syncs

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.oracle.batch_syncs import Syncs, batch_syncs
 from wavetank.invariants.kube.oracle.job_syncs import MAX_PODS_PER_SYNC, JobSync, is_done, job_sync
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
@@ -28,6 +27,7 @@ from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selected_dependents
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import was_fault_injected
+from wavetank.invariants.kube.oracle.syncs import Syncs, syncs_in_progress
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.batch import Job, JobStatus
@@ -79,7 +79,11 @@ def _is_due(sync: JobSync, pod: Pod) -> bool | None:
 
 
 @history(
-    "kube", source=TRACKING_DOCS, sees=(ReconcileRan,), by=(JOB_CONTROLLER,), ghosts=(batch_syncs,)
+    "kube",
+    source=TRACKING_DOCS,
+    sees=(ReconcileRan,),
+    by=(JOB_CONTROLLER,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_pod_is_recorded_and_then_released(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -112,7 +116,11 @@ def a_job_pod_is_recorded_and_then_released(
 
 
 @history(
-    "kube", source=TRACKING_DOCS, sees=(ReconcileRan,), by=(JOB_CONTROLLER,), ghosts=(batch_syncs,)
+    "kube",
+    source=TRACKING_DOCS,
+    sees=(ReconcileRan,),
+    by=(JOB_CONTROLLER,),
+    ghosts=(syncs_in_progress,),
 )
 def job_counters_follow_uncounted_pods(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -217,7 +225,7 @@ def a_counted_pod_has_no_tracking_finalizer(
     source=f"{JOB_DOCS}, delegation to an external controller; job_controller.go: syncOrphanPod",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_sync_keeps_to_its_own_job(
     nothing: None, seen: ReconcileRan, syncs: Syncs
@@ -254,7 +262,7 @@ def a_job_sync_keeps_to_its_own_job(
     source=f"{JOB_DOCS}, specifying your own pod selector; job_controller.go: getPodsForJob",
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def a_job_claims_the_pods_that_it_selects(
     nothing: None, seen: ReconcileRan, syncs: Syncs

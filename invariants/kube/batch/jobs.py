@@ -39,7 +39,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 )
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
-from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.triggers import about
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
@@ -303,6 +303,7 @@ def a_job_ends_for_a_reason(
     start=FrozenMap(),
     sees=(ReconcileBegan, Asked, Answered, ApiEvent),
     by=(JOB_CONTROLLER,),
+    needs=runs_controllers(JOB_CONTROLLER),
 )
 def a_job_has_no_pods_too_many(
     hidden: FrozenMap[str, str], seen: ReconcileBegan | Asked | Answered | ApiEvent

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.oracle.batch_syncs import (
-    Syncs,
-    batch_syncs,
-    describe_requeue,
-    is_requeued_within,
-)
 from wavetank.invariants.kube.oracle.jobs import expiry_time
 from wavetank.invariants.kube.oracle.names import TTL_CONTROLLER
+from wavetank.invariants.kube.oracle.syncs import (
+    Syncs,
+    describe_requeue,
+    is_requeued_within,
+    syncs_in_progress,
+)
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.apiserver.requests import Delete, Get
@@ -27,7 +27,7 @@ from wavetank.model.client.observed import ReconcileRan
     source="Automatic Cleanup for Finished Jobs; ttlafterfinished_controller.go: processJob",
     sees=(ReconcileRan,),
     by=(TTL_CONTROLLER,),
-    ghosts=(batch_syncs,),
+    ghosts=(syncs_in_progress,),
 )
 def an_expired_job_is_deleted_in_time(
     nothing: None, seen: ReconcileRan, syncs: Syncs

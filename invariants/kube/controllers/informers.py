@@ -31,6 +31,7 @@ from wavetank.model.world import Action
     "kube",
     source="client-go reflector: a list is not older than the last one",
     when=informers,
+    actions=(Relist,),
 )
 def an_informer_never_goes_back(
     before: ControlPlane, action: Action, after: ControlPlane

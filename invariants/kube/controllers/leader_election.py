@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import always, eventually, history, sometimes, transition
-from wavetank.invariants.kube.oracle.state import processes
+from wavetank.invariants.kube.oracle.state import has_leader_election, processes
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.coordination import Lease, LeaseSpec
 from wavetank.model.apiserver.requests import Get
@@ -52,6 +52,7 @@ def _join_names(rivals: tuple[Candidacy, ...]) -> str:
     "kube",
     source="client-go leaderelection: LeaseDuration, RenewDeadline",
     when=processes,
+    needs=has_leader_election,
 )
 def one_leader_while_answers_are_quick(plane: ControlPlane) -> Iterator[str]:
     """A component has at most one leader, unless a response took more than 3 seconds.
@@ -203,6 +204,7 @@ def lease_changed_hands_during_work(
     anomaly="K1",
     unless=lease_changed_hands_during_work,
     sees=(ApiEvent,),
+    needs=has_leader_election,
 )
 def only_who_has_the_lease_writes(
     deposed: LeaseHolders, seen: ApiEvent

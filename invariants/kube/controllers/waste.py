@@ -21,7 +21,8 @@ from wavetank.invariants.kube.oracle.names import (
     REVISION_HASH_LABEL,
 )
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.state import no_state, was_fault_injected
+from wavetank.invariants.kube.oracle.state import is_not_a_success, no_state, was_fault_injected
+from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.apiserver.requests import Create, Delete, Request, Update, UpdateStatus
@@ -185,7 +186,12 @@ def _is_predictable(plane: ControlPlane, seen: Answered) -> bool:
     return holder is not None and owner is not None and controller_of(holder) == owner
 
 
-@ghost("kube", start=lambda plane: RejectionsByProcess(), sees=(Answered,))
+@ghost(
+    "kube",
+    start=lambda plane: RejectionsByProcess(),
+    sees=(Answered,),
+    only=Only(where=is_not_a_success),
+)
 def predictable_rejections(
     rejections: RejectionsByProcess, before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> RejectionsByProcess:
@@ -213,6 +219,7 @@ def predictable_rejections(
     source="API conventions: concurrency control and consistency",
     sees=(Answered,),
     ghosts=(predictable_rejections,),
+    only=Only(where=is_not_a_success),
 )
 def a_futile_request_is_not_repeated(
     before: ControlPlane,

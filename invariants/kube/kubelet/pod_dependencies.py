@@ -34,7 +34,8 @@ from wavetank.invariants.kube.oracle.kubelet_syncs import (
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
 from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import is_not_a_success, machines
+from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec
@@ -140,6 +141,7 @@ def _has_dependencies(
     start=lambda plane: True,
     sees=(ReconcileBegan, Answered, ApiEvent),
     of=("ConfigMap", "Secret"),
+    only=Only(where=is_not_a_success),
 )
 def reads_may_be_outdated(
     outdated: bool,

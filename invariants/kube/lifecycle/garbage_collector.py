@@ -23,7 +23,13 @@ from wavetank.invariants.kube.oracle.owner_references import (
     is_watched,
     waits_for_dependents,
 )
-from wavetank.invariants.kube.oracle.state import all_objects, no_state, processes, stored_keys
+from wavetank.invariants.kube.oracle.state import (
+    all_objects,
+    is_terminating_write,
+    no_state,
+    processes,
+    stored_keys,
+)
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference, is_deleting, key_of
@@ -50,7 +56,7 @@ def _find_owner(plane: ControlPlane, obj: KubeObject, owner: OwnerReference) -> 
     return None
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), only=Only(where=is_terminating_write))
 def owner_stopped_waiting(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
     """An object loses its foregroundDeletion finalizer, but another finalizer keeps it."""
     has_waited = seen.verb == "updated" and waits_for_dependents(seen.before)
@@ -476,7 +482,7 @@ CYCLE = "cycle"
 """The subject of a deletion that a cycle of waiting objects blocks."""
 
 
-@trigger("kube", sees=(ApiEvent,))
+@trigger("kube", sees=(ApiEvent,), only=Only(where=is_terminating_write))
 def owners_wait_for_each_other(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
     """Objects that are being deleted in the foreground block each other in a cycle."""
     if not seen.obj.metadata.owner_references or not waits_for_dependents(seen.obj):

@@ -8,13 +8,8 @@ from wavetank.invariants.kube.oracle.rollouts import (
     DESIRED_REPLICAS_ANNOTATION,
     has_current_template,
 )
-from wavetank.invariants.kube.oracle.workload_syncs import (
-    Sync,
-    Syncs,
-    claim_of,
-    is_failure,
-    requests_of_type,
-)
+from wavetank.invariants.kube.oracle.syncs import Sync, Syncs
+from wavetank.invariants.kube.oracle.workload_syncs import claim_of, is_failure, requests_of_type
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Create, Update, UpdateStatus

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cached_property
 
-from wavetank.invariants.kube.oracle.batch_syncs import Sync, Syncs
 from wavetank.invariants.kube.oracle.jobs import (
     completion_index,
     earlier_failures,
@@ -25,6 +24,7 @@ from wavetank.invariants.kube.oracle.jobs import (
 )
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selected_dependents
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
+from wavetank.invariants.kube.oracle.syncs import Sync, Syncs
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import is_deleting, key_of

@@ -37,12 +37,23 @@ from wavetank.model.frozen_map import FrozenMap
 MissedKeys = frozenset[tuple[str, str]]
 """Pairs of (controller, work queue key)."""
 
+_MAY_MISS_CHANGES = (
+    DEPLOYMENT_CONTROLLER,
+    ENDPOINT_SLICE_CONTROLLER,
+    ENDPOINTS_CONTROLLER,
+    NAMESPACE_CONTROLLER,
+    REPLICA_SET_CONTROLLER,
+    SERVICE_ACCOUNT_CONTROLLER,
+    STATEFUL_SET_CONTROLLER,
+)
+
 
 @ghost(
     "kube",
     start=lambda plane: MissedKeys(),
     sees=(ApiEvent, Notified, ReconcileBegan),
     only=Only(streams=("Pod",)),
+    by=_MAY_MISS_CHANGES,
 )
 def unwoken(
     keys: MissedKeys,

@@ -21,6 +21,7 @@ NAMESPACE_CONTROLLER = ProcessName("namespace-controller")
 BINDER_CONTROLLER = ProcessName("persistentvolume-binder-controller")
 ATTACH_CONTROLLER = ProcessName("attachdetach-controller")
 JOB_CONTROLLER = ProcessName("job-controller")
+CRON_JOB_CONTROLLER = ProcessName("cronjob-controller")
 TTL_CONTROLLER = "ttl-after-finished-controller"
 HPA_CONTROLLER = ProcessName("horizontal-pod-autoscaler")
 GARBAGE_COLLECTOR = ProcessName("garbage-collector")

@@ -11,6 +11,7 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.step_diff import depends_on
+from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.same import once
@@ -38,7 +39,25 @@ def no_state(plane: ControlPlane) -> None:
 
 def runs_controllers(*controllers: str) -> Callable[[ControlPlane], bool]:
     """Return a predicate for ``needs=``: the cluster is configured to run all these controllers."""
-    return lambda plane: all(name in plane.processes for name in controllers)
+    return depends_on("names")(lambda plane: all(name in plane.processes for name in controllers))
+
+
+@depends_on("config")
+def has_leader_election(plane: ControlPlane) -> bool:
+    """Return whether the controllers are replicated. This is a predicate for ``needs=``."""
+    return plane.config.controller_replicas > 1
+
+
+def is_terminating_write(seen: ApiEvent) -> bool:
+    """Return whether the object has a deletionTimestamp before or after the write."""
+    if seen.obj.metadata.deletion_timestamp is not None:
+        return True
+    return seen.before is not None and seen.before.metadata.deletion_timestamp is not None
+
+
+def is_not_a_success(seen: object) -> bool:
+    """Return whether an observation is anything but a successful response."""
+    return not (isinstance(seen, Answered) and seen.response.ok)
 
 
 def all_objects(plane: ControlPlane) -> Iterator[Any]:

@@ -25,6 +25,7 @@ from wavetank.invariants.kube.oracle.claims import (
 from wavetank.invariants.kube.oracle.filters import PlacedPods
 from wavetank.invariants.kube.oracle.names import BINDER_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -47,6 +48,7 @@ _CURRENT, _DEPRECATED = "topology.kubernetes.io/", "failure-domain.beta.kubernet
 _TOPOLOGY_LABELS = [a + b for a in (_CURRENT, _DEPRECATED) for b in ("zone", "region")]
 
 
+@depends_on("config")
 def has_volume_binder(plane: ControlPlane) -> bool:
     """Return whether claims get bound: the configuration has a volume or a StorageClass."""
     return _has_volumes(plane.config.objects)

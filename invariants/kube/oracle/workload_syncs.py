@@ -1,76 +1,23 @@
-"""A record of each sync of the Deployment, ReplicaSet and autoscaler controllers.
-
-A monitor that sees ``ReconcileRan`` and reads :func:`workload_syncs` gets the whole sync: the cache
-that it began with, and every request and response. It can therefore also notice what a sync omits.
-"""
+"""What a sync of a Deployment or ReplicaSet claimed and requested."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.kube.oracle.names import (
-    DEPLOYMENT_CONTROLLER,
-    HPA_CONTROLLER,
-    REPLICA_SET_CONTROLLER,
-)
 from wavetank.invariants.kube.oracle.ownership import (
     WORKLOAD_KINDS,
     is_controlled_by,
     selected_dependents,
 )
 from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.invariants.kube.oracle.syncs import Sync, Syncs
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Get, Update, UpdateStatus
-from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
-from wavetank.model.client.view import View
-from wavetank.model.cluster.cast import component_of
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
 from wavetank.model.values import frozen
-
-_RECORDED = (DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER, HPA_CONTROLLER)
-
-
-@frozen
-class Sync:
-    """A sync of ``key`` by ``controller``: its initial ``view`` and ``memory``, and ``answers``."""
-
-    controller: str
-    key: str
-    view: View
-    memory: Any
-    answers: tuple[Answered, ...] = ()
-
-
-Syncs = FrozenMap[str, Sync]
-
-
-@ghost(
-    "kube", start=lambda plane: Syncs(), sees=(ReconcileBegan, Answered, ReconcileRan), by=_RECORDED
-)
-def workload_syncs(
-    syncs: Syncs,
-    before: ControlPlane,
-    seen: ReconcileBegan | Answered | ReconcileRan,
-    after: ControlPlane,
-) -> Syncs:
-    """The sync in progress, by process."""
-    name = seen.process
-    if not name.startswith(_RECORDED):
-        return syncs
-    if isinstance(seen, ReconcileBegan):
-        controller = component_of(name)
-        if controller not in _RECORDED:
-            return syncs
-        return syncs.set(name, Sync(controller, str(seen.key), seen.view, seen.memory))
-    sync = syncs.get(name)
-    if sync is None or isinstance(seen, ReconcileRan):
-        return syncs.discard(name)
-    answers = (*sync.answers, seen)
-    return syncs.set(name, Sync(sync.controller, sync.key, sync.view, sync.memory, answers))
 
 
 def is_failure(answer: Answered) -> bool:

@@ -13,6 +13,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight, requests_in_flight
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Excused, Fired, trigger
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -61,7 +62,10 @@ def _outcome(seen: ApiEvent | Answered) -> str | None:
 
 
 @transition(
-    "kube", source="Kubernetes documentation: API-initiated Eviction", sees=(ApiEvent, Answered)
+    "kube",
+    source="Kubernetes documentation: API-initiated Eviction",
+    sees=(ApiEvent, Answered),
+    only=Only(requests=(Evict,)),
 )
 def evictions_follow_the_budget(
     before: ControlPlane,

@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.quotas import (
     usage_increase,
 )
 from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
-from wavetank.invariants.kube.oracle.state import no_state
+from wavetank.invariants.kube.oracle.state import no_state, runs_controllers
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.quota import ResourceQuota
@@ -103,7 +103,12 @@ def _find_charge_errors(plane: ControlPlane, admission: Admission, seen: ApiEven
             )
 
 
-@ghost("kube", start=lambda plane: Admissions(), sees=(ApiEvent,))
+@ghost(
+    "kube",
+    start=lambda plane: Admissions(),
+    sees=(ApiEvent,),
+    needs=runs_controllers(QUOTA_CONTROLLER),
+)
 def quota_admissions(
     state: Admissions, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Admissions:

@@ -35,7 +35,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
     scheduling_decision,
 )
 from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
-from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.kube.oracle.state import is_not_a_success, runs_controllers
 from wavetank.invariants.kube.oracle.volumes import (
     CLAIM,
     claim_keys,
@@ -184,7 +184,12 @@ def missed_at_a_restart(
     return uids | {p.metadata.uid for p in after.objects(Pod.kind) if p.spec.node_name} - shown
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(Bound, Answered))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(Bound, Answered),
+    only=Only(where=is_not_a_success),
+)
 def bound_unawares(
     uids: frozenset[str], before: ControlPlane, seen: Bound | Answered, after: ControlPlane
 ) -> frozenset[str]:

@@ -165,6 +165,7 @@ def _is_single_node(volume: Any) -> bool:
     "kube",
     source="attach_detach_controller.go: single-node volumes",
     when=stored,
+    needs=has_volume_binder,
 )
 def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
     """A single-node volume is in the volumesAttached status of at most one node."""

@@ -82,6 +82,7 @@ def safe_detach_was_bypassed(
     source=SOURCE,
     when=attrgetter("machines", "store"),
     unless=safe_detach_was_bypassed,
+    needs=has_volume_binder,
 )
 def a_mounted_volume_is_attached_and_in_use(plane: ControlPlane) -> Iterator[str]:
     """The volumes of a running container are in its Node's volumesAttached and volumesInUse."""

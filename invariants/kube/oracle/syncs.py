@@ -1,0 +1,107 @@
+"""The sync in progress of each Deployment, ReplicaSet, autoscaler and batch controller.
+
+A monitor that sees ``ReconcileRan`` and lists :data:`syncs_in_progress` receives the sync that has
+just ended: what its cache showed, and every request with its response. It can therefore also check
+what the sync did not do.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import field
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.kube.oracle.names import (
+    CRON_JOB_CONTROLLER,
+    DEPLOYMENT_CONTROLLER,
+    HPA_CONTROLLER,
+    JOB_CONTROLLER,
+    REPLICA_SET_CONTROLLER,
+    TTL_CONTROLLER,
+)
+from wavetank.model.apiserver.requests import Response
+from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
+from wavetank.model.client.view import View
+from wavetank.model.cluster.cast import component_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
+
+_RECORDED: dict[str, tuple[str, ...] | None] = {
+    DEPLOYMENT_CONTROLLER: None,
+    REPLICA_SET_CONTROLLER: None,
+    HPA_CONTROLLER: None,
+    JOB_CONTROLLER: ("Job", "Pod"),
+    CRON_JOB_CONTROLLER: ("CronJob", "Job"),
+    TTL_CONTROLLER: ("Job",),
+}
+"""The controllers, with the kinds that tell them from a user's controller of that name, if any."""
+
+Call = tuple[Any, Response]
+"""A request and its response."""
+
+
+@frozen
+class Sync:
+    """A sync of ``key`` by ``controller``: its initial ``view`` and ``memory``, and ``answers``."""
+
+    controller: str
+    key: str
+    view: View = field(repr=False)
+    memory: Any = field(repr=False)
+    answers: tuple[Answered, ...] = ()
+
+    @property
+    def calls(self) -> list[Call]:
+        """The requests with their responses, in order."""
+        return [(each.request, each.response) for each in self.answers]
+
+    def calls_of(self, type: type[Any]) -> list[Call]:
+        """Return the calls with this type of request, in order."""
+        return [call for call in self.calls if isinstance(call[0], type)]
+
+
+Syncs = FrozenMap[str, Sync]
+
+_NO_SYNCS = Syncs()
+
+
+@ghost(
+    "kube",
+    start=lambda plane: _NO_SYNCS,
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=tuple(_RECORDED),
+)
+def syncs_in_progress(
+    syncs: Syncs,
+    before: ControlPlane,
+    seen: ReconcileBegan | Answered | ReconcileRan,
+    after: ControlPlane,
+) -> Syncs:
+    """The sync in progress, by process."""
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        controller = component_of(name)
+        if controller not in _RECORDED or _RECORDED[controller] not in (None, seen.view.kinds):
+            return syncs
+        return syncs.set(name, Sync(controller, str(seen.key), seen.view, seen.memory))
+    sync = syncs.get(name)
+    if sync is None:
+        return syncs
+    if isinstance(seen, ReconcileRan):
+        return _NO_SYNCS if len(syncs) == 1 else syncs.discard(name)
+    answers = (*sync.answers, seen)
+    return syncs.set(name, Sync(sync.controller, sync.key, sync.view, sync.memory, answers))
+
+
+def describe_requeue(seen: ReconcileRan) -> str:
+    """Return a clause that says when the key is synced again."""
+    if seen.requeue_after is None:
+        return "it is not requeued"
+    return f"it is requeued only after {seen.requeue_after} s"
+
+
+def is_requeued_within(seen: ReconcileRan, seconds: int) -> bool:
+    """Return whether the key is synced again within this number of seconds."""
+    return seen.requeue_after is not None and seen.requeue_after <= seconds
