@@ -59,3 +59,53 @@ def test_filters_apply_to_ghosts_and_invariants(cls, filters, accepted, rejected
     for observed in ((good, bad, Ticked()), (bad, good, Ticked())):
         _, (finding,) = checker.read(start, 0, Action(), Transition(1, observed))
         assert finding.evidence == (repr(((good, Ticked()),) * 2),)
+
+
+def test_a_predicate_separates_observations_of_one_type():
+    def check(before, action, after, observed):
+        yield repr([each.request for each in observed])
+
+    more = {"sees": (Wrote,), "only": Only(where=lambda seen: seen.request > 1)}
+    checker = Checker.of(LAYER, [Invariant("toy", "toy", Kind.TRANSITION, "", check, "", **more)])
+    start = checker.start(0)[0]
+    for requests, expected in (((1, 2), "[2]"), ((3, 1), "[3]"), ((2, 3), "[2, 3]")):
+        step = Transition(1, tuple(Wrote(request=each) for each in requests))
+        assert checker.read(start, 0, Action(), step)[1][0].evidence == (expected,)
+
+
+def test_a_transition_invariant_can_be_limited_to_action_types():
+    class Tick(Action):
+        pass
+
+    def check(before, action, after):
+        yield "called"
+
+    invariant = Invariant("toy", "toy", Kind.TRANSITION, "", check, "", actions=(Tick,))
+    checker = Checker.of(LAYER, [invariant])
+    start = checker.start(0)[0]
+    results = [checker.read(start, 0, each, Transition(1))[1] for each in (Action(), Tick())]
+    assert [len(each) for each in results] == [0, 1]
+
+
+def test_one_checker_follows_the_needs_of_each_run():
+    def is_large(state):
+        return state >= 100
+
+    @ghost("toy", start=lambda state: 0, sees=(Ticked,), needs=is_large)
+    def ticks(count, before, seen, after):
+        return count + 1
+
+    def check(*_):
+        yield "called"
+
+    invariants = [
+        Invariant("state", "toy", Kind.ALWAYS, "", check, "", needs=is_large, ghosts=(ticks,)),
+        Invariant("step", "toy", Kind.TRANSITION, "", check, "", needs=is_large, sees=(Ticked,)),
+        Invariant("monitor", "toy", Kind.HISTORY, "", check, "", needs=is_large),
+    ]
+    checker = Checker.of(LAYER, invariants)
+    for state in (0, 100, 0):
+        start, initial = checker.start(state)
+        after, found = checker.read(start, state, Action(), Transition(state + 1, (Ticked(),)))
+        counts = len(initial), len(found), after.ghosts["ticks"]
+        assert counts == ((1, 3, 1) if state else (0, 0, 0))

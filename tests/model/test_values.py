@@ -122,3 +122,10 @@ def test_a_method_can_call_super():
             return super().__repr__().lower()
 
     assert str(Child(1)).startswith("child(size=1")
+
+
+def test_methods_are_built_whichever_is_used_first():
+    sample = declare(frozen)
+    restored = object.__new__(sample)
+    restored.__setstate__({"size": 1, "name": "web", "note": "", "code": 255})
+    assert {evolve(restored, size=2): "found"}[sample(2)] == "found"

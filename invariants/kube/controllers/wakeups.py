@@ -93,6 +93,20 @@ def _role(process: str) -> str:
     return process.partition("#")[0].removesuffix("-2").removesuffix("-3")
 
 
+_WITHOUT_SOME_HANDLERS = frozenset(
+    f"{name}-controller"
+    for name in (
+        "cronjob",
+        "daemonset",
+        "deployment",
+        "endpointslice",
+        "persistentvolume-binder",
+        "statefulset",
+    )
+)
+"""The controllers for which :func:`_is_unhandled_upstream` can be true."""
+
+
 def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchEvent) -> bool:
     """Return whether the real controller may ignore this event although its sync depends on it.
 
@@ -184,7 +198,7 @@ def keys_with_unhandled_events(
         if role not in KEYED_BY or seen.controller is None or not is_built_in(seen.controller):
             return excuses
         excuses = excuses.set(name, frozenset())
-    for event in seen.events:
+    for event in seen.events if role in _WITHOUT_SOME_HANDLERS else ():
         if _is_unhandled_upstream(after, name, event):
             return _excuse_all(excuses, after, name)
     return excuses
