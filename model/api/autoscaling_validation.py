@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.feature_gates import gate_hint
 from wavetank.model.api.wire import Rest
 from wavetank.model.frozen_map import FrozenMap
 
@@ -20,8 +21,9 @@ Causes = Iterator[Cause]
 def autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     """Validate a HorizontalPodAutoscaler."""
     spec = obj.spec
-    if spec.min_replicas < 1:  # 0 requires the HPAScaleToZero feature gate, which is off
-        yield Cause("spec.minReplicas", INVALID, "must be greater than or equal to 1")
+    if spec.min_replicas < 1:
+        hint = gate_hint("HPAScaleToZero") if spec.min_replicas == 0 else ""
+        yield Cause("spec.minReplicas", INVALID, f"must be greater than or equal to 1{hint}")
     if spec.max_replicas < 1:
         yield Cause("spec.maxReplicas", INVALID, "must be greater than 0")
     if spec.max_replicas < spec.min_replicas:

@@ -21,18 +21,19 @@ FIELDS: tuple[tuple[str, int, int, dict[str, int]], ...] = (
 """The cron fields as (name, minimum, maximum, numbers by symbolic name)."""
 
 WORDS = ("@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly")
-_EVERY = re.compile(r"@every (\d+(\.\d*)?(ns|us|ms|s|m|h))+\Z")
+_EVERY = re.compile(r"@every [-+]?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)([nuµμm]?s|m|h))+)\Z")
+_NUMBER = re.compile(r"\+?0*([0-9]{1,18})\Z")
 
 
 def not_a_schedule(text: str) -> str | None:
     """Check a CronJob schedule, such as ``*/5 * * * *``, ``@daily`` or ``@every 1h30m``."""
-    if text in WORDS or _EVERY.match(text):
+    if text in WORDS or (_EVERY.match(text) and not re.search(r"(?<![.\d])[1-9]\d{19}", text)):
         return None
     given = text.split()
     if len(given) != len(FIELDS) or text.startswith("@"):
         return f"expected five fields like '*/5 * * * *', found {text[:60]!r}"
     for part, (name, least, most, words) in zip(given, FIELDS, strict=True):
-        if not all(_is_range(each, least, most, words) for each in part.split(",")):
+        if not all(_is_range(each, least, most, words) for each in part.split(",") if each):
             return f"expected {name} from {least} to {most}, found {part[:60]!r}"
     return None
 
@@ -40,11 +41,16 @@ def not_a_schedule(text: str) -> str | None:
 def _is_range(text: str, least: int, most: int, words: dict[str, int]) -> bool:
     """Return whether the text is a valid range (``*``, ``5``, ``1-5``) with an optional /step."""
     inside, slash, step = text.partition("/")
-    if slash and not (step.isdecimal() and step.isascii() and int(step[:9]) > 0):
+    if slash and _number(step) <= 0:
         return False
-    if inside in ("*", "?"):
+    ends = inside.split("-")
+    if ends[0] in ("*", "?"):  # robfig/cron ignores the rest of such a range
         return True
-    ends = [words.get(end.lower(), end) for end in inside.split("-")]
-    numbers = [int(str(end)[:9]) for end in ends if str(end).isascii() and str(end).isdecimal()]
-    whole = len(numbers) == len(ends) <= 2
-    return whole and least <= numbers[0] <= numbers[-1] <= most
+    numbers = [words.get(end.lower(), _number(end)) for end in ends]
+    return len(numbers) <= 2 and least <= numbers[0] <= numbers[-1] <= most
+
+
+def _number(text: str) -> int:
+    """Return the number that the text spells, or -1."""
+    found = _NUMBER.match(text)
+    return int(found[1]) if found else -1

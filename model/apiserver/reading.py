@@ -8,11 +8,18 @@ server, unknown fields are dropped, and reported according to ``fieldValidation`
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 from wavetank.model.api.causes import UNKNOWN
 from wavetank.model.api.codec import Undecodable, same_json
 from wavetank.model.api.conversion import to_kept
+from wavetank.model.api.feature_gates import (
+    DISABLED_BY_DEFAULT,
+    gate_cause,
+    gated_fields,
+    is_disabled_field,
+)
 from wavetank.model.api.json_text import json_value, repeated_keys
 from wavetank.model.api.objects import decode_object
 from wavetank.model.api.quantity import canonical
@@ -48,12 +55,17 @@ def parse(text: str) -> Any:
 
 
 def read_object(
-    data: Any, route: Route, unknown: str = "Warn", text: str = ""
+    data: Any,
+    route: Route,
+    unknown: str = "Warn",
+    text: str = "",
+    disabled: frozenset[str] = DISABLED_BY_DEFAULT,
 ) -> tuple[Any, tuple[str, ...]]:
     """Decode the object in the data; return it and any warnings. Raises :class:`Unreadable`.
 
     ``unknown`` is the handling of unknown fields: Ignore, Warn or Strict. ``text`` is the raw body;
-    if given, duplicate fields are reported too.
+    if given, duplicate fields are reported too. Fields of the ``disabled`` feature gates are
+    dropped, as in Kubernetes. Unlike there, they are also reported like unknown fields.
     """
     if not isinstance(data, dict):
         raise Unreadable("expected an object with apiVersion, kind and metadata")
@@ -81,6 +93,9 @@ def read_object(
         unknown_paths += pruned
     elif name is not None:
         data, unknown_paths = as_struct(data, name, unfit)
+        if causes := [gate_cause(*each) for each in gated_fields(data, name, disabled)]:
+            warnings += [f'field "{each.field}" {each.message}' for each in causes]
+            data = _walk(data, name, partial(_enabled, disabled))
     warnings += [f'unknown field "{path}"' for path in unknown_paths]
     if warnings and unknown == "Strict":
         raise Unreadable(f"strict decoding error: {', '.join(warnings)}")
@@ -145,6 +160,13 @@ def _said(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
             yield key, [{}]
         elif field is None or is_written(value, name, key, field):
             yield key, value
+
+
+def _enabled(
+    disabled: frozenset[str], data: dict[str, Any], name: str
+) -> Iterator[tuple[str, Any]]:
+    """Yield the fields that none of the disabled feature gates guards."""
+    return (item for item in data.items() if not is_disabled_field(name, item[0], disabled))
 
 
 def _known(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:

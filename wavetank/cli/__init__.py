@@ -16,7 +16,7 @@ import gc
 import os
 import sys
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from importlib import import_module
 from io import TextIOWrapper
 from pathlib import Path
@@ -99,6 +99,9 @@ COMMAND_ALIASES = {"worlds": "models"}
 WRAPPER_COMMANDS = ("serve",)
 """Subcommands that run an external command given after ``--``."""
 
+GATED_COMMANDS = ("check", "feasible", "whatif", "hunt", "show")
+"""Subcommands that read manifests under ``--feature-gates``."""
+
 
 def build_parser(*names: str) -> argparse.ArgumentParser:
     """Return an argument parser with the named subcommands."""
@@ -109,6 +112,14 @@ def build_parser(*names: str) -> argparse.ArgumentParser:
         command_module.add_to(commands)
     for name, parser in subcommands_of(top).items():
         parser.description = parser.description or f"{COMMANDS[name].help}."
+        for leaf in leaf_parsers(parser) if name in GATED_COMMANDS else ():
+            leaf.add_argument(
+                "--feature-gates",
+                dest="manifest_gates",
+                default="",
+                metavar="GATE=BOOL,...",
+                help="Accept or reject the manifest fields that these feature gates guard",
+            )
     for parser in leaf_parsers(top) if names else ():
         finish_command(parser)
     return top
@@ -257,6 +268,7 @@ def _dispatch(options: argparse.Namespace) -> int:
             verbosity(Verbosity(options.verbose - options.quiet)),
             default_namespace(getattr(options, "namespace", None)),
             on_warning(_print_warning),
+            _feature_gates(getattr(options, "manifest_gates", "")),
         ):
             code: int = options.run(options)
     except SystemExit as error:
@@ -265,6 +277,14 @@ def _dispatch(options: argparse.Namespace) -> int:
             raise
         raise BadInput(f"{place}: SystemExit: {error}; an extension must not exit") from None
     return code
+
+
+def _feature_gates(settings: str) -> AbstractContextManager[None]:
+    if not settings:
+        return nullcontext()
+    from wavetank.manifests.gated_fields import feature_gates
+
+    return feature_gates(settings)
 
 
 MAX_MESSAGE_LENGTH = 2000

@@ -14,6 +14,7 @@ from wavetank.invariants.feasibility.problem import (
 )
 from wavetank.inventory.workloads import Workload, all_pod_sources
 from wavetank.manifests import Manifests
+from wavetank.model.api.label_validation import key_is_good
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import format_amount
@@ -58,6 +59,7 @@ def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
         return nodes
     number, room = _size_pool(all_pod_sources(manifests))
     keys = {each.topology_key for w in all_pod_sources(manifests) for each in spreads_of(w.spec)}
+    keys = {key for key in keys if not any(key_is_good(key, ""))}  # no node can have the others
     domains: PoolLabels = dict.fromkeys(
         keys - {*_generate_node(0, {}, {}).metadata.labels}, ("a", "b", "c")
     )

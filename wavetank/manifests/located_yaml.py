@@ -79,7 +79,8 @@ class SourceLocation:
 class ReaderWarning:
     """Something in a manifest that kubectl accepts, but that its author is unlikely to have meant.
 
-    ``id`` is stable: duplicate-key, merge-overrides-key, boolean-key or pattern-not-understood.
+    ``id`` is stable: duplicate-key, merge-overrides-key, boolean-key, pattern-not-understood or
+    feature-gate-assumed.
     """
 
     id: str

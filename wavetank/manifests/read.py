@@ -19,6 +19,7 @@ from wavetank.manifests.approximations import (
     keda_min_replicas,
 )
 from wavetank.manifests.files import read_texts, render_hint
+from wavetank.manifests.gated_fields import assumed_fields, disabled_fields
 from wavetank.manifests.helm_sources import HelmSources
 from wavetank.manifests.located_yaml import (
     Located,
@@ -38,6 +39,7 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quota import LimitRange, ResourceQuota
 from wavetank.model.api.rows import KINDS, Kind
 from wavetank.model.api.schema import openapi
+from wavetank.model.api.structural.patterns import unchecked_values
 from wavetank.model.api.structural.reading import read
 from wavetank.model.api.structural.rules import NO_VALUE
 from wavetank.model.apiserver.admission.config import Admission
@@ -209,6 +211,7 @@ def read_manifests_text(
             skipped[kind] = skipped.get(kind, 0) + 1
             continue
         obj, place = _read_object(row, item, place, defined, excused)
+        warnings += _warnings_about(row, item, place)
         known = first.setdefault((obj.kind, key_of(obj)), obj)
         if known is not obj and (
             obj.kind == "Event" or (obj.kind in _REPEATABLE_KINDS and known == obj)
@@ -409,6 +412,8 @@ def _read_object(
                 continue  # written by a different Kubernetes release
             if excused is None or not excused(cause):
                 raise _located_error(cause, item, place)
+    for cause in disabled_fields(data, struct) if struct is not None and not is_dumped else ():
+        raise _located_error(cause, item, place)
     if metadata is None or metadata.value is None:
         raise evolve(place, path="metadata").error("the field is missing")
     try:
@@ -423,6 +428,20 @@ def _read_object(
         if excused is None or not excused(cause):
             raise _located_error(cause, item, place)
     return _apply_crd_schema(obj, row, item, place), place
+
+
+def _warnings_about(row: Kind, item: Located, place: SourceLocation) -> list[ReaderWarning]:
+    """Return warnings about the fields of a valid object that a cluster may treat differently."""
+    if row.schema is not None:
+        id, found = "pattern-not-understood", unchecked_values(item.plain(), row.schema.root)
+    elif row.kind == "StatefulSet" and not _has_field(item, ("metadata", "uid")):
+        id, found = "feature-gate-assumed", assumed_fields(item.plain(), "apps/v1/StatefulSet")
+    else:
+        return []
+    return [
+        ReaderWarning(id, evolve(place, path=path, line=item.line_of(path)), message)
+        for path, message in found
+    ]
 
 
 def _apply_crd_schema(obj: Any, row: Kind, item: Located, place: SourceLocation) -> Any:

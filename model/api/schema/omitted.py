@@ -109,6 +109,9 @@ def _pointers() -> Mapping[str, frozenset[str]]:
     return {name: frozenset(fields) for name, fields in found.items()}
 
 
+_ZERO_VALUES = {"string": "", "byte": "", "bool": False, "int32": 0, "int64": 0, "number": 0}
+
+
 def is_written(value: Any, name: str, key: str, field: Field) -> bool:
     """Return whether Kubernetes serializes this value of the field ``key`` of struct ``name``."""
     if value is None:
@@ -119,11 +122,7 @@ def is_written(value: Any, name: str, key: str, field: Field) -> bool:
         return True
     if field.type.startswith(("[]", "{}")):
         return bool(value != ([] if field.type.startswith("[]") else {}))
-    is_zero = value is False or value == "" or (type(value) is int and value == 0)
-    if (
-        not is_zero
-        or "/" in field.type
-        or field.type in ("intstr", "quantity", "any", "time", "micro")
-    ):
+    zero = _ZERO_VALUES.get(field.type)
+    if type(value) is not type(zero) or value != zero:  # a zero of the wrong type is an error
         return True
     return key in _pointers().get(name, frozenset())

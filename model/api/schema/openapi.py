@@ -120,13 +120,28 @@ def check(data: Any, name: str, path: str = "", *, strict: bool = True) -> Itera
         if field is None:
             yield Cause(at, UNKNOWN, f"unknown field{nearest(key, fields)}")
         elif value is not None:
-            yield from _check(value, field.type, at, strict and key != "status")
+            causes = _check(value, field.type, at, strict and key != "status")
+            yield from map(_without_value, causes) if name == _SECRET else causes
             if strict and field.values and isinstance(value, str) and value not in field.values:
                 what = f"expected one of {', '.join(field.values)}, found {words(value)}"
                 yield Cause(at, NOT_SUPPORTED, what + nearest(value, field.values))
     for key, field in fields.items() if strict else ():
         if field.required and data.get(key) is None:
             yield Cause(join(path, key), REQUIRED, "the field is missing")
+
+
+_SECRET = "core/v1/Secret"
+
+
+def _without_value(cause: Cause) -> Cause:
+    """Remove the quoted value from an error in a Secret's data or annotations."""
+    if not re.search(r"(^|\.)(data|stringData|annotations)\b", cause.field):
+        return cause
+    expected, _, found = cause.message.partition(", found ")
+    hint = "; quote it" if found.endswith("; quote it") else ""
+    if expected == NO_BASE64:
+        hint = "; encode the value, or move it to stringData"
+    return Cause(cause.field, cause.reason, expected + hint)
 
 
 def _check(value: Any, type: str, path: str, strict: bool) -> Iterator[Cause]:
@@ -150,7 +165,7 @@ def _check(value: Any, type: str, path: str, strict: bool) -> Iterator[Cause]:
 
 
 NO_BASE64 = "expected base64"
-_BASE64 = re.compile(r"[A-Za-z0-9+/\s]*={0,2}\s*\Z")
+_BASE64 = re.compile(r"[A-Za-z0-9+/\s]*+={0,2}\s*\Z")
 _RANGES = {"int32": 31, "int64": 63}
 
 

@@ -3,15 +3,11 @@
 Models ``ValidateCustomResource``, ``schema/listtype`` and ``schema/objectmeta`` of
 apiextensions-apiserver, on top of kube-openapi's validation. Values that an update leaves unchanged
 are not validated again (ratcheting). A value of the wrong type gets no further checks.
-
-Not modelled: regular expressions that Python interprets differently from Go.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
-from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.causes import (
@@ -26,6 +22,7 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.structural.formats import is_of_format
+from wavetank.model.api.structural.patterns import may_match
 from wavetank.model.api.structural.schema import (
     EMBEDDED,
     HEAD,
@@ -110,25 +107,11 @@ def _check_text(value: str, node: Node, path: str) -> Causes:
         yield Cause(path, TOO_LONG, f"Too long: may not be more than {most} characters")
     elif least is not None and len(value) < least:
         yield Cause(path, INVALID, f"{path} in body should be at least {least} chars long")
-    elif (pattern := node.get("pattern")) and not _matches(pattern, value):
+    elif (pattern := node.get("pattern")) and not may_match(pattern, value):
         yield Cause(path, INVALID, f"{path} in body should match '{pattern}'")
     format = node.get("format")
     if format and not is_of_format(value, format):
         yield _of_type(path, format, value)
-
-
-@lru_cache(maxsize=1024)
-def _compiled(pattern: str) -> re.Pattern[str] | None:
-    try:
-        return re.compile(pattern.replace(r"\z", r"\Z"))
-    except re.error:
-        return None
-
-
-def _matches(pattern: str, value: str) -> bool:
-    """Return whether the pattern matches anywhere. As in Go, ``$`` matches only at the very end."""
-    found = _compiled(re.sub(r"(?<!\\)\$\Z", r"\\Z", pattern))
-    return found is None or found.search(value) is not None
 
 
 _RANGES = {"int32": 31, "int64": 63}

@@ -4,8 +4,6 @@ Models ``schema/validation.go`` and ``apis/apiextensions/validation`` of apiexte
 schema must be *structural*: it gives a type for every value, and ``allOf``, ``anyOf``, ``oneOf``
 and ``not`` contain only value validations. If all versions have the same schema, its errors are
 reported once under ``spec.validation``, as the real API server does.
-
-Not modelled: checking that a pattern is a valid Go regular expression.
 """
 
 from __future__ import annotations
@@ -19,6 +17,8 @@ from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.label_validation import among
 from wavetank.model.api.structural.checking import check
 from wavetank.model.api.structural.naming import names_are_good
+from wavetank.model.api.structural.patterns import syntax_problem
+from wavetank.model.api.structural.re2_syntax import InvalidPattern
 from wavetank.model.api.structural.reading import completed_as, pruned_as
 from wavetank.model.api.structural.schema import INT_OR_STRING, PRESERVES, Node
 from wavetank.model.api.wire import thaw
@@ -88,10 +88,19 @@ def _node(node: Any, path: str, depth: int) -> Causes:
     if node.get("uniqueItems"):
         what = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
         yield Cause(f"{path}.uniqueItems", FORBIDDEN, what)
-    causes = [*_inside(node, path, depth), *_list(node, path)]
+    causes = [*_inside(node, path, depth), *_list(node, path), *_pattern(node, path)]
     yield from causes
     if node.get("default") is not None and not causes:
         yield from _default(node, path)
+
+
+def _pattern(node: Node, path: str) -> Causes:
+    pattern = node.get("pattern")
+    if pattern is not None and not isinstance(pattern, str):
+        yield Cause(f"{path}.pattern", INVALID, "must be a string")
+    elif pattern and isinstance(problem := syntax_problem(pattern), InvalidPattern):
+        what = f"must be a valid regular expression in RE2's syntax, but isn't: {problem}"
+        yield Cause(f"{path}.pattern", INVALID, what)
 
 
 def _inside(node: Node, path: str, depth: int) -> Causes:
@@ -132,6 +141,7 @@ def _of_values(node: Any, parent: Node, path: str, depth: int) -> Causes:
     if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
         yield Cause(path, INVALID, f"expected a schema nested at most {DEPTH_LIMIT} levels deep")
         return
+    yield from _pattern(node, path)
     for key in _NOT_OF_VALUES:
         is_type = key == "type" and parent.get(INT_OR_STRING)
         if node.get(key) and not is_type:

@@ -28,9 +28,9 @@ WORDS = {
     "@hourly": "0 * * * *",
 }
 
-_STARS = frozenset({"*", "?", "*/1", "?/1"})
-_UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
-_PART = re.compile(r"(\d+(?:\.\d*)?)(ns|us|ms|s|m|h)")
+_STAR = re.compile(r"[*?][^/]*(/\+?0*1)?")
+_UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "μs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
+_PART = re.compile(r"(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|m|h)")
 
 LONGEST = 5 * 366 * DAY
 """Search horizon, in seconds. A schedule with no match by then (31 February) never fires."""
@@ -112,22 +112,22 @@ def _when(at: int, local: int, unit: int, zone: Zone) -> int:
 def schedule(text: str) -> Schedule:
     """Parse a schedule that ``api/schedules.py`` has already validated."""
     if text.startswith("@every"):
-        parts = _PART.findall(text)
+        parts = [] if "-" in text else _PART.findall(text)
         return Schedule(every=max(1, int(sum(float(n) * _UNITS[unit] for n, unit in parts))))
     fields = WORDS.get(text, text).split()
     minutes, hours, days, months, weekdays = (
         _values(field, *limits[1:]) for field, limits in zip(fields, FIELDS, strict=True)
     )
-    any_day = not _STARS.isdisjoint((*fields[2].split(","), *fields[4].split(",")))
+    any_day = any(map(_STAR.fullmatch, (*fields[2].split(","), *fields[4].split(","))))
     return Schedule(minutes, hours, days, months, weekdays, any_day)
 
 
 def _values(text: str, least: int, most: int, words: dict[str, int]) -> frozenset[int]:
     """Expand one cron field, such as ``*/15``, ``1-5``, ``mon,wed`` or ``10/5``."""
     values: set[int] = set()
-    for part in text.split(","):
+    for part in filter(None, text.split(",")):
         inside, slash, step = part.partition("/")
-        if inside in ("*", "?"):
+        if inside[0] in "*?":
             first, last = least, most
         else:
             ends = [int(words.get(end.lower(), end)) for end in inside.split("-")]

@@ -1,0 +1,170 @@
+"""The feature gates that guard fields of the API, with their default in each release.
+
+The defaults follow ``pkg/features/kube_features.go`` as of 1.37. Only gates that guard a field of
+the schema tables outside ``status`` are listed. Kubernetes silently drops the field of a disabled
+gate, so a manifest that sets it does not do what it says.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Any
+
+from wavetank.model.api.causes import FORBIDDEN, Cause, join, nearest
+from wavetank.model.api.schema.openapi import struct
+from wavetank.model.api.schema.tables import RELEASE
+from wavetank.model.values import frozen
+
+
+@frozen
+class FeatureGate:
+    """One feature gate.
+
+    - ``default_since``: the minor version of the first release that has it on by default; None if
+      there is none yet.
+    - ``fields``: the fields that it guards, as ``struct.field``.
+    - ``values``: a description of the values that it allows in a field that always exists. The
+      model does not implement these, so validation rejects them whatever the gate's setting.
+    """
+
+    default_since: int | None
+    fields: tuple[str, ...] = ()
+    values: str = ""
+
+
+def _gate(default_since: int | None, *fields: str) -> FeatureGate:
+    names = (each if "/" in each else f"core/v1/{each}" for each in fields)
+    return FeatureGate(default_since, tuple(names))
+
+
+FEATURE_GATES: Mapping[str, FeatureGate] = {
+    "ClusterTrustBundleProjection": _gate(37, "VolumeProjection.clusterTrustBundle"),
+    "ContainerRestartRules": _gate(35, "Container.restartPolicyRules"),
+    "ContainerStopSignals": _gate(None, "Lifecycle.stopSignal"),
+    "CrossNamespaceVolumeDataSource": _gate(None, "TypedObjectReference.namespace"),
+    "DynamicResourceAllocation": _gate(34, "PodSpec.resourceClaims", "ResourceRequirements.claims"),
+    "EnvFiles": _gate(35, "EnvVarSource.fileKeyRef"),
+    "GenericWorkload": _gate(None, "PodSpec.schedulingGroup"),
+    "HPAConfigurableTolerance": _gate(35, "autoscaling/v2/HPAScalingRules.tolerance"),
+    "HPAScaleToZero": FeatureGate(37, values="minReplicas: 0"),
+    "HostnameOverride": _gate(35, "PodSpec.hostnameOverride"),
+    "ImageVolume": _gate(35, "Volume.image"),
+    "InPlacePodVerticalScaling": _gate(33, "Container.resizePolicy"),
+    "JobBackoffLimitPerIndex": _gate(
+        29, "batch/v1/JobSpec.backoffLimitPerIndex", "batch/v1/JobSpec.maxFailedIndexes"
+    ),
+    "JobManagedBy": _gate(32, "batch/v1/JobSpec.managedBy"),
+    "JobPodReplacementPolicy": _gate(29, "batch/v1/JobSpec.podReplacementPolicy"),
+    "JobSuccessPolicy": _gate(31, "batch/v1/JobSpec.successPolicy"),
+    "MatchLabelKeysInPodAffinity": _gate(
+        31, "PodAffinityTerm.matchLabelKeys", "PodAffinityTerm.mismatchLabelKeys"
+    ),
+    "MatchLabelKeysInPodTopologySpread": _gate(27, "TopologySpreadConstraint.matchLabelKeys"),
+    "MaxUnavailableStatefulSet": _gate(
+        37, "apps/v1/RollingUpdateStatefulSetStrategy.maxUnavailable"
+    ),
+    "PodCertificateRequest": _gate(37, "VolumeProjection.podCertificate"),
+    "PodLevelResources": _gate(34, "PodSpec.resources"),
+    "PodLifecycleSleepAction": _gate(30, "LifecycleHandler.sleep"),
+    "PodSchedulingReadiness": _gate(27, "PodSpec.schedulingGates"),
+    "RecursiveReadOnlyMounts": _gate(31, "VolumeMount.recursiveReadOnly"),
+    "SELinuxChangePolicy": _gate(33, "PodSecurityContext.seLinuxChangePolicy"),
+    "ServiceTrafficDistribution": _gate(31, "ServiceSpec.trafficDistribution"),
+    "SupplementalGroupsPolicy": _gate(33, "PodSecurityContext.supplementalGroupsPolicy"),
+    "TaintTolerationComparisonOperators": FeatureGate(None, values="the operators Lt and Gt"),
+    "UserNamespacesSupport": _gate(33, "PodSpec.hostUsers"),
+    "VolumeAttributesClass": _gate(
+        34,
+        "PersistentVolumeClaimSpec.volumeAttributesClassName",
+        "PersistentVolumeSpec.volumeAttributesClassName",
+    ),
+}
+
+ON_IN_MODEL = frozenset({"MaxUnavailableStatefulSet"})
+"""Gates that the model has on unless they are turned off, whatever the release's default."""
+
+
+def is_on_by_default(gate: str, release: str = RELEASE) -> bool:
+    """Return whether a release such as ``1.34`` has the gate on by default."""
+    since = FEATURE_GATES[gate].default_since
+    return since is not None and int(release.split(".")[1]) >= since
+
+
+def disabled_gates(
+    settings: Mapping[str, bool] | None = None, release: str = RELEASE
+) -> frozenset[str]:
+    """Return the gates that are off in the model of a release, after applying ``settings``."""
+    defaults = {
+        gate: gate in ON_IN_MODEL or is_on_by_default(gate, release) for gate in FEATURE_GATES
+    }
+    return frozenset(gate for gate, is_on in (defaults | dict(settings or {})).items() if not is_on)
+
+
+DISABLED_BY_DEFAULT = disabled_gates()
+
+
+def parse_gate_settings(text: str) -> dict[str, bool]:
+    """Parse ``A=true,B=false``, as in ``--feature-gates``. Raises ``ValueError``."""
+    settings = {}
+    for part in filter(None, map(str.strip, text.split(","))):
+        gate, _, value = map(str.strip, part.partition("="))
+        if gate not in FEATURE_GATES:
+            hint = nearest(gate, FEATURE_GATES)
+            raise ValueError(f"{gate!r} is not a feature gate that guards a known field{hint}")
+        if value.lower() not in ("true", "false"):
+            raise ValueError(f"expected {gate}=true or {gate}=false")
+        settings[gate] = value.lower() == "true"
+        if settings[gate] and FEATURE_GATES[gate].values:
+            raise ValueError(f"{gate} cannot be turned on: the model does not implement it")
+    return settings
+
+
+def gate_hint(gate: str) -> str:
+    """Return the end of a validation message for a value that needs a gate."""
+    return f"; the feature gate {gate}, which allows {FEATURE_GATES[gate].values}, is off"
+
+
+def gated_fields(
+    data: Any, name: str, disabled: frozenset[str] = DISABLED_BY_DEFAULT, path: str = ""
+) -> Iterator[tuple[str, str]]:
+    """Yield (path, gate) for each field that ``data`` sets although its gate is in ``disabled``.
+
+    ``name`` is the struct of the data, whose types must have been checked.
+    """
+    for key, (type, gate) in _guarded(name, disabled).items():
+        value, at = data.get(key), join(path, key)
+        if value is None or value in ("", []):
+            continue
+        if gate:
+            yield at, gate
+        elif type.startswith("[]"):
+            for number, item in enumerate(value):
+                yield from gated_fields(item or {}, type[2:], disabled, f"{at}[{number}]")
+        else:
+            yield from gated_fields(value, type, disabled, at)
+
+
+def is_disabled_field(name: str, key: str, disabled: frozenset[str]) -> bool:
+    """Return whether a gate in ``disabled`` guards the field ``key`` of the struct ``name``."""
+    return bool(_guarded(name, disabled).get(key, ("", ""))[1])
+
+
+def gate_cause(path: str, gate: str) -> Cause:
+    """Return the validation error for a field whose gate is off."""
+    return Cause(path, FORBIDDEN, f"needs the feature gate {gate}, which is off")
+
+
+@cache
+def _guarded(name: str, disabled: frozenset[str]) -> Mapping[str, tuple[str, str]]:
+    """Return (type, gate) for a struct's disabled fields, and (type, "") for their parents."""
+    if name.startswith("apiextensions/"):  # recursive, and without gated fields
+        return {}
+    gates = {field: gate for gate in disabled for field in FEATURE_GATES[gate].fields}
+    found = {}
+    for key, field in struct(name).items():
+        gate, inner = gates.get(f"{name}.{key}", ""), field.type.removeprefix("[]")
+        is_parent = key != "status" and "/" in inner and inner[0] != "{"
+        if gate or (is_parent and _guarded(inner, disabled)):
+            found[key] = (field.type, gate)
+    return found

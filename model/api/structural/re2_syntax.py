@@ -1,0 +1,231 @@
+"""Parser for regular expressions in RE2's syntax, as Go's ``regexp/syntax`` accepts them.
+
+The result only has to tell whether a text matches, so captures and greediness are dropped. Unicode
+scripts (``\\p{Greek}``) are not understood, because Python has no table of them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Any
+from unicodedata import category
+
+Node = tuple[Any, ...]
+"""("char", test), ("assert", name), ("all", nodes), ("any", nodes), ("repeat", node, min, max)."""
+
+CharTest = Callable[[str], bool]
+
+MAX_REPEAT = 1000
+"""RE2's limit for a repeat count, and for the product of nested ones."""
+
+MAX_DEPTH = 100
+
+
+class InvalidPattern(ValueError):
+    """Go refuses to compile the pattern."""
+
+
+class PatternNotUnderstood(ValueError):
+    """The pattern may be valid, but this implementation cannot evaluate it."""
+
+
+_POSIX = {
+    "alnum": "09AZaz",
+    "alpha": "AZaz",
+    "ascii": "\x00\x7f",
+    "blank": "\t\t  ",
+    "cntrl": "\x00\x1f\x7f\x7f",
+    "digit": "09",
+    "graph": "!~",
+    "lower": "az",
+    "print": " ~",
+    "punct": "!/:@[`{~",
+    "space": "\t\r  ",
+    "upper": "AZ",
+    "word": "09AZaz__",
+    "xdigit": "09AFaf",
+}
+"""The named classes. Each pair of characters is a range."""
+
+_PERL = {"d": _POSIX["digit"], "s": "\t\n\f\r  ", "w": _POSIX["word"]}
+_CONTROLS = {"a": "\a", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
+_ASSERTIONS = {"A": "text start", "z": "text end", "b": "boundary", "B": "no boundary"}
+
+_CATEGORY = re.compile(r"C[cfnos]?|L[lmotu]?|M[cen]?|N[dlo]?|P[cdefios]?|S[ckmo]?|Z[lps]?")
+_REPEAT = re.compile(r"(?:[*+?]|\{(0|[1-9][0-9]*)(?:(,)(0|[1-9][0-9]*)?)?\})\??")
+_GROUP = re.compile(r"\((?:\?P?<[0-9A-Za-z_]+>|\?([imsU]*)(?:-([imsU]+))?([:)])|(?!\?))")
+_POSIX_CLASS = re.compile(r"\[:(\^?)([^\]]*?):\]")
+_CLASS_ESCAPE = re.compile(r"\\(?:([dDsSwW])|([pP])(?:\{(\^?)(\w+)\}|([A-Z])))")
+_NUMERIC_ESCAPE = re.compile(
+    r"\\(?:(0[0-7]{0,2}|[1-7][0-7]{1,2})|x([0-9A-Fa-f]{2})|x\{([0-9A-Fa-f]+)\})"
+)
+
+
+def parse_pattern(pattern: str) -> Node:
+    """Parse a pattern. Raises :class:`InvalidPattern` or :class:`PatternNotUnderstood`."""
+    parser = _Parser(pattern)
+    node = parser.alternatives(0)
+    if parser.at < len(pattern):
+        raise InvalidPattern("unexpected )")
+    return node
+
+
+def _in_ranges(ends: str) -> CharTest:
+    ranges = tuple(zip(ends[::2], ends[1::2], strict=True))
+    return lambda char: any(low <= char <= high for low, high in ranges)
+
+
+def _in_unicode_class(name: str) -> CharTest:
+    if name == "Any":
+        return lambda _: True
+    if not _CATEGORY.fullmatch(name):
+        raise PatternNotUnderstood(f"the Unicode class {name} is not supported")
+    return lambda char: category(char).startswith(name)
+
+
+def _repeat_product(node: Node) -> int:
+    if node[0] == "repeat":
+        return int(max(node[2], node[3] or 1) * _repeat_product(node[1]))
+    return max(map(_repeat_product, node[1]), default=1) if node[0] in ("all", "any") else 1
+
+
+class _Parser:
+    """A recursive-descent parser. ``at`` is its position, and ``flags`` are those in effect."""
+
+    def __init__(self, text: str) -> None:
+        self.text, self.at, self.flags = text, 0, frozenset[str]()
+
+    def _take(self, expected: re.Pattern[str]) -> re.Match[str] | None:
+        if found := expected.match(self.text, self.at):
+            self.at = found.end()
+        return found
+
+    def _skip(self, expected: str) -> bool:
+        is_next = self.text.startswith(expected, self.at)
+        self.at += len(expected) * is_next
+        return is_next
+
+    def alternatives(self, depth: int) -> Node:
+        if depth > MAX_DEPTH:
+            raise PatternNotUnderstood(f"groups are nested more than {MAX_DEPTH} levels deep")
+        branches = [self._sequence(depth)]
+        while self._skip("|"):
+            branches.append(self._sequence(depth))
+        return ("any", tuple(branches))
+
+    def _sequence(self, depth: int) -> Node:
+        items: list[Node] = []
+        while self.at < len(self.text) and self.text[self.at] not in "|)":
+            if not (repeat := self._take(_REPEAT)):
+                items += self._atoms(depth)
+            elif not items:
+                raise InvalidPattern(f"missing argument to repetition operator: {repeat[0]}")
+            elif again := self._take(_REPEAT):
+                raise InvalidPattern(f"invalid nested repetition operator: {repeat[0]}{again[0]}")
+            else:
+                items[-1] = self._repeated(items[-1], repeat)
+        return ("all", tuple(items))
+
+    def _repeated(self, node: Node, repeat: re.Match[str]) -> Node:
+        if repeat[1] is None:
+            return ("repeat", node, int(repeat[0][0] == "+"), 1 if repeat[0][0] == "?" else None)
+        least = int(repeat[1][:9])
+        most = int(repeat[3][:9]) if repeat[3] else None if repeat[2] else least
+        node = ("repeat", node, least, most)
+        if (most is not None and most < least) or _repeat_product(node) > MAX_REPEAT:
+            raise InvalidPattern(f"invalid repeat count: {repeat[0]}")
+        return node
+
+    def _atoms(self, depth: int) -> list[Node]:
+        """Parse one element. A change of flags yields no node, and quoted text yields many."""
+        char = self.text[self.at]
+        if char == "(":
+            return self._group(depth)
+        if self._skip("["):
+            return [("char", self._bracket_class())]
+        if self._skip("."):
+            return [("char", (lambda _: True) if "s" in self.flags else "\n".__ne__)]
+        if self._skip("^") or self._skip("$"):
+            unit = "line" if "m" in self.flags else "text"
+            return [("assert", f"{unit} {'start' if char == '^' else 'end'}")]
+        if char == "\\" and (name := _ASSERTIONS.get(self.text[self.at + 1 : self.at + 2])):
+            self.at += 2
+            return [("assert", name)]
+        if self._skip("\\Q"):
+            quoted, end, _ = self.text[self.at :].partition("\\E")
+            self.at += len(quoted) + len(end)
+            return [("char", self._with_case(each.__eq__)) for each in quoted]
+        return [("char", self._class_escape() or self._with_case(self._character().__eq__))]
+
+    def _group(self, depth: int) -> list[Node]:
+        opening, outer = self._take(_GROUP), self.flags
+        if opening is None:
+            start = self.text[self.at : self.at + 3]
+            raise InvalidPattern(f"invalid or unsupported Perl syntax: {start}")
+        self.flags = outer.union(opening[1] or "").difference(opening[2] or "")
+        if opening[3] == ")":
+            return []
+        node = self.alternatives(depth + 1)
+        if not self._skip(")"):
+            raise InvalidPattern("missing closing )")
+        self.flags = outer
+        return [node]
+
+    def _with_case(self, test: CharTest, is_negated: bool = False) -> CharTest:
+        """Apply the flag ``i`` to a test, and then the negation."""
+        if "i" not in self.flags:
+            return (lambda char: not test(char)) if is_negated else test
+
+        def test_any_case(char: str) -> bool:
+            forms = (each for each in (char, char.lower(), char.upper()) if len(each) == 1)
+            return any(map(test, forms)) != is_negated
+
+        return test_any_case
+
+    def _class_escape(self) -> CharTest | None:
+        if not (found := self._take(_CLASS_ESCAPE)):
+            return None
+        if found[1]:
+            return self._with_case(_in_ranges(_PERL[found[1].lower()]), found[1].isupper())
+        is_negated = (found[2] == "P") != bool(found[3])
+        return self._with_case(_in_unicode_class(found[4] or found[5]), is_negated)
+
+    def _character(self) -> str:
+        """Parse one literal or escaped character."""
+        if found := self._take(_NUMERIC_ESCAPE):
+            code = int(found[1], 8) if found[1] else int(found[2] or found[3], 16)
+            if code > 0x10FFFF:
+                raise InvalidPattern(f"invalid escape sequence: {found[0]}")
+            return chr(code)
+        is_escaped = self._skip("\\")
+        char = self.text[self.at : self.at + 1]
+        self.at += 1
+        if not char:
+            raise InvalidPattern("trailing backslash" if is_escaped else "missing closing ]")
+        if not is_escaped or (char.isascii() and not char.isalnum()):
+            return char
+        if char not in _CONTROLS:
+            raise InvalidPattern(f"invalid escape sequence: \\{char}")
+        return _CONTROLS[char]
+
+    def _bracket_class(self) -> CharTest:
+        is_negated = self._skip("^")
+        tests = [self._class_item()]
+        while not self._skip("]"):
+            tests.append(self._class_item())
+        return lambda char: any(test(char) for test in tests) != is_negated
+
+    def _class_item(self) -> CharTest:
+        if named := self._take(_POSIX_CLASS):
+            if named[2] not in _POSIX:
+                raise InvalidPattern(f"invalid character class range: {named[0]}")
+            return self._with_case(_in_ranges(_POSIX[named[2]]), bool(named[1]))
+        if test := self._class_escape():
+            return test
+        low = high = self._character()
+        if not self.text.startswith("-]", self.at) and self._skip("-"):
+            high = self._character()
+        if high < low:
+            raise InvalidPattern(f"invalid character class range: {low}-{high}")
+        return self._with_case(_in_ranges(low + high))
