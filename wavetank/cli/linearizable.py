@@ -10,9 +10,14 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
-from wavetank.cli.options import add_format_option, add_output_option, positive_int
+from wavetank.cli.options import (
+    add_format_option,
+    add_output_option,
+    add_timeout_option,
+    positive_int,
+)
 from wavetank.cli.terminal import is_quiet, print_line, print_result
 from wavetank.histories.jepsen import (
     History,
@@ -21,21 +26,20 @@ from wavetank.histories.jepsen import (
     parse_history,
     read_text,
 )
-from wavetank.invariants.histories.conflict import find_minimal_conflict
 from wavetank.invariants.histories.offline import (
     LinearizabilityResult,
     Operation,
     check_linearizability,
 )
+from wavetank.invariants.histories.specifications import REGISTER_SPEC
 from wavetank.invariants.plurals import format_count
-from wavetank.report import history_page
-from wavetank.report.output_file import resolve_output, write_atomically
+from wavetank.support.deadlines import time_limit
 from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:
   wavetank linearizable run.log              Check a Jepsen log of a register
-  wavetank linearizable histories/ --quiet   Print only the verdicts, which is much faster
+  wavetank linearizable histories/           Print only the verdict of each history
   wavetank linearizable run.edn -o run.html  Draw the conflicting operations
   wavetank linearizable TRACE.json           Check the gets and lists of a kube or full trace
 
@@ -44,7 +48,7 @@ each line of a history is a call or its completion, in one of these forms:
   {:process 0, :type :invoke, :f :put, :key "a", :value "x"}
   {"process": 0, "type": "invoke", "f": "write", "value": 3}
 
-exit codes: 0 linearizable, 1 not linearizable, 2 bad input, 3 undecided within --steps
+exit codes: 0 linearizable, 1 not linearizable, 2 bad input, 3 undecided within the limits
 """
 
 SUFFIXES = (".log", ".txt", ".edn", ".jsonl")
@@ -61,6 +65,24 @@ def add_to(commands: Any) -> None:
         type=positive_int,
         metavar="N",
         help="Give up on a history after trying N operations (default: no limit)",
+    )
+    add_timeout_option(
+        parser, "Give up on the remaining histories after this time (default: no limit)"
+    )
+    mode = parser.add_mutually_exclusive_group().add_argument
+    mode(
+        "--verdicts-only",
+        dest="explain",
+        action="store_false",
+        default=None,
+        help="Do not search for the conflicting operations, which takes most of the time "
+        "(default for several histories)",
+    )
+    mode(
+        "--explain",
+        action="store_true",
+        default=None,
+        help="Search for the conflicting operations (default for one history, JSON or a page)",
     )
     add("--witness", action="store_true", help="Print a valid order of the operations")
     add(
@@ -89,33 +111,73 @@ class CheckedHistory:
     seconds: float
     conflict_seconds: float = 0.0
 
+    @property
+    def total_seconds(self) -> float:
+        """The time spent on the history after it was read."""
+        return self.seconds + self.conflict_seconds
+
 
 def run(options: argparse.Namespace) -> int:
     """Check each history and print the verdicts."""
     began, as_json = time.perf_counter(), options.format == "json"
     files = [file for given in options.files for file in _find_history_files(given)]
-    histories = [(file, _read_history(file, watch_caches=options.watch_cache)) for file in files]
-    place = options.output and resolve_output(options.output, histories[0][0])
-    explain = as_json or bool(place) or not is_quiet()
-    judged = []
-    for file, history in histories:
-        judged.append(_check_history(file, history, options.steps, explain=explain))
-        if not as_json:
-            verdict, *details = _format_result(judged[-1], witness=options.witness)
-            print_result(verdict)
-            for line in details:
-                print_line(line)
+    place = options.output and _resolve_page(options.output, files[0])
+    explain = options.explain
+    if explain is None:
+        explain = as_json or bool(place) or (len(files) == 1 and not is_quiet())
+    histories: list[History] = []
+    judged: list[CheckedHistory] = []
+    printed = 0
+    with time_limit(options.timeout or None):
+        histories.extend(_read_history(file, watch_caches=options.watch_cache) for file in files)
+        for file, history in zip(files, histories, strict=True):
+            judged.append(_check_history(file, history, options.steps))
+            if explain:
+                judged[-1] = _with_conflict(judged[-1], options.steps)
+            _print_history(judged[-1], options)
+            printed += 1
+    for at in range(printed, len(files)):  # the time is up
+        if at == len(judged):
+            history = histories[at] if at < len(histories) else History((), REGISTER_SPEC)
+            waited = time.perf_counter() - began - sum(each.total_seconds for each in judged)
+            judged.append(
+                CheckedHistory(files[at], history, LinearizabilityResult(None, 0), (), waited)
+            )
+        _print_history(judged[at], options)
     if place:
-        write_atomically(place, history_page.render_history_page(map(_render_section, judged)))
+        _write_page(place, judged)
+    verdicts = [each.verdict.linearizable for each in judged]
     if as_json:
         print(json.dumps([_to_json(each) for each in judged], indent=2))
     else:
         if place:
             print_line(f"saved: {place}")
+        if False in verdicts and options.explain is None and not explain:
+            print_line("add --explain, or name one file, to see the conflicting operations")
         if len(judged) > 1:
             print_result(_format_summary(judged, time.perf_counter() - began))
-    verdicts = [each.verdict.linearizable for each in judged]
     return 1 if False in verdicts else 3 if None in verdicts else 0
+
+
+def _print_history(judged: CheckedHistory, options: argparse.Namespace) -> None:
+    if options.format != "json":
+        verdict, *details = _format_result(judged, witness=options.witness)
+        print_result(verdict)
+        for line in details:
+            print_line(line)
+
+
+def _resolve_page(output: Path, first: Path) -> Path:
+    from wavetank.report.output_file import resolve_output
+
+    return resolve_output(output, first)
+
+
+def _write_page(place: Path, judged: Sequence[CheckedHistory]) -> None:
+    from wavetank.report.history_page import render_history_page
+    from wavetank.report.output_file import write_atomically
+
+    write_atomically(place, render_history_page(map(_render_section, judged)))
 
 
 def _find_history_files(path: Path) -> Iterator[Path]:
@@ -130,7 +192,7 @@ def _find_history_files(path: Path) -> Iterator[Path]:
 
 def _read_history(file: Path, *, watch_caches: bool) -> History:
     text = read_text(file)
-    if TRACE_PATTERN.search(text):
+    if "wavetank trace" in text and TRACE_PATTERN.search(text):
         from wavetank.api_histories import history_of_trace
         from wavetank.traces.trace_file import read_trace
 
@@ -140,17 +202,20 @@ def _read_history(file: Path, *, watch_caches: bool) -> History:
     return parse_history(text, str(file))
 
 
-def _check_history(
-    file: Path, history: History, steps: int | None, *, explain: bool
-) -> CheckedHistory:
+def _check_history(file: Path, history: History, steps: int | None) -> CheckedHistory:
     began = time.perf_counter()
     verdict = check_linearizability(history.operations, history.specification, steps=steps)
-    seconds = time.perf_counter() - began
-    against: tuple[Operation, ...] = ()
-    if explain and verdict.linearizable is False:
-        against = find_minimal_conflict(history.operations, history.specification, steps=steps)
-    conflict_seconds = time.perf_counter() - began - seconds
-    return CheckedHistory(file, history, verdict, against, seconds, conflict_seconds)
+    return CheckedHistory(file, history, verdict, (), time.perf_counter() - began)
+
+
+def _with_conflict(judged: CheckedHistory, steps: int | None) -> CheckedHistory:
+    if judged.verdict.linearizable is not False:
+        return judged
+    from wavetank.invariants.histories.conflict import find_minimal_conflict
+
+    began, history = time.perf_counter(), judged.history
+    against = find_minimal_conflict(history.operations, history.specification, steps=steps)
+    return evolve(judged, against=against, conflict_seconds=time.perf_counter() - began)
 
 
 VERDICT_LABELS = {True: "linearizable", False: "not linearizable", None: "undecided"}
@@ -159,7 +224,7 @@ VERDICT_LABELS = {True: "linearizable", False: "not linearizable", None: "undeci
 def _format_result(judged: CheckedHistory, *, witness: bool) -> Iterator[str]:
     verdict = judged.verdict
     count = format_count(len(judged.history.operations), "operation")
-    seconds = judged.seconds + judged.conflict_seconds
+    seconds = judged.total_seconds
     yield f"{judged.file}: {VERDICT_LABELS[verdict.linearizable]} ({count}, {seconds:.3f} s)"
     if judged.against:
         yield "  these results contradict each other in every order:"
@@ -170,6 +235,8 @@ def _format_result(judged: CheckedHistory, *, witness: bool) -> Iterator[str]:
 
 
 def _render_section(judged: CheckedHistory) -> tuple[str, str]:
+    from wavetank.report import history_page
+
     verdict = judged.verdict
     heading = f"{judged.file}: {VERDICT_LABELS[verdict.linearizable]}"
     if judged.against:

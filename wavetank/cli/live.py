@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
-import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +19,8 @@ from wavetank.live.checker import LiveResult, check_history, check_history_file
 from wavetank.live.history import HistoryLine
 from wavetank.report.verdicts import VERDICTS
 from wavetank.support.errors import BadInput
+from wavetank.support.platforms import require_posix
+from wavetank.support.temporary_files import try_claim_name, write_temporary
 from wavetank.traces.saving import why_not_writable
 from wavetank.variants.restrictions import fault_label
 
@@ -88,6 +88,7 @@ def run(options: argparse.Namespace) -> int:
     """Run the cluster or read a saved history, check the history and print the result."""
     if options.history is not None:
         return _report(check_history_file(options.history), None, options)
+    require_posix("live")
     if not 0 < options.timeout <= 86_400:
         raise BadInput(f"--timeout {options.timeout:g}: expected at most 24h")
     if not 1 <= options.clients <= 100:
@@ -136,22 +137,19 @@ def _report(result: LiveResult, saved: Path | None, options: argparse.Namespace)
 
 def _save_history(lines: list[HistoryLine], seed: int, folder: Path) -> Path:
     """Write the history atomically to a new file and return its path."""
-    folder.mkdir(parents=True, exist_ok=True)
-    handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
-    with os.fdopen(handle, "w", encoding="utf-8") as file:
-        file.writelines(json.dumps(line) + "\n" for line in lines)
-    Path(name).chmod(0o644)
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        temporary = write_temporary("".join(json.dumps(line) + "\n" for line in lines), folder)
+    except OSError as error:
+        raise BadInput(f"--save {folder}: cannot be written: {error.strerror}") from None
     try:
         for attempt in range(10_000):
             suffix = f"-{attempt}" if attempt else ""
             path = folder / f"live-{seed}{suffix}.jsonl"
-            try:
-                os.link(name, path)
-            except FileExistsError:
-                continue
-            return path
+            if try_claim_name(path, temporary):
+                return path
     finally:
-        Path(name).unlink()
+        temporary.unlink(missing_ok=True)
     raise BadInput(f"--save {folder}: too many histories with this seed; use another directory")
 
 

@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -25,6 +26,7 @@ from wavetank.cli.terminal import print_line, print_result
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
+from wavetank.support.watchdog import release, watch
 
 MODEL_NAMES = {"kube": "kube", "full": "full", "served": "kube", "served-full": "full"}
 """The models that can be served, also by the names that their traces have."""
@@ -38,7 +40,7 @@ examples:
 
 exit codes: the exit code of COMMAND if it is not 0, whatever the invariants say. Otherwise 0 no
 violation, 1 an invariant was violated, 2 bad input, 3 with --again, a client's requests differ from
-the recording.
+the recording, 130 no violation until COMMAND was interrupted.
 """
 
 
@@ -140,9 +142,11 @@ def run(options: argparse.Namespace) -> int:
         save=folder,
         on_broken=tell,
     ) as cluster:
-        code = 0
+        code, is_interrupted = 0, False
         if options.after_dashes:
-            code = _run_client_command(options.after_dashes, {**os.environ, **cluster.environment})
+            code, is_interrupted = _run_client_command(
+                options.after_dashes, {**os.environ, **cluster.environment}
+            )
         else:
             print_line(f"serving {cluster.url}; in another shell:")
             print_result(f"  export KUBECONFIG={cluster.kubeconfig}")
@@ -163,6 +167,8 @@ def run(options: argparse.Namespace) -> int:
         warn(each)
     found = f"{format_count(len(broken), 'invariant')} violated" if broken else "no violation found"
     failure = f"{options.after_dashes[0]} failed with exit code {code}; " if code else ""
+    if is_interrupted:
+        failure, code = "interrupted; ", 130 if code and not broken else 0
     warn(f"{failure}{found} in {format_count(steps, 'step')}")
     return code or (1 if broken else 3 if differences else 0)
 
@@ -189,20 +195,39 @@ def _random_faults(options: argparse.Namespace) -> tuple[int | None, tuple[str, 
     return seed, tuple(name for name in known if name not in wanted)
 
 
-def _run_client_command(command: list[str], environment: dict[str, str]) -> int:
-    """Run the command and return its exit code, or 128 plus the signal number as a shell does."""
+def _run_client_command(command: list[str], environment: dict[str, str]) -> tuple[int, bool]:
+    """Run the command. Return its exit code as a shell reports it, and if it was interrupted."""
     try:
-        code = subprocess.run(command, env=environment, check=False).returncode
+        child = subprocess.Popen(command, env=environment)
     except OSError as error:
         raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
-    return code if code >= 0 else 128 - code
+    is_interrupted = False
+    try:
+        watch(child.pid)
+        child.wait()
+    except KeyboardInterrupt:
+        is_interrupted = True
+        _stop_client(child)
+    finally:
+        release(child.pid)
+    return child.returncode if child.returncode >= 0 else 128 - child.returncode, is_interrupted
+
+
+def _stop_client(child: subprocess.Popen[bytes]) -> None:
+    """Let the command end by itself, as after Ctrl-C; then terminate it, and at last kill it."""
+    for seconds, escalate in ((1, child.terminate), (10, child.kill)):
+        with suppress(subprocess.TimeoutExpired, KeyboardInterrupt):
+            child.wait(seconds)
+        escalate()
+    child.wait()
 
 
 def _wait_for_signal() -> None:
-    """Block until SIGINT or SIGTERM."""
+    """Block until SIGINT, SIGTERM or SIGHUP."""
     for each in (signal.SIGINT, signal.SIGTERM):
         signal.signal(each, signal.default_int_handler)
     try:
-        signal.pause()
+        while True:
+            time.sleep(0.5)  # another thread may receive the signal, which does not end a sleep
     except KeyboardInterrupt:
         print()

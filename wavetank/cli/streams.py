@@ -6,6 +6,7 @@ exit code is still its verdict.
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
 from collections.abc import Iterator
@@ -30,23 +31,30 @@ def discard_output(stream: TextIO) -> None:
 
 
 class _PipeTolerantStream:
-    """A text stream that discards its output once its pipe is closed."""
+    """A text stream that discards its output once its pipe or terminal is closed."""
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
+        self._is_terminal = stream.isatty()
 
     def write(self, text: str) -> int:
         try:
             self._stream.write(text)
-        except BrokenPipeError:
-            discard_output(self._stream)
+        except OSError as error:
+            self._discard_if_closed(error)
         return len(text)
 
     def flush(self) -> None:
         try:
             self._stream.flush()
-        except BrokenPipeError:
-            discard_output(self._stream)
+        except OSError as error:
+            self._discard_if_closed(error)
+
+    def _discard_if_closed(self, error: OSError) -> None:
+        is_hung_up = self._is_terminal and error.errno == errno.EIO
+        if not (is_hung_up or isinstance(error, BrokenPipeError)):
+            raise error
+        discard_output(self._stream)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._stream, name)

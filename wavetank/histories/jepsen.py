@@ -9,23 +9,34 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
-from attrs import evolve, frozen
+from attrs import frozen
 
-from wavetank.histories.edn import format_edn, parse_edn
+from wavetank.histories.edn import EdnError, format_edn, parse_edn, parse_edn_events
 from wavetank.invariants.histories.offline import Operation, Specification
 from wavetank.invariants.histories.specifications import REGISTER_SPEC, STORE_SPEC, TEXT_SPEC
+from wavetank.support import input_files
 from wavetank.support.errors import BadInput, truncate_name
 
 LOG_LINE = re.compile(r"(?:.*?jepsen\.util\b[\s:-]*?\s)?(:?\w+)\s+:(\w+)\s+:([\w-]+)\s+(.*)")
 OTHER_LOG_LINE = re.compile(r"(?!.*jepsen\.util)(?:\S+ \S+\s+)?(?:INFO|WARN|DEBUG|ERROR)\s")
 EDN_MAP = re.compile(r"[\[(]?\s*(?:#[\w.]+)?(\{\s*:.*\})[\s,\])]*")
+EDN_HISTORY = re.compile(r"(?:[\s,\[(]|;.*|#[\w.]+)*+\{(?:\s|;.*)*+:")
 JSON_OBJECT = re.compile(r'\{\s*"')
 JSON_ARRAY = re.compile(r'\s*\[\s*\{\s*"')
+JSON_START = re.compile(r"[^\s,\[\]]")
+_EXPECTED = (
+    "expected a Jepsen log line (INFO jepsen.util - 0 :invoke :read nil), "
+    "an EDN map or a JSON object"
+)
 TYPES = ("invoke", "ok", "fail", "info")
+
+MAX_HISTORY_BYTES = 512 * input_files.MEBIBYTE
+MAX_HISTORY_LINES = 5_000_000
 
 
 @frozen
@@ -36,9 +47,11 @@ class History:
     specification: Specification
 
 
-@frozen
-class _Line:
-    """One event in any format. ``value`` is parsed EDN; ``error`` is set if it reports an error."""
+class _Line(NamedTuple):
+    """One event in any format. ``value`` is parsed EDN; ``error`` is set if it reports an error.
+
+    ``element`` is its position in a JSON array, counted from 1; otherwise 0.
+    """
 
     number: int
     process: str
@@ -47,6 +60,7 @@ class _Line:
     key: str
     value: Any
     error: bool = False
+    element: int = 0
 
 
 def read_history(path: Path) -> History:
@@ -55,15 +69,14 @@ def read_history(path: Path) -> History:
 
 
 def read_text(path: Path) -> str:
-    """Return the text of a file. Raises ``BadInput`` if it cannot be read as UTF-8."""
-    try:
-        return path.read_text(encoding="utf-8-sig")
-    except (OSError, UnicodeDecodeError) as error:
-        raise BadInput(f"{path}: cannot be read: {error}") from None
+    """Return the text of a history file. Raises ``BadInput`` if it is unreadable or too large."""
+    return input_files.read_text(path, MAX_HISTORY_BYTES)
 
 
 def parse_history(text: str, where: str) -> History:
     """Parse a history. ``where`` names its source in error messages."""
+    if text.count("\n") > MAX_HISTORY_LINES:
+        raise BadInput(f"{where}: more than the limit of {MAX_HISTORY_LINES:,} lines; split it")
     lines = list(_parse_lines(text, where))
     if not lines:
         raise BadInput(
@@ -102,60 +115,99 @@ def _split_key(line: _Line, where: str) -> _Line:
             f"{where}: line {line.number}: {line.f} {truncate_name(format_edn(line.value))}: "
             "expected [key value], as in other lines"
         )
-    return evolve(line, key=format_edn(line.value[0]), value=line.value[1])
+    return line._replace(key=format_edn(line.value[0]), value=line.value[1])
 
 
-def _split_json_array(text: str, where: str) -> list[str]:
-    """Return the elements of a JSON array, each as one line of JSON."""
+def _parse_lines(text: str, where: str) -> Iterable[_Line]:
+    if JSON_ARRAY.match(text) or JSON_OBJECT.match(text.lstrip()):
+        events = _parse_json_events(text, where)
+    elif EDN_HISTORY.match(text):
+        events = _parse_edn_events(text, where)
+    else:
+        return _parse_each_line(text, where)
     try:
-        return [json.dumps(each) for each in json.loads(text)]
-    except (ValueError, RecursionError) as error:
-        raise BadInput(f"{where}: invalid JSON: {error}") from None
+        return list(events)
+    except BadInput as error:
+        try:  # a log may mix formats, and a nemesis may print anything
+            return list(_parse_each_line(text, where))
+        except BadInput:
+            raise error from None
 
 
-def _parse_lines(text: str, where: str) -> Iterator[_Line]:
-    rows = _split_json_array(text, where) if JSON_ARRAY.match(text) else text.splitlines()
-    for number, line in enumerate(map(str.strip, rows), 1):
-        if line in ("", *"[]()") or ":process :nemesis" in line or OTHER_LOG_LINE.match(line):
-            continue
+def _parse_edn_events(text: str, where: str) -> Iterator[_Line]:
+    """Parse EDN maps, however they are spread over lines."""
+    try:
+        for number, fields in parse_edn_events(text):
+            if (line := _from_edn(fields, number)).process != "nemesis":
+                yield line
+    except EdnError as error:
+        raise BadInput(f"{where}: line {error.line}: {error}") from None
+
+
+def _parse_json_events(text: str, where: str) -> Iterator[_Line]:
+    """Parse JSON objects, alone or in an array, however they are spread over lines."""
+    decode, number, counted, at = json.JSONDecoder().raw_decode, 1, 0, 0
+    is_array, count = JSON_ARRAY.match(text), 0
+    while start := JSON_START.search(text, at):
+        count += 1
+        number, counted = number + text.count("\n", counted, start.start()), start.start()
         try:
-            read = _parse_line(line, number)
+            event, at = decode(text, counted)
+            line = _from_json(event, number)
+        except json.JSONDecodeError as error:
+            number = min(error.lineno, text.rstrip().count("\n") + 1)
+            raise BadInput(f"{where}: line {number}: invalid JSON: {error.msg}") from None
+        except (ValueError, RecursionError) as error:
+            raise BadInput(f"{where}: line {number}: {error}") from None
+        if line.process != "nemesis":
+            yield line._replace(element=count) if is_array else line
+    if is_array and "]" not in text[at:]:
+        raise BadInput(f"{where}: line {number}: invalid JSON: missing closing ]")
+
+
+def _parse_each_line(text: str, where: str) -> Iterator[_Line]:
+    for number, line in enumerate(text.split("\n"), 1):
+        try:
+            read = _parse_line(line.strip())
         except (ValueError, RecursionError) as error:
             raise BadInput(f"{where}: line {number}: {error}") from None
         if read is not None:
-            yield read
+            yield _Line(number, *read[1:])
 
 
-def _parse_line(line: str, number: int) -> _Line | None:
+@lru_cache(maxsize=4096)  # logs repeat a few hundred different lines
+def _parse_line(line: str) -> _Line | None:
+    if line in ("", *"[]()") or line[0] == ";" or ":process :nemesis" in line:
+        return None
+    if OTHER_LOG_LINE.match(line):
+        return None
     if JSON_OBJECT.match(line):
-        read = _parse_json_line(line, number)
+        read = _from_json(json.loads(line), 0)
         return None if read.process == "nemesis" else read
     if found := EDN_MAP.fullmatch(line):
-        return _parse_edn_line(found[1], number)
+        (_, fields), *more = parse_edn_events(found[1])
+        if more:
+            raise ValueError("expected one EDN map per line")
+        return _from_edn(fields, 0)
     if found := LOG_LINE.match(line):
         process, kind, f, rest = found.groups()
         if process == ":nemesis":  # nemesis events have no fixed format
             return None
         value, _, error = rest.partition("\t")
-        return _Line(number, process, kind, f, "", next(parse_edn(value), None), bool(error))
-    raise ValueError(
-        "expected a Jepsen log line (INFO jepsen.util - 0 :invoke :read nil), "
-        "an EDN map or a JSON object"
-    )
+        return _Line(0, process, kind, f, "", next(parse_edn(value), None), bool(error))
+    raise ValueError(_EXPECTED)
 
 
-def _parse_edn_line(text: str, number: int) -> _Line:
-    """Parse an EDN map such as ``{:type :invoke, :f :write, :value 3, :process 0}``."""
-    row, *more = parse_edn(text)
-    if more or len(row) % 2:
-        raise ValueError("expected one EDN map per line, with a value for each field")
-    fields = dict(zip(row[::2], row[1::2], strict=True))
-    for name in (":process", ":type", ":f"):
-        if name not in fields:
-            raise ValueError(f"the field {name} is missing")
-    process, kind, f = (
-        format_edn(fields[n]).removeprefix(":") for n in (":process", ":type", ":f")
-    )
+def _from_edn(fields: Any, number: int) -> _Line:
+    """Convert an EDN map such as ``{:type :invoke, :f :write, :value 3, :process 0}``."""
+    if not isinstance(fields, dict):
+        raise EdnError(_EXPECTED, number)
+    try:
+        process, kind, f = (
+            format_edn(fields[name]).removeprefix(":") for name in (":process", ":type", ":f")
+        )
+    except KeyError as error:
+        raise EdnError(f"the field {error.args[0]} is missing", number) from None
     key = format_edn(fields.get(":key", ""))
     return _Line(number, process, kind, f, key, fields.get(":value"), bool(fields.get(":error")))
 
@@ -163,72 +215,66 @@ def _parse_edn_line(text: str, number: int) -> _Line:
 def _as_edn(value: Any) -> Any:
     if isinstance(value, list):
         return tuple(map(_as_edn, value))
-    return None if value is None else json.dumps(value)
+    if isinstance(value, float) and value.is_integer():
+        value = int(value)
+    return None if value is None else json.dumps(value, sort_keys=True)
 
 
-def _parse_json_line(line: str, number: int) -> _Line:
-    """Parse ``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2], "key": "k"}``."""
-    try:
-        event = json.loads(line)
-    except (ValueError, RecursionError) as error:
-        raise ValueError(f"invalid JSON: {error}") from None
+def _from_json(event: Any, number: int) -> _Line:
+    """Convert ``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2], "key": "k"}``."""
+    if not isinstance(event, dict):
+        raise ValueError(_EXPECTED)
     for name in ("process", "type", "f"):
         if not isinstance(event.get(name), str | int):
             raise ValueError(f"{name}: expected a string or a number")
     process, kind, f = (str(event[name]) for name in ("process", "type", "f"))
+    key = "" if event.get("key") is None else str(event["key"])
     return _Line(
-        number,
-        process,
-        kind,
-        f,
-        str(event.get("key", "")),
-        _as_edn(event.get("value")),
-        bool(event.get("error")),
+        number, process, kind, f, key, _as_edn(event.get("value")), bool(event.get("error"))
     )
 
 
 def _pair_operations(lines: list[_Line], where: str, read: Any) -> list[Operation]:
-    """Pair each invocation with its completion, by process. Failed reads and writes are dropped."""
+    """Pair each invocation with its completion, by process. Failed reads and writes are dropped.
+
+    The time of an event is its line number, or later if events share a line.
+    """
     operations: list[Operation | None] = []
-    pending: dict[str, int] = {}
+    pending: dict[str, tuple[int, _Line, int, Any]] = {}
+    time = 0
     for line in lines:
+        time = max(time + 1, line.element or line.number)
         if line.type not in TYPES:
-            known = ", ".join(TYPES)
-            raise BadInput(
-                f"{where}: line {line.number}: unknown type :{line.type}; choose from: {known}"
-            )
+            raise _error(where, line, f"unknown type :{line.type}; choose from: {', '.join(TYPES)}")
         if line.type == "invoke":
             if line.process in pending:
-                raise BadInput(
-                    f"{where}: line {line.number}: process {line.process} invokes an operation "
-                    "before its previous one has completed"
-                )
-            pending[line.process] = len(operations)
-            request, _ = read(line, where)
-            operations.append(Operation(line.process, line.number, None, request, key=line.key))
+                problem = "invokes an operation before its previous one has completed"
+                raise _error(where, line, f"process {line.process} {problem}")
+            pending[line.process] = len(operations), line, time, read(line, where)[0]
+            operations.append(None)
             continue
-        position = pending.pop(line.process, None)
-        if position is None:
+        if line.process not in pending:
             if line.type == "info":
                 continue
-            raise BadInput(
-                f"{where}: line {line.number}: process {line.process} completes an operation that "
-                "it did not invoke"
-            )
-        invocation = operations[position]
-        assert invocation is not None
-        if line.type != "info" and line.f != invocation.request[0]:
-            raise BadInput(
-                f"{where}: line {line.number}: process {line.process} invoked "
-                f":{invocation.request[0]} on line {invocation.called}, but completes :{line.f}"
-            )
-        if line.type == "ok":
-            _, result = read(line, where)
-            operations[position] = evolve(invocation, returned=line.number, result=result)
-        elif line.type == "fail":
-            failed = evolve(invocation, returned=line.number, result=False)
-            operations[position] = failed if line.f == "cas" and not line.error else None
+            problem = "completes an operation that it did not invoke"
+            raise _error(where, line, f"process {line.process} {problem}")
+        position, call, called, request = pending.pop(line.process)
+        returned, result = None, None
+        if line.type != "info":
+            if line.f != call.f:
+                problem = f"invoked :{call.f} on line {call.number}, but completes :{line.f}"
+                raise _error(where, line, f"process {line.process} {problem}")
+            if line.type == "fail" and (line.f != "cas" or line.error):
+                continue
+            returned, result = time, line.type == "ok" and read(line, where)[1]
+        operations[position] = Operation(call.process, called, returned, request, result, call.key)
+    for position, call, called, request in pending.values():
+        operations[position] = Operation(call.process, called, None, request, key=call.key)
     return [operation for operation in operations if operation is not None]
+
+
+def _error(where: str, line: _Line, message: str) -> BadInput:
+    return BadInput(f"{where}: line {line.number}: {message}")
 
 
 def _parse_register_operation(line: _Line, where: str) -> tuple[Any, Any]:

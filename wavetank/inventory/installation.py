@@ -19,6 +19,7 @@ from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.support.secret_annotations import REDACTED, is_public_annotation
 
 CLUSTER_MANAGED_KINDS = (
     "Node",
@@ -144,14 +145,18 @@ def as_initial_object(obj: Any) -> Any:
     """Return the object as it is put into the initial state, and thus into traces.
 
     Old UIDs, a pod's node and scheduling gates are removed. A Secret keeps its keys but not its
-    values.
+    values, nor those of annotations in which tools may keep a copy.
     """
     if obj.metadata.uid:
         obj = _without_uids(obj)
     if isinstance(obj, Secret):
         keys = (*obj.data, *(obj.rest.get("stringData") or ()))
-        annotations = obj.metadata.annotations.discard(
-            "kubectl.kubernetes.io/last-applied-configuration"
+        last_applied = "kubectl.kubernetes.io/last-applied-configuration"
+        annotations = FrozenMap(
+            {
+                name: value if is_public_annotation(name) else REDACTED
+                for name, value in obj.metadata.annotations.discard(last_applied).items()
+            }
         )
         return evolve(
             obj,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import signal
-import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -11,6 +10,7 @@ from pathlib import Path
 from wavetank.live.proxy import NetworkProxy
 from wavetank.real_etcd.server import START_TIMEOUT
 from wavetank.support.processes import Process, free_ports
+from wavetank.support.watchdog import watched_folder
 
 NAMES = ("m1", "m2", "m3")
 
@@ -65,7 +65,7 @@ class Member:
 def run_three_members(binary: Path, links: NetworkProxy) -> Iterator[tuple[Member, ...]]:
     """Run three members that are connected through ``links``, until the end of the block."""
     with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wavetank-live-")))
+        folder = stack.enter_context(watched_folder("wavetank-live-"))
         ports = free_ports(4 * len(NAMES))
         rows = [tuple(ports[at : at + 4]) for at in range(0, len(ports), 4)]
         urls = {name: f"http://127.0.0.1:{row[1]}" for name, row in zip(NAMES, rows, strict=True)}

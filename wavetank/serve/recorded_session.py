@@ -19,6 +19,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.world import Action
 from wavetank.serve.fault_schedule import InjectedFault
 from wavetank.support.errors import BadInput
+from wavetank.traces.secrets import redact_calls
 from wavetank.traces.trace_file import read_trace
 
 SERVED_MODELS = {"served": "kube", "served-full": "full"}
@@ -65,7 +66,9 @@ def requests_of(actions: Iterable[Action]) -> tuple[Call, ...]:
 
 def describe_divergence(before: Sequence[Call], now: Sequence[Call]) -> str:
     """Describe the first request of one client that differs between two runs, or return ""."""
-    for number, (old, new) in enumerate(zip_longest(before, now), start=1):
+    for number, (old, new) in enumerate(
+        zip_longest(redact_calls(before), redact_calls(now)), start=1
+    ):
         if _comparison_key(old) != _comparison_key(new):
             labels = [f"{each.method} {each.path}" if each else "nothing" for each in (old, new)]
             if labels[0] == labels[1]:

@@ -54,6 +54,7 @@ from wavetank.runs.step_failures import EVERY_STEP_ENDS
 from wavetank.serve.fault_schedule import InjectedFault
 from wavetank.traces.record import build_trace, describe_provenance
 from wavetank.traces.saving import save_traces
+from wavetank.traces.secrets import redact_trace
 from wavetank.traces.trace import Trace
 from wavetank.worlds import is_extended, layer_named
 
@@ -315,7 +316,8 @@ class Session:
         return self._signed(trace)
 
     def _signed(self, trace: Trace) -> Trace:
-        """Add the injected faults to the trace, so that clients can be rerun against them."""
+        """Remove Secret values, and add the injected faults so that clients can be rerun."""
+        trace = redact_trace(trace)
         if not self.struck:
             return trace
         faults = json_text([asdict(each) for each in self.struck])

@@ -1,7 +1,7 @@
-"""Signal handling: treats SIGTERM like Ctrl-C, and defers interrupts to a safe point.
+"""Signal handling: treats SIGTERM and SIGHUP like Ctrl-C, and defers interrupts to a safe point.
 
-A CI job that times out or a container that is stopped receives SIGTERM. The findings up to that
-point are still reported and saved.
+A CI job that times out or a container that is stopped receives SIGTERM, and a closed terminal
+sends SIGHUP. The findings up to that point are still reported and saved.
 """
 
 from __future__ import annotations
@@ -11,22 +11,41 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+STOP_SIGNALS = tuple(
+    getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)
+)
+"""The signals that are treated like Ctrl-C."""
+
 
 @contextmanager
 def sigterm_as_interrupt() -> Iterator[None]:
-    """Within the block, raise ``KeyboardInterrupt`` on SIGTERM.
+    """Within the block, raise ``KeyboardInterrupt`` on SIGTERM and SIGHUP.
 
-    Does nothing if SIGTERM already has a handler, or outside the main thread.
+    Leaves alone a signal that has a handler or is ignored (``nohup``). Does nothing outside the
+    main thread.
     """
     is_main = threading.current_thread() is threading.main_thread()
-    if not is_main or signal.getsignal(signal.SIGTERM) is not signal.SIG_DFL:
-        yield
-        return
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    taken = [each for each in STOP_SIGNALS if is_main and signal.getsignal(each) is signal.SIG_DFL]
+    for each in taken:
+        signal.signal(each, signal.default_int_handler)
     try:
         yield
     finally:
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        for each in taken:
+            signal.signal(each, signal.SIG_DFL)
+
+
+@contextmanager
+def block_sigint() -> Iterator[None]:
+    """Hold back SIGINT within the block. A process that is started in it inherits that."""
+    if not hasattr(signal, "pthread_sigmask"):
+        yield
+        return
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 @contextmanager
@@ -43,7 +62,7 @@ def defer_interrupts() -> Iterator[list[int]]:
         received.append(number)
 
     is_main = threading.current_thread() is threading.main_thread()
-    signals = (signal.SIGINT, signal.SIGTERM) if is_main else ()
+    signals = (signal.SIGINT, *STOP_SIGNALS) if is_main else ()
     handled = [each for each in signals if signal.getsignal(each) is signal.default_int_handler]
     for each in handled:
         signal.signal(each, note)

@@ -2,13 +2,14 @@
 
 A :class:`Process` writes its output to a log file, whose last lines appear in the error if the
 program exits or does not become ready. It is stopped by its process ID when its ``with`` block
-ends, including on an interrupt, and at the latest when the interpreter exits.
+ends, including on an interrupt, and at the latest when the interpreter exits or is killed. It runs
+in a session of its own, so Ctrl-C in a terminal reaches only wavetank, which stops it in order.
 """
 
 from __future__ import annotations
 
 import atexit
-import signal
+import re
 import socket
 import subprocess
 import time
@@ -20,9 +21,12 @@ from typing import IO, Any, Self
 
 from wavetank.support.errors import BadInput
 from wavetank.support.interrupts import defer_interrupts
+from wavetank.support.watchdog import release, watch
 
 TAIL_LINES, TAIL_WIDTH = 5, 300
 """Number of output lines in an error message, and the maximum length of each."""
+
+_GO_PANIC = re.compile(r"(panic|fatal error): ")
 
 _running: set[Process] = set()
 
@@ -66,7 +70,10 @@ class Process:
     def exit_code(self) -> int | None:
         """The exit code if the program has exited by itself, otherwise None."""
         child = self._child
-        return None if child is None else child.poll()
+        if child is None or child.poll() is None:
+            return None
+        release(child.pid)
+        return child.returncode
 
     @property
     def stdout(self) -> IO[bytes]:
@@ -82,6 +89,7 @@ class Process:
         with defer_interrupts() as interrupts, self.log.open("ab") as log:
             output = log if self._on_line is None else subprocess.PIPE
             streams: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": log}
+            streams["start_new_session"] = True
             if self._on_line is not None:
                 streams["stderr"] = subprocess.STDOUT
             try:
@@ -89,6 +97,7 @@ class Process:
             except OSError as error:
                 raise BadInput(f"cannot run {self._command[0]}: {error.strerror}") from None
             _running.add(self)
+            watch(self._child.pid)
             if self._on_line is not None:
                 arguments = self.stdout, self._on_line
                 self._reader = Thread(target=self._forward_output, args=arguments, daemon=True)
@@ -124,7 +133,10 @@ class Process:
 
     def wait(self) -> None:
         """Wait for the program to exit. Raises :class:`BadInput` unless the exit code is 0."""
-        if self._child is not None and self._child.wait():
+        if self._child is not None:
+            self._child.wait()
+            if not self.exit_code:
+                return
             self.check_running()
 
     def error(self, problem: str) -> BadInput:
@@ -133,13 +145,14 @@ class Process:
 
     def send_signal(self, number: int) -> None:
         """Send a signal to the program, if it is running."""
-        if child := self._child:
+        if (child := self._child) and self.exit_code is None:
             child.send_signal(number)
 
     def kill(self) -> None:
         """Send SIGKILL and wait for the program to exit. Does nothing if it is not started."""
         if child := self._child:
             child.kill()
+            release(child.pid)
             child.wait()
             self._finish_log()
             if child.stdout is not None and self._reader is None:
@@ -159,7 +172,9 @@ def kill_all() -> None:
     A thread that is waiting for its program then sees that the program has exited.
     """
     for process in list(_running):
-        process.send_signal(signal.SIGKILL)
+        if child := process._child:
+            child.kill()
+            release(child.pid)
 
 
 def run_program(*command: str, check: bool = True) -> str:
@@ -179,7 +194,11 @@ def run_program(*command: str, check: bool = True) -> str:
 
 
 def _error(name: str, problem: str, output: str) -> BadInput:
-    lines = output.strip().splitlines()[-TAIL_LINES:]
+    lines = output.strip().splitlines()
+    panics = [line for line in lines[:-TAIL_LINES] if _GO_PANIC.match(line)]
+    if panics:  # the lines after it are a stack trace
+        return BadInput(f"{name} {problem}: {panics[-1][:TAIL_WIDTH]}")
+    lines = lines[-TAIL_LINES:]
     tail = "".join(f"\n  {line[:TAIL_WIDTH]}" for line in lines)
     return BadInput(
         f"{name} {problem}; " + (f"its log ends with:{tail}" if tail else "its log is empty")

@@ -11,7 +11,7 @@ import attrs
 
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Layer
-from wavetank.support.errors import BadInput, did_you_mean
+from wavetank.support.errors import BadInput, did_you_mean, short_repr
 
 MAX_COUNT = 10_000
 """The maximum for any count in a configuration: members, clients, requests or rounds."""
@@ -21,6 +21,22 @@ def check_config(layer: Layer[Any], config: Any, where: str) -> None:
     """Raise ``BadInput`` with the file and JSON path of the first value that is out of bounds."""
     names = {row.fault for row in layer.rules if row.fault is not None}
     _check_fields(config, layer.config(), names, where, "$.config")
+    kube = getattr(config, "kube", config)
+    if "database-operator" in (getattr(kube, "controllers", None) or ()):
+        _check_databases(kube.objects, where)
+
+
+def _check_databases(objects: Any, where: str) -> None:
+    """Check the fields that the example operator computes with. Their kind has no schema."""
+    from wavetank.model.controllers.databases import DATABASE
+
+    for position, obj in enumerate(objects):
+        for name in ("members", "gigabytes") if obj.kind == DATABASE else ():
+            path, value = f"$.config.objects[{position}].spec.{name}", obj.spec.get(name)
+            if type(value) is not int:
+                found = short_repr(value)
+                raise BadInput(f"{where}: {path}: expected a whole number, found {found}")
+            _check_number(value, where, path)
 
 
 def _check_fields(config: Any, defaults: Any, faults: set[str], where: str, path: str) -> None:

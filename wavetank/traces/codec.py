@@ -8,6 +8,7 @@ annotations.
 
 from __future__ import annotations
 
+import re
 import types
 import typing
 import unicodedata
@@ -28,6 +29,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.support.errors import BadInput, did_you_mean, short_repr
 
 _API_CLASSES = frozenset(row.cls for row in ROWS)
+_SURROGATE = re.compile(r"[\ud800-\udfff]")
 
 
 def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
@@ -177,16 +179,26 @@ def _build_scalar(kind: Any, data: Any, where: str, path: str) -> Any:
         raise BadInput(
             f"{where}: {path}: expected {names.get(kind, kind)}, found {short_repr(data)}"
         )
-    if isinstance(data, str):
-        is_a_key = path.endswith((".key", ".range_end"))  # etcd keys may contain NUL
-        check_text(data.replace("\0", "") if is_a_key else data, where, path)
+    if isinstance(data, str) and (found := _SURROGATE.search(data)):
+        raise BadInput(f"{where}: {path}: expected text, found the character {found[0]!r}")
     return data
+
+
+def escape_text(text: str) -> str:
+    """Return the text with escapes for the characters that :func:`check_text` rejects."""
+    if text.isprintable():
+        return text
+    return "".join(repr(each)[1:-1] if _is_unsafe(each) else each for each in text)
+
+
+def _is_unsafe(letter: str) -> bool:
+    return unicodedata.category(letter) in ("Cc", "Cs") and letter not in "\n\t"
 
 
 def check_text(text: str, where: str, path: str) -> None:
     """Reject text that is unsafe to print: control characters and lone surrogates."""
     for letter in text:
-        if unicodedata.category(letter) in ("Cc", "Cs") and letter not in "\n\t":
+        if _is_unsafe(letter):
             raise BadInput(f"{where}: {path}: expected text, found the character {letter!r}")
 
 

@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from platform import python_version
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.defects.bank import is_user_defect
 from wavetank.defects.defect import Defect
 from wavetank.extensions import Extension, extensions_needed_by, loaded_extensions
@@ -37,7 +39,7 @@ def build_trace(
     finding = run.findings[0]
     verdict = "violated" if run.calm is None else run.calm.verdict
     needed = extensions_needed_by(run.layer.name, finding.invariant, run.actions)
-    return Trace(
+    trace = Trace(
         layer=run.layer.name,
         config=run.config,
         actions=tuple(run.actions),
@@ -45,10 +47,16 @@ def build_trace(
         evidence=finding.evidence,
         defect=None if defect is None else defect.id,
         verdict=verdict,
-        digests=state_digests(run.layer, run.config, run.actions) if digested else (),
         driver=driver,
         seed=seed,
         made_by=describe_provenance(
             loaded_extensions() if defect and is_user_defect(defect) else needed
         ),
     )
+    if run.layer.name.startswith("served"):  # only external clients send Secret values
+        from wavetank.traces.secrets import redact_trace
+
+        trace = redact_trace(trace)
+    if not digested:
+        return trace
+    return evolve(trace, digests=state_digests(run.layer, trace.config, trace.actions))

@@ -8,8 +8,6 @@ releases are migrated on load. Writing is atomic and never overwrites a file wit
 from __future__ import annotations
 
 import json
-import os
-import tempfile
 from collections.abc import Callable, Mapping
 from hashlib import blake2b
 from itertools import zip_longest
@@ -22,8 +20,10 @@ from wavetank.invariants.invariant import Kind
 from wavetank.model.world import Layer
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.support.input_files import MAX_FILE_BYTES, read_bytes, too_large
+from wavetank.support.temporary_files import try_claim_name, write_temporary
 from wavetank.traces.bounds import check_config
-from wavetank.traces.codec import check_text, from_json_data, to_json_data
+from wavetank.traces.codec import check_text, escape_text, from_json_data, to_json_data
 from wavetank.traces.machines import machine_check
 from wavetank.traces.trace import TRACE_VERSION, MachineRecord, Trace
 from wavetank.worlds import layer_named
@@ -31,6 +31,9 @@ from wavetank.worlds import layer_named
 T = TypeVar("T")
 
 FORMAT = "wavetank trace"
+
+MAX_ACTIONS = 500_000
+"""Maximum length of a trace. A counterexample has up to a few thousand actions."""
 
 FIELD_TYPES = {
     "format": str,
@@ -66,7 +69,8 @@ class NeedsExtensions(BadInput):
 
 
 def dump_trace(trace: Trace) -> str:
-    """Return the text of a trace's file."""
+    """Return the text of a trace's file. Raises ``BadInput`` if it could not be read again."""
+    _check_length(len(trace.actions) + len(trace.loop), "the trace")
     layer = layer_named(trace.layer)
     actions, loop = (
         [{"do": layer.name_of(a), **to_json_data(a)} for a in each]
@@ -80,14 +84,14 @@ def dump_trace(trace: Trace) -> str:
         "defect": trace.defect,
         "invariant": trace.invariant,
         "verdict": trace.verdict,
-        "evidence": list(trace.evidence),
+        "evidence": list(map(escape_text, trace.evidence)),
         "actions": actions,
         **({"loop": loop} if loop else {}),
         "digests": list(trace.digests),
         "driver": trace.driver,
         "seed": trace.seed,
-        "made_by": trace.made_by,
-        "manifests": list(trace.manifests),
+        "made_by": {name: escape_text(value) for name, value in trace.made_by.items()},
+        "manifests": list(map(escape_text, trace.manifests)),
         **({"machine": to_json_data(trace.machine, terse=True)} if trace.machine else {}),
     }
     lines = []
@@ -97,11 +101,20 @@ def dump_trace(trace: Trace) -> str:
             lines.append(f"  {json.dumps(name)}: [\n{inside}\n  ]")
         else:
             lines.append(f"  {json.dumps(name)}: {json.dumps(value)}")
-    return "{\n" + ",\n".join(lines) + "\n}\n"
+    text = "{\n" + ",\n".join(lines) + "\n}\n"
+    if len(text) > MAX_FILE_BYTES:
+        raise too_large("the trace", MAX_FILE_BYTES)
+    return text
+
+
+def _check_length(actions: int, where: str) -> None:
+    if actions > MAX_ACTIONS:
+        raise BadInput(f"{where}: {actions:,} actions are more than the limit of {MAX_ACTIONS:,}")
 
 
 def load_trace(text: str, where: str) -> Trace:
     """Parse a trace from ``text``. ``where`` names the file in error messages."""
+    _check_length(text.count('"do"'), where)
     try:
         parts = json.loads(text, object_pairs_hook=lambda pairs: _build_unique_object(pairs, where))
     except json.JSONDecodeError as error:
@@ -283,10 +296,8 @@ def _check_fields(parts: dict[str, Any], where: str) -> None:
 def read_trace(path: Path) -> Trace:
     """Read the trace in the file at ``path``."""
     try:
-        content = resolve_bundled(path).read_bytes()
+        content = read_bytes(resolve_bundled(path))
         text = content.decode(json.detect_encoding(content))  # allows a BOM and UTF-16
-    except OSError as error:
-        raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
     except UnicodeDecodeError:
         raise BadInput(f"{path}: not a text file; expected a JSON trace") from None
     return load_trace(text, str(path))
@@ -319,43 +330,18 @@ def save_trace(trace: Trace, folder: Path) -> Path:
     """
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        temporary = _write_temporary(dump_trace(trace), folder)
+        temporary = write_temporary(dump_trace(trace), folder)
     except OSError as error:
         raise BadInput(f"{folder}: cannot be written: {error.strerror}") from None
     try:
         for attempt in range(1, 1000):
             name = trace_name(trace) + ("" if attempt == 1 else f"-{attempt}")
             path = folder / f"{name}.json"
-            if _try_claim_name(path, temporary) or _is_same_counterexample(path, trace):
+            if try_claim_name(path, temporary) or _is_same_counterexample(path, trace):
                 return path
         raise BadInput(f"{folder}: too many traces of the same name")
     finally:
         temporary.unlink(missing_ok=True)
-
-
-def _write_temporary(text: str, folder: Path) -> Path:
-    """Write ``text`` to a new temporary file in ``folder`` and return its path."""
-    handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
-    with os.fdopen(handle, "w", encoding="utf-8") as file:
-        file.write(text)
-    Path(name).chmod(0o644)
-    return Path(name)
-
-
-def _try_claim_name(path: Path, temporary: Path) -> bool:
-    """Give the temporary file the name ``path``. Returns False if that name is taken."""
-    try:
-        os.link(temporary, path)
-    except FileExistsError:
-        return False
-    except OSError:
-        # Without hard links, reserve the name first and then move the file into place.
-        try:
-            path.touch(exist_ok=False)
-        except FileExistsError:
-            return False
-        temporary.replace(path)
-    return True
 
 
 def refresh_trace(trace: Trace, path: Path) -> None:
@@ -371,7 +357,11 @@ def replace_file(path: Path, text: str) -> None:
     place = path.resolve()
     try:
         place.parent.mkdir(parents=True, exist_ok=True)
-        _write_temporary(text, place.parent).replace(place)
+        temporary = write_temporary(text, place.parent)
+        try:
+            temporary.replace(place)
+        finally:
+            temporary.unlink(missing_ok=True)
     except OSError as error:
         raise BadInput(f"{path}: cannot be written: {error.strerror}") from None
 

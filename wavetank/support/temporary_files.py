@@ -1,0 +1,37 @@
+"""Helpers for creating files atomically, which leave no temporary file behind when they fail."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from pathlib import Path
+
+
+def write_temporary(text: str, folder: Path) -> Path:
+    """Write ``text`` to a new temporary file in ``folder`` and return its path."""
+    handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
+    path = Path(name)
+    try:
+        with os.fdopen(handle, "w", encoding="utf-8") as file:
+            file.write(text)
+        path.chmod(0o644)
+    except BaseException:
+        path.unlink(missing_ok=True)
+        raise
+    return path
+
+
+def try_claim_name(path: Path, temporary: Path) -> bool:
+    """Give the temporary file the name ``path``. Returns False if that name is taken."""
+    try:
+        os.link(temporary, path)
+    except FileExistsError:
+        return False
+    except OSError:
+        # Without hard links, reserve the name first and then move the file into place.
+        try:
+            path.touch(exist_ok=False)
+        except FileExistsError:
+            return False
+        temporary.replace(path)
+    return True

@@ -1,0 +1,90 @@
+"""A watchdog process that cleans up if wavetank is killed with no chance to do so itself.
+
+wavetank tells it about child processes and temporary folders through a pipe. When the pipe closes,
+it kills and removes those that were not released. Unlike Linux's parent-death signal, this works on
+macOS and for children that a thread has started.
+
+This file is also the watchdog's program, so it imports only the standard library.
+"""
+
+from __future__ import annotations
+
+import atexit
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from functools import cache
+from pathlib import Path
+
+_lock = threading.Lock()
+
+
+def watch(target: int | str) -> None:
+    """Have a process ID killed, or a folder removed, if this process ends before releasing it."""
+    _send(target, is_watched=True)
+
+
+def release(target: int | str) -> None:
+    """Undo :func:`watch`. Call it as soon as a process has ended, since its ID may be reused."""
+    _send(target, is_watched=False)
+
+
+@contextmanager
+def watched_folder(prefix: str) -> Iterator[Path]:
+    """Yield a temporary folder that is removed even if this process is killed."""
+    with tempfile.TemporaryDirectory(prefix=prefix) as folder:
+        watch(folder)
+        yield Path(folder)
+    release(folder)
+
+
+def _send(target: int | str, *, is_watched: bool) -> None:
+    if not hasattr(signal, "SIGKILL"):
+        return
+    with _lock, suppress(OSError, ValueError):  # without a watchdog, normal cleanup still works
+        pipe = _start_watchdog().stdin
+        assert pipe is not None
+        pipe.write(json.dumps([target, is_watched]).encode() + b"\n")
+
+
+@cache
+def _start_watchdog() -> subprocess.Popen[bytes]:
+    watchdog = subprocess.Popen(
+        [sys.executable, "-I", "-S", __file__],
+        bufsize=0,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        start_new_session=True,
+    )
+    atexit.register(_stop_watchdog, watchdog)
+    return watchdog
+
+
+def _stop_watchdog(watchdog: subprocess.Popen[bytes]) -> None:
+    with suppress(OSError, subprocess.TimeoutExpired):
+        watchdog.communicate(timeout=2)
+
+
+def _clean_up_after(messages: Iterable[str]) -> None:
+    watched = [
+        target for target, is_watched in dict(map(json.loads, messages)).items() if is_watched
+    ]
+    for pid in (each for each in watched if isinstance(each, int)):
+        with suppress(OSError):
+            os.kill(pid, signal.SIGKILL)
+    for folder in (each for each in watched if isinstance(each, str)):
+        time.sleep(0.2)  # a killed process may still be writing there
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+if __name__ == "__main__":
+    _clean_up_after(sys.stdin)
