@@ -21,6 +21,7 @@ from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.api.workloads import Deployment
@@ -62,6 +63,37 @@ def pods_are_let_in(
         request, answer = seen.request, seen.response
         if isinstance(request, Create) and isinstance(request.obj, Pod) and answer.code >= 400:
             yield f"the API server rejects a pod from {seen.process}: {answer.message}"
+
+
+@eventually(
+    "operations",
+    source="Kubernetes documentation: Dynamic Admission Control",
+    within=2 * ROUNDS_PER_MINUTE,
+)
+def a_webhook_has_a_backend(plane: ControlPlane) -> Iterator[str]:
+    """The Service port of every in-cluster admission webhook eventually has a ready pod."""
+    ready = {pod.metadata.uid for pod in plane.objects(Pod.kind) if pod.status.ready}
+    served = {
+        (each.metadata.namespace, each.metadata.labels.get(SERVICE_NAME_LABEL), port.name)
+        for each in plane.objects(EndpointSlice.kind)
+        if any(e.target_ref is not None and e.target_ref.uid in ready for e in each.endpoints)
+        for port in each.ports
+    }
+    for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
+        for obj, hook in (
+            (o, h) for o in plane.objects(kind) for h in o.rest.get("webhooks") or ()
+        ):
+            if obj.metadata.annotations.get(f"webhook.wavetank/{hook['name']}") != "in-cluster":
+                continue
+            to = hook["clientConfig"]["service"]
+            key, number = f"{to['namespace']}/{to['name']}", to.get("port", 443)
+            service = plane.object("Service", key)
+            ports = [p.name for p in service.spec.ports if p.port == number] if service else []
+            if not any((to["namespace"], to["name"], port) in served for port in ports):
+                yield (
+                    f"failed calling webhook {hook['name']}: no ready pod serves port {number} of "
+                    f"Service {key}"
+                )
 
 
 @transition("operations", source="Kubernetes documentation: Resource Quotas", sees=(Answered,))

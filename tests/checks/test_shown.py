@@ -29,7 +29,8 @@ def small(kind: str, name: str, more: str = "", version: str = "v1") -> str:
 
 def hook(more: str = "") -> str:
     said = f"""webhooks: [{{name: pods.example.org, sideEffects: None, {more}
-      admissionReviewVersions: [v1], clientConfig: {{service: {{namespace: default, name: shop}}}},
+      admissionReviewVersions: [v1],
+      clientConfig: {{service: {{namespace: default, name: shop, port: 80}}}},
       rules: [{{apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE]}}]}}]"""
     return small("ValidatingWebhookConfiguration", "g", said, "admissionregistration.k8s.io/v1")
 

@@ -36,7 +36,7 @@ CONTAINERS_FAILING = "containers do not run"
 def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
     groups: dict[tuple[str, str, str], list[FailingContainer]] = {}
     for each in find_failing_containers(manifests):
-        workload = _workload_of(manifests, each.pod)
+        workload = workload_of(manifests, each.pod)
         groups.setdefault((workload, each.name, each.why), []).append(each)
     for (workload, name, why), alike in groups.items():
         worst = max(alike, key=lambda each: each.restarts)
@@ -52,7 +52,7 @@ def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
         )
 
 
-def _workload_of(manifests: Manifests, pod: Pod) -> str:
+def workload_of(manifests: Manifests, pod: Pod) -> str:
     """Return the kind and key of the pod's workload: the Deployment, if its ReplicaSet is known."""
     owner = controller_of(pod)
     if owner is None:

@@ -22,7 +22,6 @@ from wavetank.checks.operation_findings import CHURN
 from wavetank.checks.rollouts import suspect_daemon_surge
 from wavetank.invariants.operations.object_intent import (
     a_deletion_ends,
-    pods_are_let_in,
     the_same_load_needs_no_more_pods,
     what_is_asked_for_runs,
 )
@@ -35,22 +34,19 @@ from wavetank.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
     scaler_of,
-    selected_workloads,
     workloads_of,
 )
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
-from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
+from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.apiserver.admission.behaviour import ANNOTATION
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.users import Apply, DeleteObject, DeletePod
+from wavetank.model.cluster.users import DeleteObject
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.controllers.autoscaling.metrics import USAGE
 from wavetank.model.controllers.deployment import DEPLOYMENT
-from wavetank.model.controllers.endpoints import ENDPOINTS
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
@@ -72,7 +68,6 @@ def suspect_misconfigurations(manifests: Manifests) -> Iterator[ManifestFinding]
     yield from suspect_missing_pods(manifests)
     yield from suspect_daemon_surge(manifests)
     yield from _suspect_finalizers(manifests)
-    yield from _suspect_webhook_deadlock(manifests)
     in_order = (
         ((spec.update_strategy, spec.replicas), each.title, each)
         for each in workloads_of(manifests)
@@ -129,54 +124,6 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
                     a_deletion_ends, (obj,), (fixed_actions(DeleteObject(kind_and_key_of(obj))),)
                 ),
             )
-
-
-def _suspect_webhook_deadlock(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect a webhook that must admit its own pods, and so cannot recover once all are lost."""
-
-    def all_are_lost(plane: ControlPlane) -> list[Action]:
-        return [*(DeletePod(key, force=True) for key in plane.pods), CatchUp(ENDPOINTS.name)]
-
-    services = {key_of(each): each for each in manifests.of_kind("Service")}
-    for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
-        for obj in manifests.of_kind(kind):
-            for hook in obj.rest.get("webhooks") or ():
-                to = hook["clientConfig"].get("service") or {}
-                service = services.get(f"{to.get('namespace')}/{to.get('name')}")
-                resources = {each for rule in hook.get("rules") or () for each in rule["resources"]}
-                if service is None or hook.get("matchConditions"):
-                    continue
-                annotations = FrozenMap({f"{ANNOTATION}{hook['name']}": "in-cluster"})
-                guard = evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
-                for workload in (
-                    selected_workloads(manifests, service)
-                    if resources & {"pods", "*", "*/*"}
-                    else ()
-                ):
-                    space = workload.namespace
-                    known = (n for n in manifests.of_kind("Namespace") if n.metadata.name == space)
-                    labels = FrozenMap({"kubernetes.io/metadata.name": space})
-                    around = next(known, Namespace(ObjectMeta(space, "", labels=labels)))
-                    yield ManifestFinding(
-                        "a webhook keeps its own pods out",
-                        (
-                            f"webhook {hook['name']} must admit the pods of {workload.title}, "
-                            "which also serve it: if all are lost at once, none can be recreated",
-                        ),
-                        "exclude the webhook's own namespace with a namespaceSelector",
-                        about=kind_and_key_of(obj),
-                        experiment=Experiment(
-                            pods_are_let_in,
-                            (around, workload.template_of, service),
-                            (
-                                fixed_actions(Apply(kind_and_key_of(guard))),
-                                all_are_lost,
-                                *fair_rounds(3),
-                            ),
-                            hook["name"],
-                            {"edits": (guard,)},
-                        ),
-                    )
 
 
 def _suspect_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:

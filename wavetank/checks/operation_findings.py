@@ -200,6 +200,8 @@ def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
     if kind is OperationKind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
         return True
     text, space = " ".join(outcome.evidence), outcome.about.split()[1].partition("/")[0]
+    if REJECTION_PREFIX in text and cause.name == PODS_REJECTED:
+        return is_same
     if REJECTION_PREFIX in text:
         is_its_quota = "quota" in text and cause.about.startswith(f"ResourceQuota {space}/")
         return cause.name == QUOTA_REJECTS and (is_same or is_its_quota)

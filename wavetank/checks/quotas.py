@@ -40,6 +40,8 @@ def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
         spec, rejection = admission.review(Pod(meta, workload.spec))
         if not rejection:
             demand.append((workload, Pod(meta, spec)))
+        elif "PodSecurity" in rejection:
+            continue  # reported by ``rules/pod_security.py``
         elif workload.kind == Pod.kind and is_unapplied(workload.template_of):
             yield _report_rejected_pod(workload, rejection)
     for quota in manifests.of_kind("ResourceQuota"):

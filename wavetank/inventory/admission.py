@@ -1,8 +1,9 @@
 """Admission of new pods and claims, by the model's admission chain.
 
 Runs ``model/apiserver/admission/chain.py`` against the LimitRanges, PriorityClasses,
-RuntimeClasses, StorageClasses and Namespaces of the input, once for each distinct pod shape. No
-admission rule is implemented here. ResourceQuotas need running totals: see ``quotas.py``.
+RuntimeClasses, StorageClasses and Namespaces of the input, with their Pod Security labels, once for
+each distinct pod shape. No admission rule is implemented here. ResourceQuotas need running totals:
+see ``quotas.py``.
 
 Webhooks are not called, and ServiceAccounts are assumed to exist. A class that the input lacks is
 assumed to exist and to add nothing to its pods.
@@ -10,6 +11,7 @@ assumed to exist and to add nothing to its pods.
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from operator import attrgetter
@@ -25,9 +27,12 @@ from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.selectors import Requirement
+from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.admission import chain, config
 from wavetank.model.apiserver.admission.about import CREATE, About
+from wavetank.model.apiserver.admission.hooks import is_for
 from wavetank.model.apiserver.admission.lifecycle import is_terminating
+from wavetank.model.apiserver.admission.pod_security import PRIVILEGED, standard_of
 from wavetank.model.apiserver.admission.priority import class_of
 from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
 from wavetank.model.apiserver.requests import Response
@@ -36,11 +41,17 @@ from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.etcd.requests import KeyValue, RangeReply
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 
 POLICY_KINDS = ("LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass")
 """Kinds whose objects change or reject pods."""
 
-NAMESPACE_PLUGINS = (config.LIFECYCLE, config.LIMIT_RANGER, config.STORAGE_CLASS)
+NAMESPACE_PLUGINS = (
+    config.LIFECYCLE,
+    config.LIMIT_RANGER,
+    config.POD_SECURITY,
+    config.STORAGE_CLASS,
+)
 
 _SPEC_FIELDS = ("resources", "overhead", "priority", "node_selector", "tolerations")
 _REST_FIELDS = ("priorityClassName", "preemptionPolicy", "priority")
@@ -51,6 +62,8 @@ SHAPE_FIELDS = (
     *("node_selector", "tolerations", "affinity", "rest"),
 )
 """The parts of a pod spec that admission and quotas read, apart from its priority."""
+
+_SECURITY_ANNOTATION = re.compile(r"\.security\.(alpha|beta)\.kubernetes\.io/")
 
 _SHARED_PARTS = attrgetter(*SHAPE_FIELDS)
 
@@ -71,7 +84,8 @@ class Admission:
 
     - ``manifests``: the input.
     - ``namespaces``: the labels of each namespace.
-    - ``restricted``: the namespaces that have a LimitRange or are terminating.
+    - ``secured``: the Pod Security standard of each namespace that enforces one.
+    - ``restricted``: the namespaces that are secured, have a LimitRange or are terminating.
     - ``has_policy``: whether anything in the input can reject a pod.
     - ``priorities``, ``runtimes``: the PriorityClasses, and the RuntimeClasses by name.
     - ``missing``: by kind, the names of the classes that pods refer to and the input lacks.
@@ -93,6 +107,11 @@ class Admission:
         self.runtimes = {obj.metadata.name: obj for obj in self._by_namespace["RuntimeClass", ""]}
         self.restricted = {obj.metadata.namespace for obj in policies if obj.kind == "LimitRange"}
         self.restricted.update(map(key_of, filter(is_terminating, self._all("Namespace"))))
+        standards = {
+            key_of(obj): standard_of(obj.metadata.labels) for obj in self._all("Namespace")
+        }
+        self.secured = {name: each for name, each in standards.items() if each.level != PRIVILEGED}
+        self.restricted.update(self.secured)
         self.has_policy = bool(self.restricted) or any(o.kind in POLICY_KINDS for o in policies)
         self._shapes: dict[Hashable, int] = {}
         self._shape_by_identity: dict[Hashable, tuple[int, PodSpec]] = {}
@@ -104,7 +123,9 @@ class Admission:
     def shape_of(self, pod: Pod) -> int:
         """Return a number that is equal for pods which admission and quotas cannot tell apart."""
         spec, namespace = pod.spec, pod.metadata.namespace
-        identity = (namespace, spec.priority, *map(id, _SHARED_PARTS(spec)))
+        standard = self.secured.get(namespace)
+        annotations = standard and security_annotations(pod)
+        identity = (namespace, spec.priority, annotations, *map(id, _SHARED_PARTS(spec)))
         known = self._shape_by_identity.get(identity)
         if known is None:
             shape = (
@@ -113,6 +134,7 @@ class Admission:
                 tuple((c.name, c.resources, c.restart_policy) for c in spec.init_containers),
                 tuple(map(spec.rest.get, (*_REST_FIELDS, "runtimeClassName"))),
                 spec.rest.get("activeDeadlineSeconds"),
+                standard and standard.violations(_as_new(pod)),
             )
             number = self._shapes.setdefault(shape, len(self._shapes))
             known = self._shape_by_identity[identity] = number, spec  # keeps the ids in use
@@ -132,7 +154,7 @@ class Admission:
         return AdmissionReview(with_admitted_fields(pod.spec, admitted), rejection)
 
     def _review(self, pod: Pod, is_copy: bool) -> AdmissionReview:
-        sent = Pod(ObjectMeta("pod", pod.metadata.namespace), pod.spec)
+        sent = _as_new(pod)
         containers = (*sent.spec.containers, *sent.spec.init_containers)
         if sent.spec.resources or any(c.requests != c.resources.requests for c in containers):
             sent = as_stored(sent)  # requests default to limits
@@ -180,6 +202,10 @@ class Admission:
         response = self._run(chain.refused(About(CREATE, admitted), terms), quotas)
         return admitted, "" if response is None else _reason_of(response)
 
+    def calls(self, webhook: Rest, request: About) -> bool:
+        """Return whether the API server sends the request to a webhook of a configuration."""
+        return bool(self._run(is_for(webhook, request, Terms())))
+
     def _run(self, handler: Part, stored: Iterable[Any] = ()) -> Any:
         """Run part of an API server handler, serving its reads from the input and ``stored``."""
         reply: Any = None
@@ -216,6 +242,18 @@ class Admission:
             )
             spec = resolve_namespace_selectors(evolve(spec, affinity=affinity), self.namespaces)
         return group if spec is group.spec else evolve(group, spec=spec)
+
+
+def security_annotations(pod: Pod) -> FrozenMap[str, str]:
+    """Return the pod's AppArmor and seccomp annotations, which Pod Security reads."""
+    annotations = pod.metadata.annotations.items()
+    return FrozenMap({key: value for key, value in annotations if _SECURITY_ANNOTATION.search(key)})
+
+
+def _as_new(pod: Pod) -> Pod:
+    """Return what admission reads of a new pod like this one. It has no ephemeral containers."""
+    meta = ObjectMeta("pod", pod.metadata.namespace, annotations=security_annotations(pod))
+    return Pod(meta, evolve(pod.spec, rest=pod.spec.rest.discard("ephemeralContainers")))
 
 
 def _reason_of(response: Response) -> str:

@@ -13,6 +13,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from itertools import count
 from typing import Any
 
+from wavetank.inventory.admission import security_annotations
 from wavetank.inventory.new_pods import replacement_spec_of, review_replacement
 from wavetank.inventory.pod_index import NODE_BOUND_OWNERS, Owner
 from wavetank.model.api.batch import Job, JobSpec
@@ -29,6 +30,7 @@ from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.api.workloads import Deployment, DeploymentSpec, ReplicaSet, ReplicaSetSpec
+from wavetank.model.apiserver.admission.pod_security import ENFORCE_LABEL
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.taken_over import sandbox_of
 from wavetank.model.controllers.binding import BINDER, BOUND, provisioned
@@ -48,7 +50,12 @@ from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.machines.machine import Machine
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.sorts import Uid
-from wavetank.whatif.minimal_spec import minimal_spec_of, pin_to_node, with_all_resources
+from wavetank.whatif.minimal_spec import (
+    minimal_spec_of,
+    pin_to_node,
+    with_all_resources,
+    with_security_fields,
+)
 from wavetank.whatif.planner import PENDING_STATUS, READY_STATUS, UNREADY_STATUS, PlannedCluster
 from wavetank.worlds import custom_plugins
 
@@ -83,8 +90,8 @@ class InitialStateBuilder:
     def _find_rejecting_namespaces(self) -> set[str]:
         """Return the namespaces in which admission rejects a replacement, regardless of quotas.
 
-        Only these get their LimitRanges in the simulation. Elsewhere the templates already carry
-        the defaults, and can stay minimal.
+        Only these get their LimitRanges and enforce Pod Security in the simulation. Elsewhere the
+        templates already carry the defaults, and can stay minimal.
         """
         facts, found = self.facts, set()
         for owner, keys in facts.members.items():
@@ -92,7 +99,9 @@ class InitialStateBuilder:
                 *NODE_BOUND_OWNERS,
                 Pod.kind,
             ):
-                pods = {id(pod.spec.containers): pod for pod in map(facts.pods.__getitem__, keys)}
+                pods = {
+                    facts.admission.shape_of(pod): pod for pod in map(facts.pods.__getitem__, keys)
+                }
                 if any(
                     review_replacement(facts, p, is_made=False).rejection for p in pods.values()
                 ):
@@ -141,6 +150,8 @@ class InitialStateBuilder:
     def _stored(self, obj: Any) -> Any:
         was = obj.metadata
         meta = self._meta(was.name, was.namespace, labels=was.labels, annotations=was.annotations)
+        if obj.kind == "Namespace" and was.name not in self._rejecting:
+            meta = evolve(meta, labels=was.labels.discard(ENFORCE_LABEL))
         if obj.kind == "PersistentVolumeClaim":
             meta = evolve(meta, deletion_timestamp=was.deletion_timestamp)
         return evolve(obj, metadata=meta)
@@ -257,11 +268,15 @@ class InitialStateBuilder:
         spec = self.spec_of(Pod(meta, wanted))
         if self._needs_all_resources(Pod(meta, wanted)):
             spec = self._with_runtime_class(with_all_resources(spec, wanted))
+        notes = meta.annotations if custom_plugins() else FrozenMap[str, str]()
+        if meta.namespace in self._rejecting and meta.namespace in self.facts.admission.secured:
+            rejection = review_replacement(self.facts, pod, is_made=False).rejection
+            spec = with_security_fields(spec, wanted, is_rejected=bool(rejection))
+            notes = notes.update(security_annotations(pod))
         spec = pin_to_node(spec, wanted.node_name)
         if key_of(pod) in self.facts.unwell and not is_well:
             spec = _with_first_container(spec, image=UNREADY_IMAGE, readiness_probe=READINESS_PROBE)
         labels = meta.labels.update(own.match_labels)
-        notes = meta.annotations if custom_plugins() else FrozenMap[str, str]()
         return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=notes), spec)
 
     def _needs_all_resources(self, pod: Pod) -> bool:

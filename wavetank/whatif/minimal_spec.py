@@ -101,6 +101,40 @@ def with_all_resources(lean_spec: PodSpec, spec: PodSpec) -> PodSpec:
     )
 
 
+SECURITY_FIELDS = ("securityContext", "os", "hostNetwork", "hostPID", "hostIPC", "hostUsers")
+VOLUMES_WITH_DEPENDENCIES = frozenset({"configMap", "secret", "projected", "ephemeral", "csi"})
+
+
+def with_security_fields(lean_spec: PodSpec, spec: PodSpec, *, is_rejected: bool) -> PodSpec:
+    """Return a minimal spec with the original's fields that Pod Security reads.
+
+    A pod that ``is_rejected`` never runs, so it also keeps its probes and hooks.
+    """
+    originals = {each.name: each for each in (*spec.init_containers, *spec.containers)}
+    kept = ("securityContext", *(("startupProbe", "lifecycle") if is_rejected else ()))
+
+    def restored(container: Container) -> Container:
+        original = originals.get(container.name, container)
+        rest = Rest({key: original.rest[key] for key in kept if key in original.rest})
+        if not is_rejected:
+            return evolve(container, rest=rest)
+        readiness, liveness = original.readiness_probe, original.liveness_probe
+        return evolve(container, rest=rest, readiness_probe=readiness, liveness_probe=liveness)
+
+    fields = {name: spec.rest[name] for name in SECURITY_FIELDS if name in spec.rest}
+    volumes = (volume for _, volume in items_of(spec.rest, "volumes"))
+    if is_rejected and (
+        own := tuple(v for v in volumes if VOLUMES_WITH_DEPENDENCIES.isdisjoint(v))
+    ):
+        fields["volumes"] = own
+    return evolve(
+        lean_spec,
+        containers=tuple(map(restored, lean_spec.containers)),
+        init_containers=tuple(map(restored, lean_spec.init_containers)),
+        rest=lean_spec.rest.update(fields),
+    )
+
+
 def _with_totals(containers: tuple[Container, ...], spec: PodSpec) -> tuple[Container, ...]:
     """Give the first container the totals. The others state 0, since quotas require a value."""
     requests = {**dict.fromkeys(limits_of(spec), 0), **requests_of(spec)}

@@ -24,6 +24,7 @@ from wavetank.whatif.result import Blocker, ScheduleStep, abbreviate_names
 WITHIN_LIMIT_RANGE = "set requests and limits within the namespace's LimitRange"
 
 ADVICE = (
+    ("podsecurity", "correct these fields in the pod template, or lower the namespace's level"),
     ("exceeded quota", "raise the quota: the running pods already exceed it"),
     (
         "failed quota",

@@ -1,0 +1,112 @@
+"""Pods that violate the Pod Security level of their namespace, and invalid Pod Security labels."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.model.api.namespace import Namespace
+from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.operation_findings import PODS_REJECTED
+from wavetank.invariants.operations.object_intent import pods_are_let_in
+from wavetank.inventory.calls import pod_spec_path
+from wavetank.inventory.creation import is_unapplied
+from wavetank.inventory.installation import as_initial_object
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    pod_of,
+)
+from wavetank.manifests import Manifests
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.admission.pod_security import (
+    AUDIT,
+    ENFORCE_LABEL,
+    LEVELS,
+    WARN,
+    Standard,
+    label_errors,
+    standard_of,
+)
+from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.users import Apply
+from wavetank.model.cluster.work import CatchUp
+
+INVALID_LABEL = FindingType("pod-security-label-invalid", "Pod Security label is invalid")
+NOT_ENFORCED = FindingType(
+    "pod-security-not-enforced", "Pods violate a Pod Security level that is not enforced"
+)
+
+
+def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield findings for each workload that its namespace's Pod Security labels object to."""
+    namespaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
+    labels = {name: each.metadata.labels for name, each in namespaces.items()}
+    for name in labels:
+        for cause in label_errors(labels[name]):
+            yield ManifestFinding(
+                INVALID_LABEL.id,
+                (f"the API server rejects Namespace {name}: {cause.field}: {cause.message}",),
+                "use privileged, baseline or restricted, and a version such as latest or v1.34",
+                about=f"Namespace {name}",
+                field_path="metadata.labels",
+            )
+    for workload in all_pod_sources(manifests):
+        pod, owner = pod_of(workload.template_of), workload.template_of
+        is_running_pod = isinstance(owner, Pod) and not is_unapplied(owner)
+        if pod is None or is_running_pod or workload.namespace not in labels:
+            continue
+        modes = labels[workload.namespace]
+        if (enforced := standard_of(modes)).violations(pod):
+            yield _report_rejected(workload, pod, enforced, namespaces[workload.namespace])
+            continue
+        for mode in (WARN, AUDIT):
+            if found := (standard := standard_of(modes, mode)).violations(pod):
+                reasons = ", ".join(each.reason for each in found)
+                yield ManifestFinding(
+                    NOT_ENFORCED.id,
+                    (f'{workload.title} violates the {mode} level "{standard}": {reasons}',),
+                    "correct these fields before the namespace enforces that level",
+                    Severity.NOTE,
+                    about=kind_and_key_of(owner),
+                    field_path=pod_spec_path(workload),
+                )
+                break
+
+
+def _report_rejected(workload: Workload, pod: Pod, standard: Standard, namespace: Namespace) -> ManifestFinding:
+    owner, found = workload.template_of, standard.violations(pod)
+    experiment = Experiment(
+        pods_are_let_in, (owner,), fair_rounds(2), "PodSecurity", {"warm_up": 0}
+    )
+    what = f"the pods of {workload.title}"
+    if isinstance(owner, Pod):
+        new, what = as_initial_object(owner), workload.title
+        steps = (fixed_actions(Apply(kind_and_key_of(new)), CatchUp(KUBECTL)),)
+        experiment = Experiment(pods_are_let_in, (namespace,), steps, "PodSecurity", {"edits": (new,)})
+    is_idle = getattr(owner.spec, "suspend", False) or getattr(owner.spec, "replicas", 1) == 0
+    is_live = any(getattr(owner.status, name, 0) for name in ("ready_replicas", "number_ready"))
+    admitting = next(
+        level for level in reversed(LEVELS) if not Standard(level, standard.version).violations(pod)
+    )
+    return ManifestFinding(
+        PODS_REJECTED,
+        (
+            f'Pod Security rejects {what}: the namespace enforces "{standard}", which forbids '
+            f"{', '.join(each.reason for each in found)}",
+            *(each.detail for each in found),
+            *(("the pods that run now cannot be replaced",) if is_live else ()),
+        ),
+        f"correct these fields, or label the namespace {ENFORCE_LABEL}={admitting}",
+        Severity.WARNING if is_idle else Severity.WRONG,
+        about=kind_and_key_of(owner),
+        blames=("securityContext",),
+        experiment=experiment,
+        field_path=pod_spec_path(workload),
+    )
+
+
+FINDING_TYPES = (INVALID_LABEL, NOT_ENFORCED)
+STATIC_CHECKS = (check_pod_security,)

@@ -1,0 +1,219 @@
+"""RBAC: bindings that lead nowhere, and workloads whose account lacks a permission that they need.
+
+All findings are warnings, because the cluster may have roles, bindings and accounts that the input
+lacks. Permissions are decided by the model's authorizer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.inventory.calls import pod_spec_path
+from wavetank.inventory.permissions import (
+    LEASES,
+    Need,
+    account_name_of,
+    is_allowed,
+    needs_of,
+    policy_of,
+    user_of,
+)
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.model.api.access import Binding
+from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.rbac import Access, namespace_of_subject, role_ref
+from wavetank.support.errors import did_you_mean
+
+MISSING_ROLE = FindingType("rbac-missing-role", "Binding refers to a missing role")
+MISSING_ACCOUNT = FindingType("rbac-missing-account", "Binding refers to a missing ServiceAccount")
+UNUSED_ACCOUNT = FindingType("rbac-account-unused", "Workload does not use its ServiceAccount")
+MISSING_PERMISSION = FindingType("rbac-missing-permission", "ServiceAccount lacks a permission")
+
+PLATFORM_ROLES = ("system:", "eks:", "gce:", "psp:", "cluster-monitoring-", "cluster-reader")
+"""Name prefixes of the roles that distributions of Kubernetes add."""
+
+
+def _bindings(manifests: Manifests) -> tuple[Binding, ...]:
+    return (*manifests.of_kind("ClusterRoleBinding"), *manifests.of_kind("RoleBinding"))
+
+
+def _title(binding: Binding) -> str:
+    return kind_and_key_of(binding).replace(" default/", " ")
+
+
+def _accounts_in(binding: Binding) -> Iterator[tuple[int, str, str]]:
+    """Yield (position, namespace, name) for each ServiceAccount among the binding's subjects."""
+    for number, subject in items_of(binding.rest, "subjects"):
+        if subject.get("kind") == "ServiceAccount":
+            yield number, namespace_of_subject(subject, binding), text_of(subject, "name")
+
+
+def check_role_references(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield a finding for each binding whose role is neither in the input nor a default one."""
+    roles = (*manifests.of_kind("Role"), *manifests.of_kind("ClusterRole"))
+    for binding in _bindings(manifests):
+        kind, name = role_ref(binding)
+        is_partial_dump = binding.metadata.uid and not manifests.of_kind(kind)
+        if is_partial_dump or name.startswith(PLATFORM_ROLES):
+            continue
+        if policy_of(manifests).role_of(binding) is not None:
+            continue
+        namesake = next((each for each in roles if each.metadata.name == name), None)
+        hint = did_you_mean(name, [each.metadata.name for each in roles])
+        advice = f"add the {kind}, or correct roleRef.name"
+        if namesake is not None:
+            hint = f"; the manifests have {kind_and_key_of(namesake)}"
+            advice = "correct roleRef.kind, or put the Role and its RoleBinding in one namespace"
+        yield ManifestFinding(
+            MISSING_ROLE.id,
+            (f"{_title(binding)} grants nothing: {kind} {name} is not in the manifests{hint}",),
+            advice,
+            Severity.WARNING,
+            about=kind_and_key_of(binding),
+            field_path="roleRef",
+        )
+
+
+def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield findings for subjects that miss an account of the input, by namespace or by name.
+
+    An account in a namespace where the input runs nothing is taken to be another application's.
+    """
+    defined = {(a.metadata.namespace, a.metadata.name) for a in manifests.of_kind("ServiceAccount")}
+    used = {(each.namespace, account_name_of(each)) for each in all_pod_sources(manifests)}
+    known = sorted(defined | used)
+    for binding in _bindings(manifests):
+        if binding.metadata.uid and not defined:
+            continue
+        bound = {(namespace, name) for _, namespace, name in _accounts_in(binding)}
+        for number, namespace, name in _accounts_in(binding):
+            if (namespace, name) in known or name == "default":
+                continue
+            others = [each for each in known if each not in bound]
+            elsewhere = [space for space, other in others if other == name]
+            beside = [other for space, other in others if space == namespace]
+            if elsewhere:
+                hint = f", but the account {name} is in namespace {elsewhere[0]}"
+                advice = f"set the subject's namespace to {elsewhere[0]}"
+            elif beside and namespace != "kube-system" and not binding.metadata.uid:
+                hint = f", which is not in the manifests{did_you_mean(name, beside)}"
+                advice = "add the ServiceAccount, or correct the subject's name"
+            else:
+                continue
+            yield ManifestFinding(
+                MISSING_ACCOUNT.id,
+                (f"{_title(binding)} grants its role to ServiceAccount {namespace}/{name}{hint}",),
+                advice,
+                Severity.WARNING,
+                about=kind_and_key_of(binding),
+                field_path=f"subjects[{number}]",
+            )
+
+
+def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield a finding for a workload that runs as ``default`` and not as its bound namesake."""
+    workloads = all_pod_sources(manifests)
+    bound = {(space, name) for b in _bindings(manifests) for _, space, name in _accounts_in(b)}
+    idle = bound - {(each.namespace, account_name_of(each)) for each in workloads}
+    for each in workloads:
+        names = (each.name + suffix for suffix in ("", "-sa", "-serviceaccount"))
+        name = next((name for name in names if (each.namespace, name) in idle), None)
+        if name and account_name_of(each) == "default" and _has_token(manifests, each):
+            yield ManifestFinding(
+                UNUSED_ACCOUNT.id,
+                (
+                    f"{each.title} runs as the default ServiceAccount, so it does not get the "
+                    f"roles of ServiceAccount {name}, which no pod uses",
+                ),
+                f"set serviceAccountName: {name}",
+                Severity.WARNING,
+                about=kind_and_key_of(each.template_of),
+                field_path=pod_spec_path(each),
+            )
+
+
+def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield a finding for each need of a workload that its ServiceAccount is not allowed."""
+    for workload in all_pod_sources(manifests):
+        needs = list(needs_of(workload))
+        if not needs or not _has_all_bindings(manifests, workload):
+            continue
+        account = format_object_name(
+            "ServiceAccount", workload.namespace, account_name_of(workload)
+        )
+        problems = {}
+        for need in needs:
+            start = f"{workload.title} {need.purpose} ({need.evidence}), but"
+            if not _has_token(manifests, workload):
+                line = f"{start} its pods have no token for the API server"
+                problems[line] = "set automountServiceAccountToken: true"
+            elif missing := _missing_accesses(manifests, workload, need):
+                first, verbs = missing[0], ", ".join(each.verb for each in missing)
+                what = f"{verbs} {first.resource}" + (f".{first.group}" if first.group else "")
+                where = f"in namespace {first.namespace}" if first.namespace else "cluster-wide"
+                kind = "Role" if first.namespace else "ClusterRole"
+                line = f"{start} {account} may not {what} {where}"
+                problems[line] = f"allow {what} {where}, with a {kind} and a {kind}Binding"
+        if problems:
+            yield ManifestFinding(
+                MISSING_PERMISSION.id,
+                tuple(problems),
+                "; ".join(dict.fromkeys(problems.values())),
+                Severity.WARNING,
+                about=kind_and_key_of(workload.template_of),
+                field_path=f"{pod_spec_path(workload)}.serviceAccountName",
+            )
+
+
+def _missing_accesses(manifests: Manifests, workload: Workload, need: Need) -> list[Access]:
+    """Return what is lacking in the first of the need's namespaces; nothing if any will do."""
+    policy, user = policy_of(manifests), user_of(workload)
+    with_leases = {each.metadata.namespace for each in manifests.of_kind("Lease")}
+
+    def is_met(access: Access) -> bool:
+        if (access.group, access.resource) == LEASES:
+            if access.verb == "create" and access.namespace in with_leases:
+                return True
+            if access.verb == "update" and is_allowed(policy, user, access._replace(verb="patch")):
+                return True
+        return is_allowed(policy, user, access)
+
+    wanted = (
+        [each._replace(namespace=space) for each in need.accesses] for space in need.namespaces
+    )
+    missing = [[each for each in accesses if not is_met(each)] for accesses in wanted]
+    return missing[0] if all(missing) else []
+
+
+def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
+    """Return whether the input can be expected to hold all roles of the workload's account."""
+    policy, user, name = policy_of(manifests), user_of(workload), account_name_of(workload)
+    if workload.template_of.metadata.uid and not all(
+        map(manifests.of_kind, ("RoleBinding", "ClusterRoleBinding"))
+    ):
+        return False
+    spaces = {each.metadata.namespace for each in _bindings(manifests)}
+    if any(policy.role_of(b) is None for s in spaces for b, _ in policy.bindings_of(user, s)):
+        return False
+    accounts = map(key_of, manifests.of_kind("ServiceAccount"))
+    return name == "default" or f"{workload.namespace}/{name}" in accounts
+
+
+def _has_token(manifests: Manifests, workload: Workload) -> bool:
+    """Return whether the pods get a token, automatically or through a volume."""
+    field, key = "automountServiceAccountToken", f"{workload.namespace}/{account_name_of(workload)}"
+    accounts = (each.rest for each in manifests.of_kind("ServiceAccount") if key_of(each) == key)
+    stated = (each[field] for each in (workload.spec.rest, *accounts) if field in each)
+    return next(stated, True) is not False or any(
+        within(volume, "projected") or "token" in text_of(within(volume, "secret"), "secretName")
+        for _, volume in items_of(workload.spec.rest, "volumes")
+    )
+
+
+FINDING_TYPES = (MISSING_ROLE, MISSING_ACCOUNT, UNUSED_ACCOUNT, MISSING_PERMISSION)
+STATIC_CHECKS = (check_role_references, check_subjects, check_unused_accounts, check_permissions)

@@ -1,0 +1,146 @@
+"""Readiness gates that never open.
+
+In a dump, the pods' conditions show it. In manifests, a gate is suspect unless a well-known
+controller sets its condition, or a workload of the input may write the status of the pods.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from wavetank.checks.cluster_health import workload_of
+from wavetank.checks.experiment import Experiment
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.invariants.operations.object_intent import what_is_asked_for_runs
+from wavetank.invariants.plurals import format_count
+from wavetank.inventory.calls import pod_spec_path
+from wavetank.inventory.permissions import ANY_NAME, is_allowed, policy_of, user_of
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    pod_of,
+)
+from wavetank.manifests import Manifests
+from wavetank.model.api.meta import condition, is_deleting
+from wavetank.model.api.pod import READY, Pod
+from wavetank.model.apiserver.rbac import Access
+from wavetank.model.kubelet.reporting import gates_of
+
+GATE_CLOSED = FindingType("readiness-gate-closed", "Readiness gate never opens")
+
+KUBELET_CONDITIONS = ("PodScheduled", "Initialized", "PodReadyToStartContainers", "ContainersReady")
+WELL_KNOWN_GATES = (
+    *("target-health.elbv2.k8s.aws/", "target-health.alb.ingress.k8s.aws/"),
+    *("application-networking.k8s.aws/", "cloud.google.com/load-balancer-neg-ready"),
+    *("service.readiness.alibabacloud.com/", "target-health.alb.k8s.alibabacloud"),
+    *("podreadiness.ingress.oraclecloud.com/", "target-health.elb.k8s.cce/"),
+    *("InPlaceUpdateReady", "KruisePodReady"),
+)
+"""Prefixes of the conditions that load balancer controllers and OpenKruise set."""
+
+IN_PROGRESS = ("Elb.RegistrationInProgress", "Elb.InitialHealthChecking")
+"""Reasons of a condition that is about to become True."""
+
+ADVICE = (
+    "run the controller that sets this condition and let it patch pods/status, or remove the gate"
+)
+
+
+def check_dumped_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield a finding for each gate that alone keeps dumped pods from being ready."""
+    groups: dict[tuple[str, str], list[Pod]] = defaultdict(list)
+    for pod in manifests.of_kind(Pod.kind):
+        for gate in gates_of(pod) if not is_deleting(pod) else ():
+            if _is_true(pod, "ContainersReady"):
+                groups[workload_of(manifests, pod), gate].append(pod)
+    owners = {kind_and_key_of(each.template_of): each for each in all_pod_sources(manifests)}
+    for (name, gate), pods in groups.items():
+        if closed := [pod for pod in pods if not _is_true(pod, gate) and not pod.status.ready]:
+            yield _report_dumped(name, owners.get(name), gate, closed, len(pods))
+
+
+def _is_true(pod: Pod, type: str) -> bool:
+    found = condition(pod.status.conditions, type)
+    return found is not None and found.status == "True"
+
+
+def _report_dumped(
+    name: str, workload: Workload | None, gate: str, closed: Sequence[Pod], total: int
+) -> ManifestFinding:
+    state = condition(closed[0].status.conditions, gate)
+    why = "no controller has set its condition"
+    if state is not None:
+        why = f"its condition is {state.status}: {state.message or state.reason}".removesuffix(": ")
+    is_certain = len(closed) == total and (state is None or state.reason not in IN_PROGRESS)
+    pods = f"{len(closed)} of {format_count(total, 'pod')} of {name}"
+    owner = closed[0] if workload is None else workload.template_of
+    return ManifestFinding(
+        GATE_CLOSED.id,
+        (f"readiness gate {gate} keeps {pods} from being ready: {why}",),
+        ADVICE if state is None else "resolve what the condition reports, or remove the gate",
+        Severity.WRONG if is_certain else Severity.WARNING,
+        about=kind_and_key_of(owner),
+        experiment=None if workload is None else _experiment(workload, gate),
+        field_path="" if workload is None else f"{pod_spec_path(workload)}.readinessGates",
+    )
+
+
+def _experiment(workload: Workload, gate: str) -> Experiment:
+    owner = workload.template_of
+    return Experiment(what_is_asked_for_runs, (owner,), without=f"ReadinessGate {gate}")
+
+
+def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield a finding for each gate that nothing opens, of the workloads without live pods."""
+    live = {
+        workload_of(manifests, p)
+        for p in manifests.of_kind(Pod.kind)
+        if gates_of(p) and p.status.conditions
+    }
+    for workload in all_pod_sources(manifests):
+        owner, pod = workload.template_of, pod_of(workload.template_of)
+        is_ready = any(
+            getattr(owner.status, name, 0) for name in ("ready_replicas", "number_ready")
+        )
+        if pod is None or is_ready or kind_and_key_of(owner) in live:
+            continue
+        for number, gate in enumerate(gates_of(pod)):
+            if gate in KUBELET_CONDITIONS or gate.startswith(WELL_KNOWN_GATES):
+                continue
+            if gate != READY and _has_status_writer(manifests, workload.namespace, gate):
+                continue
+            why = "nothing in the manifests may write pods/status to set that condition"
+            yield ManifestFinding(
+                GATE_CLOSED.id,
+                (
+                    f"the pods of {workload.title} are not ready until their readiness gate {gate} "
+                    f"is True, and {'that is their own readiness' if gate == READY else why}",
+                ),
+                ADVICE,
+                Severity.WRONG if gate == READY else Severity.WARNING,
+                about=kind_and_key_of(owner),
+                experiment=_experiment(workload, gate),
+                field_path=f"{pod_spec_path(workload)}.readinessGates[{number}]",
+            )
+
+
+def _has_status_writer(manifests: Manifests, namespace: str, gate: str) -> bool:
+    """Return whether a workload may write the pods' status.
+
+    If the input has no RBAC bindings, it is enough that a container's configuration names the gate.
+    """
+    policy, workloads = policy_of(manifests), all_pod_sources(manifests)
+    if not (manifests.of_kind("RoleBinding") or manifests.of_kind("ClusterRoleBinding")):
+        return any(gate in repr(c.rest) for each in workloads for c in each.spec.containers)
+    return any(
+        is_allowed(policy, user, Access(verb, "", "pods/status", namespace, ANY_NAME))
+        for user in set(map(user_of, workloads))
+        for verb in ("patch", "update")
+    )
+
+
+FINDING_TYPES = (GATE_CLOSED,)
+STATIC_CHECKS = (check_dumped_gates, check_declared_gates)

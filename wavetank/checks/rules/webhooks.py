@@ -1,0 +1,296 @@
+"""Admission webhooks that fail closed: those without a backend, and those that cannot recover.
+
+A webhook cannot recover if a request that brings its pods back needs that webhook itself, or
+another one that is in the same situation. Requests are matched by the model's admission code.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+from attrs import evolve
+
+from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.invariants.operations.object_intent import a_webhook_has_a_backend
+from wavetank.inventory.admission import Admission
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    pod_of,
+    selected_workloads,
+)
+from wavetank.manifests import Manifests
+from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.meta import ObjectMeta, key_of, names_in_key
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
+from wavetank.model.api.wire import Rest
+from wavetank.model.apiserver.admission.about import CREATE, UPDATE, About
+from wavetank.model.apiserver.admission.behaviour import ANNOTATION
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.users import Apply, DeletePod
+from wavetank.model.cluster.work import CatchUp
+from wavetank.model.controllers.endpoints import ENDPOINTS
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+from wavetank.support.errors import did_you_mean
+
+NO_BACKEND = FindingType("webhook-no-backend", "Webhook fails closed and has no backend")
+DEADLOCK = "a webhook keeps its own pods out"
+
+
+class _Webhook(NamedTuple):
+    """A webhook that fails closed and is called through a Service.
+
+    ``configuration`` and ``position`` locate its ``fields``. ``service`` is None if the input lacks
+    it, and ``backends`` are the workloads that it selects.
+    """
+
+    configuration: Any
+    position: int
+    fields: Rest
+    service_key: str
+    service: Service | None
+    backends: tuple[Workload, ...]
+
+    @property
+    def name(self) -> str:
+        return text_of(self.fields, "name")
+
+
+def _closed_webhooks(manifests: Manifests) -> Iterator[_Webhook]:
+    services = {key_of(each): each for each in manifests.of_kind(Service.kind)}
+    for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
+        for obj in manifests.of_kind(kind):
+            for position, fields in items_of(obj.rest, "webhooks"):
+                to = within(fields, "clientConfig", "service")
+                if to and fields.get("rules") and fields.get("failurePolicy") != "Ignore":
+                    key = f"{text_of(to, 'namespace')}/{text_of(to, 'name')}"
+                    service = services.get(key)
+                    backends = () if service is None else selected_workloads(manifests, service)
+                    yield _Webhook(obj, position, fields, key, service, backends)
+
+
+def _pod_requests(workload: Workload) -> Iterator[tuple[str, About]]:
+    """Yield (description, request) for each request on the way to a ready pod of the workload."""
+    pod, name = pod_of(workload.template_of), Pod(ObjectMeta(workload.name, workload.namespace))
+    yield "the creation", About(CREATE, pod)
+    yield "the scheduling (pods/binding)", About(CREATE, name, subresource="binding")
+    yield "the status updates (pods/status)", About(UPDATE, pod, pod, "status")
+
+
+def _experiment(hooks: Sequence[_Webhook], *, loses_pods: bool) -> Experiment:
+    """Return an experiment that registers the webhooks once their pods run."""
+
+    def lose_all_pods(plane: ControlPlane) -> list[Action]:
+        return [*(DeletePod(key, force=True) for key in plane.pods), CatchUp(ENDPOINTS.name)]
+
+    edits = []
+    for name, obj in {kind_and_key_of(h.configuration): h.configuration for h in hooks}.items():
+        own = (each.name for each in hooks if kind_and_key_of(each.configuration) == name)
+        annotations = FrozenMap({ANNOTATION + each: "in-cluster" for each in own})
+        edits.append(
+            evolve(obj, metadata=ObjectMeta(obj.metadata.name, "", annotations=annotations))
+        )
+    needed = (
+        obj for h in hooks for obj in (h.service, *(w.template_of for w in h.backends)) if obj
+    )
+    applying = (a for obj in edits for a in (Apply(kind_and_key_of(obj)), CatchUp(KUBECTL)))
+    return Experiment(
+        a_webhook_has_a_backend,
+        tuple({kind_and_key_of(obj): obj for obj in needed}.values()),
+        (fixed_actions(*applying), *((lose_all_pods, *fair_rounds(3)) if loses_pods else ())),
+        hooks[0].name,
+        {"edits": tuple(edits)},
+    )
+
+
+# -- webhooks without a backend -----------------------------------------------------------------
+
+
+def check_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield one finding for all webhooks whose Service reference fails for the same reason."""
+    groups: dict[tuple[str, str, bool], list[_Webhook]] = {}
+    for hook in _closed_webhooks(manifests):
+        if fault := _backend_fault(manifests, hook):
+            groups.setdefault(fault, []).append(hook)
+    for (why, advice, is_certain), hooks in groups.items():
+        admission = Admission(manifests)
+        blocked = [
+            each.title
+            for each in all_pod_sources(manifests)
+            if any(admission.calls(h.fields, r) for h in hooks for _, r in _pod_requests(each))
+        ]
+        first, rules = hooks[0], (rule for h in hooks for _, rule in items_of(h.fields, "rules"))
+        resources = list(dict.fromkeys(name for rule in rules for name in rule["resources"]))
+        is_own_namespace = f"Namespace {names_in_key(first.service_key)[0]}" in map(
+            kind_and_key_of, manifests.objects
+        )
+        is_error = is_certain or (blocked and is_own_namespace and first.service is None)
+        yield ManifestFinding(
+            NO_BACKEND.id,
+            (
+                f"webhook {first.name} has failurePolicy: Fail and calls Service "
+                f"{first.service_key}, {why}",
+                f"the API server rejects the matching writes of {', '.join(resources[:4])}"
+                + (f", so {blocked[0]} gets no new pods" if blocked else ""),
+                *describe_similar([*blocked[1:], *(f"webhook {each.name}" for each in hooks[1:])]),
+            ),
+            f"{advice}; or delete the webhook, or set failurePolicy: Ignore",
+            Severity.WRONG if is_error else Severity.WARNING,
+            about=kind_and_key_of(first.configuration),
+            experiment=_experiment([first], loses_pods=False),
+            field_path=f"webhooks[{first.position}].clientConfig.service",
+        )
+
+
+def _backend_fault(manifests: Manifests, hook: _Webhook) -> tuple[str, str, bool] | None:
+    """Return (fault, advice, whether it is certain), or None if the webhook has a backend."""
+    service, is_dumped = hook.service, bool(hook.configuration.metadata.uid)
+    if service is None:
+        return _missing_service(manifests, hook.service_key, is_dumped)
+    if service.spec.type == "ExternalName":
+        return None
+    number = within(hook.fields, "clientConfig", "service").get("port", 443)
+    port = next((each for each in service.spec.ports if each.port == number), None)
+    if port is None:
+        ports = ", ".join(str(each.port) for each in service.spec.ports) or "none"
+        advice = "set clientConfig.service.port to a port of the Service (the default is 443)"
+        return f"which has no port {number} (its ports: {ports})", advice, True
+    if not service.spec.selector:
+        return None
+    if not hook.backends:
+        pods = (p.metadata for p in manifests.of_kind(Pod.kind))
+        wanted = service.spec.selector.items()
+        is_served = any(all(pod.labels.get(k) == v for k, v in wanted) for pod in pods)
+        if is_served or (is_dumped and not all_pod_sources(manifests)):
+            return None
+        advice = "run the webhook's server, with the labels that the Service selects"
+        return "which selects no pods", advice, not manifests.may_make_more_pods
+    if all(each.kind != "DaemonSet" and not each.replicas for each in hook.backends):
+        return f"but {hook.backends[0].title} has 0 replicas", "scale it up", True
+    if all(map(_has_no_ready_pod, hook.backends)):
+        return f"but {hook.backends[0].title} has no ready pod", "repair its pods", True
+    names = {p.name for each in hook.backends for c in each.spec.containers for p in c.ports}
+    if isinstance(port.target_port, str) and port.target_port not in {"", *names}:
+        why = f"whose targetPort {port.target_port} is not a port of its pods"
+        return why, "correct the Service's targetPort", True
+    return None
+
+
+def _has_no_ready_pod(workload: Workload) -> bool:
+    """Return whether a dumped workload's status counts pods, none of them ready."""
+    status = workload.template_of.status
+    return bool(getattr(status, "replicas", 0)) and not status.ready_replicas
+
+
+def _missing_service(
+    manifests: Manifests, key: str, is_dumped: bool
+) -> tuple[str, str, bool] | None:
+    namespace, name = names_in_key(key)
+    known = [names_in_key(key_of(each)) for each in manifests.of_kind(Service.kind)]
+    if elsewhere := [space for space, other in known if other == name]:
+        why = f"but the Service {name} is in namespace {elsewhere[0]}"
+        advice = f"set clientConfig.service.namespace to {elsewhere[0]}"
+        if elsewhere == ["default"] and not is_dumped:  # the Service may state no namespace
+            return why, f"{advice}, or check with --namespace {namespace}", False
+        return why, advice, True
+    if is_dumped and not known:
+        return None
+    hint = did_you_mean(name, [other for space, other in known if space == namespace])
+    return f"which is not in the manifests{hint}", "add the Service and its pods", False
+
+
+# -- webhooks that cannot recover ---------------------------------------------------------------
+
+
+class _Wait(NamedTuple):
+    """The recovery of a webhook needs the webhook at index ``on`` to admit ``what``."""
+
+    on: int
+    what: str
+
+
+def suspect_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Suspect each set of webhooks that wait for each other, or for itself, once their pods are
+    lost.
+    """
+    hooks = [
+        each
+        for each in _closed_webhooks(manifests)
+        if each.backends and not each.fields.get("matchConditions")
+        if _backend_fault(manifests, each) is None
+    ]
+    admission = Admission(manifests) if hooks else None
+    waits = {
+        index: list(_waits_of(hook, hooks, admission))
+        for index, hook in enumerate(hooks)
+        if admission is not None
+    }
+    reported: set[frozenset[str]] = set()
+    for start in waits:
+        cycle = _shortest_cycle(start, waits)
+        services = frozenset(hooks[each.on].service_key for each in cycle)
+        if cycle and services not in reported:
+            reported.add(services)
+            yield _report_deadlock(hooks, cycle)
+
+
+def _waits_of(hook: _Webhook, hooks: Sequence[_Webhook], admission: Admission) -> Iterator[_Wait]:
+    namespace, name = names_in_key(hook.service_key)
+    labels = FrozenMap({SERVICE_NAME_LABEL: name})
+    endpoints = EndpointSlice(ObjectMeta(name, namespace, labels=labels))
+    requests = [
+        *(
+            (f"{what} of the pods of {workload.title}", request)
+            for workload in hook.backends
+            for what, request in _pod_requests(workload)
+        ),
+        (
+            f"the EndpointSlices for the pods of {hook.backends[0].title}",
+            About(UPDATE, endpoints, endpoints),
+        ),
+    ]
+    for index, other in enumerate(hooks):
+        for what, request in requests:
+            if admission.calls(other.fields, request):
+                yield _Wait(index, what)
+                break
+
+
+def _shortest_cycle(start: int, waits: dict[int, list[_Wait]]) -> tuple[_Wait, ...]:
+    """Return the shortest chain of waits that leads from a webhook back to it, or ()."""
+    paths: list[tuple[_Wait, ...]] = [(each,) for each in waits[start]]
+    seen = set()
+    for path in paths:  # grows: a breadth-first search
+        last = path[-1].on
+        if last == start:
+            return path
+        if last not in seen:
+            seen.add(last)
+            paths += [(*path, each) for each in waits[last]]
+    return ()
+
+
+def _report_deadlock(hooks: Sequence[_Webhook], cycle: Sequence[_Wait]) -> ManifestFinding:
+    members = [hooks[each.on] for each in cycle]
+    needs = ", and ".join(f"webhook {hooks[each.on].name} must admit {each.what}" for each in cycle)
+    relation = "which serve it" if len(cycle) == 1 else "so they depend on each other"
+    namespace = names_in_key(members[-1].service_key)[0]
+    return ManifestFinding(
+        DEADLOCK,
+        (f"{needs}, {relation}: if those pods are all lost at once, the webhook stays down",),
+        f"exclude namespace {namespace} from webhook {members[0].name} with a namespaceSelector",
+        about=kind_and_key_of(members[0].configuration),
+        experiment=_experiment(members, loses_pods=True),
+        field_path=f"webhooks[{members[0].position}].namespaceSelector",
+    )
+
+
+FINDING_TYPES = (NO_BACKEND,)
+STATIC_CHECKS = (check_backends,)
+CONFIRMED_CHECKS = (suspect_deadlocks,)
