@@ -11,6 +11,7 @@ from wavetank.checks.partitions import partition_cluster
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.rollout_traffic import check_rollout_traffic
 from wavetank.checks.routine_operations import simulate_operations
+from wavetank.checks.rules.webhooks import suspect_deadlocks
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
 from wavetank.inventory.configuration import build_kube_config
@@ -21,6 +22,10 @@ from wavetank.traces.replay import replay
 def read(text: str):
     manifests = read_manifests_text([("shop.yaml", text)])
     return manifests, build_kube_config(manifests)[0]
+
+
+def suspected(manifests):
+    return (*suspect_misconfigurations(manifests), *suspect_deadlocks(manifests))
 
 
 def small(kind: str, name: str, more: str = "", version: str = "v1") -> str:
@@ -129,7 +134,7 @@ SHOWN = [
 @pytest.mark.parametrize(("name", "text", "ends"), SHOWN, ids=[each[2] for each in SHOWN])
 def test_a_finding_is_shown_by_a_run_that_can_be_replayed(name: str, text: str, ends: str) -> None:
     manifests, config = read(text or PAIRS[name].bad)
-    found = (*run_static_checks(manifests, config), *suspect_misconfigurations(manifests))
+    found = (*run_static_checks(manifests, config), *suspected(manifests))
     cause = reproduce_finding(next(each for each in found if each.name.startswith(name)), config)
     assert ends in "\n".join(cause.happened)
     assert replay(cause.shown).outcome == "same"
@@ -182,9 +187,7 @@ HARMLESS = {
 def test_what_does_no_harm_is_not_told(what: str) -> None:
     manifests, config = read(HARMLESS[what])
     assert not list(run_static_checks(manifests, config))
-    assert not any(
-        reproduce_finding(each, config).shown for each in suspect_misconfigurations(manifests)
-    )
+    assert not any(reproduce_finding(each, config).shown for each in suspected(manifests))
 
 
 def test_clients_of_a_headless_service_choose_their_pod() -> None:

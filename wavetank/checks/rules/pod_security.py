@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.api.namespace import Namespace
 from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -20,6 +19,7 @@ from wavetank.inventory.workloads import (
     pod_of,
 )
 from wavetank.manifests import Manifests
+from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.admission.pod_security import (
     AUDIT,
@@ -76,7 +76,9 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
                 break
 
 
-def _report_rejected(workload: Workload, pod: Pod, standard: Standard, namespace: Namespace) -> ManifestFinding:
+def _report_rejected(
+    workload: Workload, pod: Pod, standard: Standard, namespace: Namespace
+) -> ManifestFinding:
     owner, found = workload.template_of, standard.violations(pod)
     experiment = Experiment(
         pods_are_let_in, (owner,), fair_rounds(2), "PodSecurity", {"warm_up": 0}
@@ -85,7 +87,9 @@ def _report_rejected(workload: Workload, pod: Pod, standard: Standard, namespace
     if isinstance(owner, Pod):
         new, what = as_initial_object(owner), workload.title
         steps = (fixed_actions(Apply(kind_and_key_of(new)), CatchUp(KUBECTL)),)
-        experiment = Experiment(pods_are_let_in, (namespace,), steps, "PodSecurity", {"edits": (new,)})
+        experiment = Experiment(
+            pods_are_let_in, (namespace,), steps, "PodSecurity", {"edits": (new,)}
+        )
     is_idle = getattr(owner.spec, "suspend", False) or getattr(owner.spec, "replicas", 1) == 0
     is_live = any(getattr(owner.status, name, 0) for name in ("ready_replicas", "number_ready"))
     admitting = next(
