@@ -96,7 +96,8 @@ class MultiConfigWalk(Generic[W]):
     """An endless iterable of runs: round-robin over ``configs``, plus as many in configurations
     drawn by ``swarm``.
 
-    The paths in ``corpus`` are interleaved with the first runs.
+    The paths in ``corpus`` are interleaved with the first runs. ``kept_states`` overrides the
+    model's limit on stored states.
     """
 
     def __init__(
@@ -106,9 +107,11 @@ class MultiConfigWalk(Generic[W]):
         random: Random,
         swarm: Callable[[Random], Any] | None = None,
         corpus: Corpus | None = None,
+        kept_states: int | None = None,
     ) -> None:
         self._checker, self._layer, self._corpus = checker, checker.layer, corpus or {}
         self._pools: list[tuple[Any, RunPool[W]]] = []
+        self._kept_states = kept_states or strategy_mix_of(self._layer).kept_states
         alone = len(configs) == 1
         faults = () if swarm is None else strategy_mix_of(self._layer).failures
         self._failures: RequestFailureInjector[W] = RequestFailureInjector(faults, random)
@@ -128,7 +131,7 @@ class MultiConfigWalk(Generic[W]):
 
     def _limit_memory(self) -> None:
         """Halve the largest pools while all together hold too many states."""
-        limit, pools = strategy_mix_of(self._layer).kept_states, [p for _, p in self._pools]
+        limit, pools = self._kept_states, [p for _, p in self._pools]
         for pool in sorted(pools, key=RunPool.size, reverse=True):
             if limit is None or sum(map(RunPool.size, pools)) <= limit:
                 return

@@ -7,6 +7,7 @@ interrupt (Ctrl-C) ends the hunt and keeps the results so far.
 
 from __future__ import annotations
 
+import gc
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
@@ -52,6 +53,19 @@ if TYPE_CHECKING:
 
 OPENING_WALK_STEPS = 250
 """Steps of random walks in the main configuration before a hunt turns to scenarios."""
+
+STATES_KEPT_BESIDE_SCENARIOS = 1000
+"""Limit on the states that random walks store when most steps go to scenarios.
+
+Such walks resume from few of their states, and would keep growing for a long time.
+"""
+
+STEPS_PER_COLLECTION = 50_000
+"""Steps between full garbage collections.
+
+The command line raises the collector's threshold so far that it never examines old objects, such as
+the rules of clusters that are no longer in use.
+"""
 
 EARLY_STEPS = 4000
 """Number of initial steps during which a hunt runs twice the usual share of calm phases."""
@@ -262,10 +276,11 @@ class _Hunt:
         invariants, ground, random = checker.invariants, self.ground, Random(self.seed)
         configs = (config, *ground.variants)
         small_steps = small_steps_checked()
+        kept = None if ground.scenarios is None else STATES_KEPT_BESIDE_SCENARIOS
         take_tally()  # discard the counts of earlier work in this process
         try:
             for _ in range(findings_max):
-                walks = MultiConfigWalk(checker, configs, random, ground.swarm, ground.corpus)
+                walks = MultiConfigWalk(checker, configs, random, ground.swarm, ground.corpus, kept)
                 violated = self._until_broken(
                     self._runs(checker, config, walks, random), walks, samples
                 )
@@ -403,7 +418,10 @@ class _Hunt:
         tally_run(run.readings.ghosts)
         self.episodes += 1
         fresh = run.actions[run.inherited :]
+        collections = self.steps // STEPS_PER_COLLECTION
         self.steps += len(fresh) + more
+        if self.steps // STEPS_PER_COLLECTION > collections:
+            gc.collect()
         for action in fresh:
             self.kinds[self.layer.name_of(action)] += 1
         if self.episodes % 16 == 0 or more:

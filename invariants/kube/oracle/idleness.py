@@ -33,10 +33,12 @@ def has_current_caches(plane: ControlPlane, name: ProcessName) -> bool:
     """Return whether every informer of the process is watching and has seen every write."""
     if name not in plane.connections or plane.is_behind(plane.connections[name]):
         return False
-    streams = [stream for stream, informers in plane.informers.items() if name in informers]
-    for stream in streams:
-        if plane.next_change(name, stream) is not None:
-            return False
+    streams = []
+    for stream, informers in plane.informers.items():
+        if name in informers:
+            if plane.next_change(name, stream) is not None:
+                return False
+            streams.append(stream)
     return all(map(plane.is_watching, repeat(name), streams))
 
 

@@ -20,7 +20,7 @@ from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Container, Pod, TopologySpreadConstraint
+from wavetank.model.api.pod import Container, Pod, PodSpec, TopologySpreadConstraint
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import recent
@@ -60,10 +60,13 @@ def _node_affinity(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
     return _relative_to_highest(list(map(weight, nodes)))
 
 
-@recent(256)
 def _with_default_requests(pod: Pod) -> Pod:
     """Return the pod with the requests that scoring assumes for containers that have none."""
+    return evolve(pod, spec=_spec_with_default_requests(pod.spec))
 
+
+@recent(256)
+def _spec_with_default_requests(spec: PodSpec) -> PodSpec:
     def filled(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         least = FrozenMap({"cpu": 100, "memory": 200 * MIB})
         return tuple(
@@ -71,8 +74,8 @@ def _with_default_requests(pod: Pod) -> Pod:
             for each in containers
         )
 
-    main, init = filled(pod.spec.containers), filled(pod.spec.init_containers)
-    return evolve(pod, spec=evolve(pod.spec, containers=main, init_containers=init))
+    main, init = filled(spec.containers), filled(spec.init_containers)
+    return evolve(spec, containers=main, init_containers=init)
 
 
 def _usage(

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.feasibility import Feasible, build_problem, decide_feasibility
+from wavetank.invariants.feasibility.results import FeasibilityResult
 from wavetank.invariants.feasibility.solve import first_fit
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
@@ -57,6 +58,7 @@ from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.leadership import leaders
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent, Bound
 from wavetank.model.evolve import evolve
+from wavetank.model.same import recent
 from wavetank.model.world import Action
 
 
@@ -453,7 +455,7 @@ def what_is_bound_is_a_placement(
     nodes = plane.objects("Node")
     names = {node.metadata.name for node in nodes}
     bound = [
-        evolve(pod, spec=evolve(reserved_spec(pod, with_desired=False), node_name=""))
+        pod
         for pod in plane.objects("Pod")
         if pod.spec.node_name in names
         and not is_terminal(pod)
@@ -461,16 +463,29 @@ def what_is_bound_is_a_placement(
         and pod.metadata.uid not in unawares | missed | by_hand
         and not (pod.metadata.uid in unlabelled and pod.metadata.labels)
     ]
-    open_nodes = [
-        evolve(node, spec=evolve(node.spec, unschedulable=False, taints=())) for node in nodes
-    ]
-    answer = decide_feasibility(build_problem(open_nodes, bound))
+    answer = _place_afresh(*nodes, *bound)
     if not isinstance(answer, Feasible):
         reasons = getattr(answer, "reasons", (getattr(answer, "why", ""),))
         yield (
             f"no valid placement exists for the {format_count(len(bound), 'bound pod')}: "
             f"{'; '.join(reasons)}"
         )
+
+
+@recent(8)
+def _place_afresh(*objects: Node | Pod) -> FeasibilityResult:
+    """Decide whether the pods fit on the nodes, ignoring their bindings, taints and cordons."""
+    nodes = [
+        evolve(each, spec=evolve(each.spec, unschedulable=False, taints=()))
+        for each in objects
+        if isinstance(each, Node)
+    ]
+    pods = [
+        evolve(each, spec=evolve(reserved_spec(each, with_desired=False), node_name=""))
+        for each in objects
+        if isinstance(each, Pod)
+    ]
+    return decide_feasibility(build_problem(nodes, pods))
 
 
 def _has_indirect_terms(plane: ControlPlane) -> bool:
