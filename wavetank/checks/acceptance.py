@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
-from typing import Any
 
 from attrs import evolve, frozen
 
@@ -47,14 +46,19 @@ class Acceptance:
 
 def annotated_acceptances(manifests: Manifests) -> Iterator[Acceptance]:
     """Yield the acceptances in the annotations of objects and of their pod templates."""
-    index = object_index(manifests)
-    for obj in manifests.objects:
-        for annotated in filter(None, (obj, pod_of(obj))):
-            for name in annotated.metadata.annotations.get(ACCEPT_ANNOTATION, "").split(","):
-                if name.strip():
-                    place = index.place_of(obj, (f"metadata.annotations.{ACCEPT_ANNOTATION}",))
-                    origin = format_location(place) if place else kind_and_key_of(obj)
-                    yield Acceptance(name.strip(), kind_and_key_of(obj), origin)
+    annotated = [
+        (kind_and_key_of(obj), place, each.metadata.annotations.get(ACCEPT_ANNOTATION, ""))
+        for obj, place in zip(manifests.objects, manifests.places, strict=True)
+        for each in (obj, pod_of(obj))
+        if each is not None
+    ]
+    annotated += [
+        (each.title, each.place, each.get("metadata.annotations", {}).get(ACCEPT_ANNOTATION, ""))
+        for each in manifests.resources
+    ]
+    for title, place, names in annotated:
+        for name in filter(None, map(str.strip, str(names).split(","))):
+            yield Acceptance(name, title, format_location(place))
 
 
 def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> CheckResult:
@@ -63,12 +67,13 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
     A finding that stands for several objects is accepted only if it is for each. An undecided
     result cannot be accepted.
     """
+    if not acceptances:
+        return checked
     index = object_index(checked.manifests)
     kept: list[ManifestFinding] = []
     accepted = list(checked.accepted)
     for finding in checked.causes:
-        subject = index.subject(finding)
-        first = finding.about if subject is None else kind_and_key_of(subject)
+        first = index.subject_name(finding)
         left = [
             name
             for name in (first, *finding.others)
@@ -86,13 +91,13 @@ def _is_accepted(
 ) -> bool:
     """Return whether the finding is accepted for the object, or for all workloads it selects."""
 
-    def is_covered(obj: Any) -> bool:
-        key = name if obj is None else kind_and_key_of(obj)
-        return any(each.covers(finding, key) for each in acceptances)
+    def is_covered(title: str) -> bool:
+        return any(each.covers(finding, title) for each in acceptances)
 
     obj = index.named(name)
-    behind = index.workloads_behind(obj)
-    return is_covered(obj) or (bool(behind) and all(map(is_covered, behind)))
+    behind = [kind_and_key_of(each) for each in index.workloads_behind(obj)]
+    titles = (name,) if obj is None else (name, kind_and_key_of(obj))
+    return any(map(is_covered, titles)) or (bool(behind) and all(map(is_covered, behind)))
 
 
 def _only_for(finding: ManifestFinding, left: Sequence[str], first: str) -> ManifestFinding:

@@ -21,7 +21,6 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.locations import STDIN_NAME, format_location, object_index
 from wavetank.checks.runner import CheckResult
-from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.traces.trace import Trace
 from wavetank.version import __version__
@@ -81,13 +80,12 @@ def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
     index = object_index(checked.manifests)
     findings = (*checked.causes, *map(finding_of_counterexample, checked.result.traces))
     for each in sorted(findings, key=lambda finding: finding.weight.rank):
-        subject = index.subject(each)
         yield ReportEntry(
             each.name,
             (*each.story, f"fix: {each.suggestion}", *each.happened),
             each.weight,
             index.locate(each),
-            each.about if subject is None else kind_and_key_of(subject),
+            index.subject_name(each),
             each.suggestion,
         )
 

@@ -15,7 +15,7 @@ from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 
 NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
 
-DEFAULT_STEPS = 100
+DEFAULT_STEPS = 40
 """The default budget of the hunt. With built-in invariants alone, it rarely finds anything."""
 
 THOROUGH_STEPS = 5_000

@@ -72,6 +72,7 @@ class ObjectIndex:
                 format_object_name(obj.kind, meta.namespace, meta.name),
             )
         }
+        self._resources = {each.title: each.place for each in manifests.resources}
         for each in manifests.stand_ins:
             if (obj := self._named.get(each.title)) is not None:
                 resource = each.resource
@@ -90,7 +91,16 @@ class ObjectIndex:
 
     def subject(self, finding: ManifestFinding) -> Any:
         """Return the object that the finding is about, or else the first that it names."""
+        if finding.about in self._resources:
+            return self.named(finding.about)
         return self.named(finding.about) or self.mentioned(finding.story)
+
+    def subject_name(self, finding: ManifestFinding) -> str:
+        """Return the kind and key of that object, or "" if there is none."""
+        if finding.about:
+            return finding.about
+        subject = self.subject(finding)
+        return "" if subject is None else kind_and_key_of(subject)
 
     def workloads_behind(self, obj: Any) -> list[Any]:
         """Return the workloads that a Service or PodDisruptionBudget selects."""
@@ -127,9 +137,12 @@ class ObjectIndex:
 
     def locate(self, finding: ManifestFinding) -> SourceLocation | None:
         """Return the location of the finding, or None if the input has no objects."""
-        obj = self.to_change(finding)
-        place = self.place_of(obj, USUAL_FIELDS.get(finding.type.id, ()))
-        if finding.field_path and obj is not None and place is not None and place.tree is not None:
+        obj, custom = self.to_change(finding), self._resources.get(finding.about)
+        usual = self.place_of(obj, USUAL_FIELDS.get(finding.type.id, ()))
+        place = (
+            custom if custom and (finding.field_path or not self.named(finding.about)) else usual
+        )
+        if finding.field_path and (custom or obj) and place is not None and place.tree is not None:
             path = finding.field_path
             return evolve(place, line=place.tree.line_of(path), path=path)
         return place

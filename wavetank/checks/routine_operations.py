@@ -196,10 +196,9 @@ class _OperationRunner:
         self, base: Run[Any], plan: RoutineOperation, small: ClusterPartition | IsolatedTrial | None
     ) -> tuple[bool, list[OperationFailure]]:
         """Return whether the operation fails, and those failures that are not known yet."""
-        runs, owner = list(self._failing_runs(base, plan, small)), _rollout_target(base.world, plan)
-        return bool(runs), [
-            each for run in runs for each in self._failures(plan, run, small, owner)
-        ]
+        owner, runs = _rollout_target(base.world, plan), self._failing_runs(base, plan, small)
+        by_run = [list(self._failures(plan, run, small, owner)) for run in runs]
+        return bool(by_run), [each for failures in by_run for each in failures]
 
     def _failing_runs(
         self, base: Run[Any], plan: RoutineOperation, small: ClusterPartition | IsolatedTrial | None

@@ -47,7 +47,7 @@ def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, .
     ``with_evidence``: end with the invariant's evidence, for a finding that is worded differently.
     """
     lines: list[tuple[str, bool]] = []
-    world = run.layer.start(run.config)
+    world = Run(run.layer, run.config, run.checker).world  # cached, unlike layer.start
     evidence = run.findings[0].evidence
     named = set() if with_evidence else set(map(_workload_key, _KEY.findall(" ".join(evidence))))
     for action in (*run.actions, *_first_rounds(run)):
