@@ -6,7 +6,9 @@ import json
 import os
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import cache
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -94,7 +96,7 @@ def format_sarif(checked: CheckResult) -> str:
     """Return a SARIF 2.1.0 log with all that GitHub's code scanning requires."""
     by_rule: dict[str, list[ReportEntry]] = {}
     seen: Counter[str] = Counter()
-    results, root = [], find_repository_root()
+    results, root, lengths = [], find_repository_root(), cache(_line_lengths)
     first = STDIN_NAME if checked.paths[0] == "-" else checked.paths[0]
     for each in report_entries(checked):
         kind = finding_type(each.name)
@@ -102,7 +104,7 @@ def format_sarif(checked: CheckResult) -> str:
         # It must not depend on the line, so that an alert survives edits to the file.
         fingerprint = sha256(ascii((kind.id, each.about)).encode()).hexdigest()[:16]
         seen[fingerprint] += 1
-        where = _sarif_location(each.place or SourceLocation(first, 1, 1), root)
+        where = _sarif_location(each.place or SourceLocation(first, 1, 1), root, lengths)
         results.append(
             {
                 "ruleId": kind.id,
@@ -151,7 +153,9 @@ def _sarif_rule(entries: Sequence[ReportEntry]) -> dict[str, Any]:
     return rule
 
 
-def _sarif_location(place: SourceLocation, root: Path) -> dict[str, Any]:
+def _sarif_location(
+    place: SourceLocation, root: Path, lengths: Callable[[str], list[int]]
+) -> dict[str, Any]:
     """Return a location relative to the repository's root.
 
     Standard input is in no file, so a Helm template stands in for it. Rendered lines are not the
@@ -161,8 +165,17 @@ def _sarif_location(place: SourceLocation, root: Path) -> dict[str, Any]:
     if file == STDIN_NAME:
         file, line = (_find_template(place.template), 1) if place.template else ("stdin", line)
     uri = quote(os.fsencode(Path(os.path.relpath(file, root)).as_posix()))
-    region = {"startLine": line, "startColumn": 1, "endLine": line}
+    width = max(lengths(file)[line - 1 : line], default=0)
+    region = {"startLine": line, "startColumn": 1, "endLine": line, "endColumn": max(width, 1) + 1}
     return {"artifactLocation": {"uri": uri}, "region": region}
+
+
+def _line_lengths(file: str) -> list[int]:
+    """Return the length of each line of a regular file. A pipe cannot be read a second time."""
+    with suppress(OSError):
+        if Path(file).is_file():
+            return [len(line) for line in Path(file).read_text("utf-8", "replace").split("\n")]
+    return []
 
 
 def _find_template(template: str) -> str:
