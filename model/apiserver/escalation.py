@@ -6,13 +6,13 @@ Models the ``policybased`` storage of ``pkg/registry/rbac``. The verbs ``escalat
 
 from __future__ import annotations
 
-import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import product
 
 from wavetank.model.api.access import GROUP, ClusterRole, Role, User
 from wavetank.model.api.carried import items_of
+from wavetank.model.api.json_text import json_text
 from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.admission.about import About
 from wavetank.model.apiserver.asks import Part
@@ -75,7 +75,7 @@ def _accesses(rule: Rest) -> Iterator[Access]:
 
 
 def _listed(words: Iterable[str]) -> str:
-    return f"[{' '.join(map(json.dumps, words))}]"
+    return f"[{' '.join(map(json_text, words))}]"
 
 
 def _describe(accesses: Iterable[Access]) -> list[str]:

@@ -160,7 +160,7 @@ def answered(call: Call, response: Response, warnings: tuple[str, ...] = ()) -> 
         warnings = (*warnings, *warnings_on_create(body))
     if call.body:
         warnings = (*warnings, *not_looked_at(row.schema, call.terms))
-    texts = (each.replace("\\", "\\\\").replace('"', '\\"') for each in warnings)
+    texts = (each.encode("unicode_escape").decode().replace('"', '\\"') for each in warnings)
     headers = {"Warning": ", ".join(f'299 - "{each}"' for each in texts)} if warnings else {}
     return HttpResponse(response.code, body, FrozenMap(headers))
 

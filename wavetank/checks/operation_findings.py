@@ -182,6 +182,8 @@ def merge_findings(
 def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
     """Return whether the failure is only a consequence of a finding that is already reported."""
     kind, is_same = outcome.plan.kind, cause.about == outcome.about
+    if is_same and cause.name == PODS_REJECTED and cause.weight is Severity.WRONG:
+        return True
     if outcome.invariant == "a_drain_ends":
         is_twice = cause.name == "two budgets select one pod"
         return is_twice or (is_same and cause.name == DRAIN_BLOCKED)
@@ -200,8 +202,6 @@ def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
     if kind is OperationKind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
         return True
     text, space = " ".join(outcome.evidence), outcome.about.split()[1].partition("/")[0]
-    if REJECTION_PREFIX in text and cause.name == PODS_REJECTED:
-        return is_same
     if REJECTION_PREFIX in text:
         is_its_quota = "quota" in text and cause.about.startswith(f"ResourceQuota {space}/")
         return cause.name == QUOTA_REJECTS and (is_same or is_its_quota)

@@ -6,12 +6,12 @@ the minor number of a Kubernetes release. Checks up to 1.34 are compared with a 
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.codec import encode
+from wavetank.model.api.json_text import json_text
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.api.wire import Rest, freeze
 
@@ -65,7 +65,7 @@ class _Subject(NamedTuple):
 
 
 def _quoted(words: Iterable[str]) -> str:
-    return ", ".join(map(json.dumps, words))
+    return ", ".join(map(json_text, words))
 
 
 def _counted(noun: str, items: Sequence[str]) -> str:
@@ -94,7 +94,7 @@ def _is_unconfined(context: Rest, field: str) -> bool:
 def _app_armor(pod: _Subject) -> Violation | None:
     setters = pod.setters(lambda context: _is_unconfined(context, "appArmorProfile"))
     annotations = sorted(
-        f"{key}={json.dumps(value)}"
+        f"{key}={json_text(value)}"
         for key, value in pod.annotations.items()
         if key.startswith(_APP_ARMOR)
         and value not in ("", "runtime/default")
@@ -222,7 +222,7 @@ def _seccomp_annotations(pod: _Subject) -> Violation | None:
     prefix = "container.seccomp.security.alpha.kubernetes.io/"
     keys = [prefix + text_of(each, "name") for each in pod.containers]
     found = sorted(
-        f"{key}={json.dumps(value)}"
+        f"{key}={json_text(value)}"
         for key in ("seccomp.security.alpha.kubernetes.io/pod", *keys)
         if (value := pod.annotations.get(key)) not in (None, "runtime/default", "docker/default")
         and not str(value).startswith("localhost/")

@@ -8,6 +8,7 @@ from wavetank.checks.findings import Severity
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.rules import pod_security, rbac, readiness_gates, webhooks
 from wavetank.checks.runner import check
+from wavetank.cli import main
 from wavetank.inventory.configuration import build_kube_config
 from wavetank.inventory.installation import as_installed
 from wavetank.manifests import read_manifests
@@ -105,8 +106,8 @@ def findings(tmp_path, objects):
     config = build_kube_config(manifests)[0]
     modules = (pod_security, rbac, readiness_gates, webhooks)
     static = [found for m in modules for rule in m.STATIC_CHECKS for found in rule(manifests)]
-    suspected = [reproduce_finding(each, config) for each in webhooks.suspect_deadlocks(manifests)]
-    return [*(reproduce_finding(each, config) for each in static), *suspected]
+    suspected = [found for rule in webhooks.CONFIRMED_CHECKS for found in rule(manifests)]
+    return [reproduce_finding(each, config) for each in (*static, *suspected)]
 
 
 def gated(gate="example.com/warm"):
@@ -209,6 +210,11 @@ FAULTS = {
         ERROR,
         "each other",
     ),
+    "leases": (
+        [*SERVED, webhook(resources="*", verb="*", group="*", **excluding("shop"))],
+        WARNING,
+        "Leases in kube-system",
+    ),
     "unknown gate": ([gated()], WARNING, "example.com/warm"),
     "gate on Ready": ([gated("Ready")], ERROR, "their own readiness"),
     "closed in a dump": ([dumped_pod("a"), dumped_pod("b")], ERROR, "2 of 2 pods"),
@@ -274,3 +280,18 @@ def test_check_reports_rejected_pods_once(tmp_path):
     errors = [each.about for each in result.causes if each.weight is ERROR]
     assert sorted(errors) == ["CronJob shop/nightly", "Deployment shop/web"]
     assert result.problems == 2
+    assert not [each for each in result.causes if each.about in errors and each.weight is not ERROR]
+
+
+@pytest.mark.parametrize(("volumes", "code"), [([], 0), (HOST_PATH, 1)])
+def test_whatif_finds_an_evicted_pod_that_cannot_come_back(
+    volumes, code, tmp_path, monkeypatch, capsys
+):
+    room = {"cpu": "4", "memory": "8Gi", "pods": "110"}
+    nodes = [obj("v1", "Node", name, "", status={"allocatable": room}) for name in ("n1", "n2")]
+    pod = dumped_pod("a", "Ready")
+    pod["spec"] = spec({"securityContext": HARDENED}, nodeName="n1", volumes=volumes)
+    path = write(tmp_path, [*nodes, namespace(enforce="restricted"), pod])
+    monkeypatch.chdir(tmp_path)
+    assert main(["whatif", "drain", "n1", path]) == code
+    assert ('violates PodSecurity "restricted:latest"' in capsys.readouterr().out) == bool(code)

@@ -25,12 +25,15 @@ from wavetank.inventory.workloads import (
 )
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.coordination import Lease
 from wavetank.model.api.meta import ObjectMeta, key_of, names_in_key
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
 from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.admission.about import CREATE, UPDATE, About
 from wavetank.model.apiserver.admission.behaviour import ANNOTATION
+from wavetank.model.client.candidacy import LEADER_LEASES
+from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.users import Apply, DeletePod
 from wavetank.model.cluster.work import CatchUp
@@ -87,7 +90,8 @@ def _experiment(hooks: Sequence[_Webhook], *, loses_pods: bool) -> Experiment:
     """Return an experiment that registers the webhooks once their pods run."""
 
     def lose_all_pods(plane: ControlPlane) -> list[Action]:
-        return [*(DeletePod(key, force=True) for key in plane.pods), CatchUp(ENDPOINTS.name)]
+        noticing = (CatchUp(name) for name in plane.names if name.startswith(ENDPOINTS.name))
+        return [*(DeletePod(key, force=True) for key in plane.pods), *noticing]
 
     edits = []
     for name, obj in {kind_and_key_of(h.configuration): h.configuration for h in hooks}.items():
@@ -215,22 +219,20 @@ class _Wait(NamedTuple):
     what: str
 
 
-def suspect_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect each set of webhooks that wait for each other, or for itself, once their pods are
-    lost.
-    """
-    hooks = [
+def _served_webhooks(manifests: Manifests) -> list[_Webhook]:
+    """Return the webhooks that pods of the input serve, except those with match conditions."""
+    return [
         each
         for each in _closed_webhooks(manifests)
         if each.backends and not each.fields.get("matchConditions")
         if _backend_fault(manifests, each) is None
     ]
-    admission = Admission(manifests) if hooks else None
-    waits = {
-        index: list(_waits_of(hook, hooks, admission))
-        for index, hook in enumerate(hooks)
-        if admission is not None
-    }
+
+
+def suspect_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Suspect webhooks that wait for themselves or for each other once their pods are lost."""
+    hooks, admission = _served_webhooks(manifests), Admission(manifests)
+    waits = {index: list(_waits_of(hook, hooks, admission)) for index, hook in enumerate(hooks)}
     reported: set[frozenset[str]] = set()
     for start in waits:
         cycle = _shortest_cycle(start, waits)
@@ -291,6 +293,35 @@ def _report_deadlock(hooks: Sequence[_Webhook], cycle: Sequence[_Wait]) -> Manif
     )
 
 
+def suspect_lease_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Suspect a webhook for the Leases of the controllers that would bring its pods back."""
+    lease = Lease(ObjectMeta("kube-controller-manager", LEADER_LEASES))
+    admission = Admission(manifests)
+    for hook in _served_webhooks(manifests):
+        is_reported = any(_waits_of(hook, [hook], admission))
+        if is_reported or not admission.calls(hook.fields, About(UPDATE, lease, lease)):
+            continue
+        experiment = _experiment([hook], loses_pods=True)
+        applying, losing, *rounds = experiment.steps
+        yield ManifestFinding(
+            DEADLOCK,
+            (
+                f"webhook {hook.name} must admit the Leases in {LEADER_LEASES}: if "
+                f"{hook.backends[0].title} is down for longer than a leader's Lease lasts, the "
+                "controller manager and the scheduler stop, and its pods are not replaced",
+            ),
+            f"exclude {LEADER_LEASES} with a namespaceSelector, or leave leases out of the rules",
+            Severity.WARNING,
+            about=kind_and_key_of(hook.configuration),
+            experiment=evolve(
+                experiment,
+                steps=(applying, losing, fixed_actions(*(PassTime(10),) * 2), *rounds),
+                settings={**experiment.settings, "controller_replicas": 2},
+            ),
+            field_path=f"webhooks[{hook.position}].rules",
+        )
+
+
 FINDING_TYPES = (NO_BACKEND,)
 STATIC_CHECKS = (check_backends,)
-CONFIRMED_CHECKS = (suspect_deadlocks,)
+CONFIRMED_CHECKS = (suspect_deadlocks, suspect_lease_deadlocks)
