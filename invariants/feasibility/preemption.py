@@ -62,14 +62,14 @@ def check_with_preemption(
 
 def possible_victims(problem: PlacementProblem, groups: Sequence[PodGroup]) -> list[PlacementStep]:
     """Return removal steps for the running pods that any of these groups can preempt."""
-    rank = max(map(_preemption_threshold, groups), default=-inf)
+    rank = max(map(preemption_threshold, groups), default=-inf)
     rooms = problem.nodes
     return [
         removal_step(p, r.name) for r in rooms for p in r.running if p.group.spec.priority < rank
     ]
 
 
-def _preemption_threshold(group: PodGroup) -> float:
+def preemption_threshold(group: PodGroup) -> float:
     """Return the priority below which the group can preempt pods."""
     return -inf if group.spec.rest.get("preemptionPolicy") == "Never" else group.spec.priority
 
@@ -160,7 +160,7 @@ class _PreemptionSearch(OrderSearch):
 
     def _victims(self, group: PodGroup, name: str) -> list[PlacementStep] | None:
         """Return the victims that make room for the pod on the node, or None if none would help."""
-        placing, rank = self.placing, _preemption_threshold(group)
+        placing, rank = self.placing, preemption_threshold(group)
         if placing.objection(group, name) is None:
             return []
         removals = (removal_step(pod, name) for pod in placing.rooms[name].running)

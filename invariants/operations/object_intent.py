@@ -269,7 +269,5 @@ def a_stateful_pod_is_found_by_name(plane: ControlPlane) -> Iterator[str]:
 
 
 def is_checked_in_isolation(invariant: Invariant) -> bool:
-    """Return whether the invariant is from this module, and so is not checked on a whole
-    cluster.
-    """
-    return invariant.check.__module__ == __name__
+    """Return whether the invariant is checked in experiments only, and not on a whole cluster."""
+    return invariant.check.__module__ in (__name__, f"{__package__}.pod_intent")

@@ -114,14 +114,14 @@ def weights(text: str) -> dict[str, str]:
 @pytest.mark.parametrize(
     ("name", "selector", "weight"),
     [
-        ("dns, namespace: kube-system", "k8s-app: kube-dns", "warning"),
+        ("dns, namespace: kube-system", "k8s-app: kube-dns", None),
         ("shop", "app: shop, role: primary", "warning"),
         ("shop", "app: shop, tier: web", "wrong"),
     ],
 )
 def test_a_service_may_get_its_pods_in_other_ways(name: str, selector: str, weight: str) -> None:
     service = small("Service", name, f"spec: {{selector: {{{selector}}}, ports: [{{port: 80}}]}}")
-    assert weights(shop() + service)["a service selects nobody"] == weight
+    assert weights(shop() + service).get("a service selects nobody") == weight
 
 
 @pytest.mark.parametrize(("url", "is_told"), [("http://auth:81", True), ("http://+:81", False)])

@@ -93,14 +93,14 @@ def test_services_and_budgets_may_select_pods_that_an_operator_makes(tmp_path: P
         "spec: {selector: {app: shop}, ports: [{port: 80}]}}"
     )
     path = tmp_path / "shop.yaml"
-    for text, weight in (
-        (service, Severity.WRONG),
-        ("\n---\n".join((definition, shop, service)), Severity.WARNING),
+    for text, expected in (
+        (service, [("a service selects nobody", Severity.WRONG)]),
+        ("\n---\n".join((definition, shop, service)), []),
     ):
         path.write_text(text)
         manifests = read_manifests([str(path)])
-        (cause,) = run_static_checks(manifests, build_kube_config(manifests)[0])
-        assert (cause.name, cause.weight) == ("a service selects nobody", weight)
+        causes = run_static_checks(manifests, build_kube_config(manifests)[0])
+        assert [(cause.name, cause.weight) for cause in causes] == expected
     budget = (
         "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: shop}, "
         "spec: {selector: {matchLabels: {app: shop}}, maxUnavailable: 1}}"

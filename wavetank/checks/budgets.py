@@ -78,7 +78,10 @@ def _report_overlap(workload: Workload, budgets: Sequence[Any]) -> ManifestFindi
 
 
 def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[ManifestFinding]:
-    """Report a budget that selects no pod, unless an unknown kind may create pods for it."""
+    """Report a budget that selects no pod, unless an unknown kind may create pods for it.
+
+    If the workload that it resembles has a budget of its own, it is a spare and only a note.
+    """
     meta, selector = budget.metadata, budget.spec.selector
     if manifests.may_make_more_pods or any(
         pod.metadata.namespace == meta.namespace and matches(selector, pod.metadata.labels)
@@ -86,6 +89,10 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
     ):
         return
     near = find_closest_workload(manifests, budget, selector.match_labels if selector else {})
+    budgets = manifests.of_kind("PodDisruptionBudget")
+    guarded = {each.title for other in budgets for each in selected_workloads(manifests, other)}
+    servers = [each for each in workloads_of(manifests) if each.kind != "Job"]
+    is_spare = bool(guarded) and all(each.title in guarded for each in near or servers)
     yield ManifestFinding(
         "a budget guards nobody",
         (
@@ -94,7 +101,8 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
             "pods in these manifests",
             *map(describe_labels, near),
         ),
-        "make its selector match the labels of the pod template",
+        "remove it" if is_spare else "make its selector match the labels of the pod template",
+        Severity.NOTE if is_spare else Severity.WARNING,
         about=kind_and_key_of(budget),
         experiment=Experiment(
             a_budget_guards_somebody, (budget, *(each.template_of for each in near))

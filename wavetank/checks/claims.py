@@ -30,6 +30,7 @@ from wavetank.model.api.storage import (
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Cordon, Scale
 from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.same import once
 from wavetank.model.world import Action
 
 NO_VOLUME = "a claim never gets a volume"
@@ -89,19 +90,29 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     return ""
 
 
-def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Report Deployments in which a new pod waits for a volume that another pod holds."""
-    single = {
-        (claim.metadata.namespace, claim.metadata.name): claim
+@once
+def _single_node_claims(manifests: Manifests) -> dict[str, PersistentVolumeClaim]:
+    return {
+        key_of(claim): claim
         for claim in manifests.of_kind("PersistentVolumeClaim")
         if (modes := claim.spec.rest.get("accessModes")) and set(modes) <= SINGLE_NODE_MODES
     }
+
+
+def single_node_claims(manifests: Manifests, workload: Workload) -> list[PersistentVolumeClaim]:
+    """Return the claims that all pods of the workload use, and that attach to one node only."""
+    single = _single_node_claims(manifests)
+    keys = (f"{workload.namespace}/{name}" for name in claim_names(workload))
+    return [single[key] for key in keys if key in single]
+
+
+def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Report Deployments in which a new pod waits for a volume that another pod holds."""
     for workload in workloads_of(manifests):
-        names = [name for name in _claim_names(workload) if (workload.namespace, name) in single]
-        if workload.kind != "Deployment" or not names or not workload.replicas:
+        claims = single_node_claims(manifests, workload)
+        if workload.kind != "Deployment" or not claims or not workload.replicas:
             continue
-        claims = [single[workload.namespace, each] for each in names]
-        spec = workload.spec
+        spec, name = workload.spec, claims[0].metadata.name
         if spec.node_name or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
             continue  # its pods share a node
         if workload.replicas > 1:
@@ -114,13 +125,13 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 "a rollout waits for a volume",
                 (
-                    f"the pods of {workload.title} share PersistentVolumeClaim {names[0]}, which "
+                    f"the pods of {workload.title} share PersistentVolumeClaim {name}, which "
                     "attaches to one node at a time: a new pod on another node waits for the old "
                     f"pod to terminate, but maxUnavailable {strategy.max_unavailable} of "
                     f"{format_count(workload.replicas, 'replica')} keeps the old pod until the "
                     "new one is ready",
                 ),
-                "use strategy Recreate, or a StatefulSet with volumeClaimTemplates",
+                "use strategy Recreate and accept a short outage, or use a ReadWriteMany volume",
                 Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
                 experiment=_second_pod_experiment(
@@ -172,7 +183,8 @@ def _second_pod_experiment(
     )
 
 
-def _claim_names(workload: Workload) -> Iterator[str]:
+def claim_names(workload: Workload) -> Iterator[str]:
+    """Yield the names of the claims in the workload's volumes."""
     for volume in workload.spec.rest.get("volumes") or ():
         claim = volume.get("persistentVolumeClaim") or {}
         if claim.get("claimName"):

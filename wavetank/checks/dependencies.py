@@ -7,8 +7,8 @@ configured to create is not missing.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
+from difflib import get_close_matches
 from typing import Any
 
 from attrs import evolve
@@ -22,13 +22,15 @@ from wavetank.inventory.placeholders import (
     class_references,
     config_references,
 )
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
+from wavetank.inventory.runtime_objects import is_created_at_runtime
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.kubelet.references import Reference, in_volumes
+from wavetank.model.same import once
 from wavetank.support.errors import did_you_mean
 
 MISSING_DEPENDENCY = "a pod needs what is not there"
@@ -54,7 +56,6 @@ def _dependencies_of(workload: Workload) -> Iterator[Reference]:
 def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for pods that cannot start with these manifests alone."""
     present = {kind_and_key_of(obj): obj for obj in manifests.objects}
-    created = _names_created_at_runtime(manifests)
     for workload in all_pod_sources(manifests):
         status, is_dumped = workload.template_of.status, bool(workload.template_of.metadata.uid)
         if any(getattr(status, name, 0) for name in ("ready_replicas", "number_ready", "ready")):
@@ -62,8 +63,9 @@ def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
         reported = set()
         is_awaited = workload.kind in ("Job", "Pod") and _is_pre_install_hook(workload.template_of)
         for each in dict.fromkeys(_dependencies_of(workload)):
-            is_created_later = (
-                each.kind in ("Secret", "ConfigMap") and each.key.partition("/")[2] in created
+            is_created_later = each.kind in ("Secret", "ConfigMap") and (
+                (each.name not in present or not present[each.name].data)
+                and is_created_at_runtime(manifests, each.kind, each.key.partition("/")[2])
             )
             if (
                 is_created_later
@@ -73,7 +75,7 @@ def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
                 continue
             if each.name not in present:
                 reported.add(each.name)
-                yield _report_missing(workload, each)
+                yield _with_near_name(manifests, each, _report_missing(workload, each))
             elif is_awaited and not _is_pre_install_hook(present[each.name]):
                 reported.add(each.name)
                 yield _report_hook_dependency(workload, each)
@@ -81,27 +83,43 @@ def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
                 yield from _check_keys(workload, each, present[each.name])
 
 
-def _names_created_at_runtime(manifests: Manifests) -> set[str]:
-    """Return the names of Secrets and ConfigMaps that Jobs or operators are configured to
-    create.
-    """
-    found = set(manifests.promised)
-    for workload in all_pod_sources(manifests):
-        containers = (*workload.spec.init_containers, *workload.spec.containers)
-        for container in containers if workload.kind in ("Job", "CronJob") else ():
-            fields = container.rest
-            words = [*(fields.get("command") or ()), *(fields.get("args") or ())]
-            words += [f"{each['name']}={each.get('value', '')}" for each in fields.get("env") or ()]
-            found.update(_CREATED_NAME.findall(" ".join(words)))
-    return found
+def workloads_without_claims(manifests: Manifests) -> set[str]:
+    """Return the kind and key of each workload that is reported to lack a claim."""
+    findings = check_dependencies(manifests)
+    return {each.about for each in findings if each.blames == (PersistentVolumeClaim.kind,)}
 
 
-_CREATED_NAME = re.compile(
-    r"(?:secret|configmap)(?:[-_]?name)?[= ]+"
-    r"(?:generic |tls |docker-registry )?[\"']?([a-z0-9.-]+)",
-    re.IGNORECASE,
-)
-"""Matches ``--secret-name=x``, ``kubectl create secret generic x`` and ``SECRET_NAME=x``."""
+@once
+def _referenced(manifests: Manifests) -> set[str]:
+    pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
+    optional = {each.name for pod in pods for each in config_references(pod)}
+    return optional | {
+        each.name for w in all_pod_sources(manifests) for each in _dependencies_of(w)
+    }
+
+
+def _with_near_name(
+    manifests: Manifests, needed: Reference, finding: ManifestFinding
+) -> ManifestFinding:
+    """Name an object with a similar name that no pod uses. For a claim, that is an error."""
+    space, _, name = needed.key.rpartition("/")
+    unused = [
+        obj.metadata.name
+        for obj in manifests.of_kind(needed.kind)
+        if obj.metadata.namespace == space and kind_and_key_of(obj) not in _referenced(manifests)
+    ]
+    is_claim = needed.kind == PersistentVolumeClaim.kind
+    near = get_close_matches(name, unused, 1, 0.5 if is_claim else 0.85)
+    if not near:
+        # A cluster that is given with its nodes and its storage has no further claims.
+        is_complete = is_claim and manifests.of_kind("Node") and manifests.of_kind(needed.kind)
+        return evolve(finding, weight=Severity.WRONG) if is_complete else finding
+    return evolve(
+        finding,
+        story=(f"{finding.story[0]}; did you mean {near[0]!r}, which no pod uses?",),
+        suggestion=f"refer to {near[0]}, or {finding.suggestion}",
+        weight=Severity.WRONG if is_claim else finding.weight,
+    )
 
 
 def _report_missing(workload: Workload, needed: Reference) -> ManifestFinding:

@@ -17,12 +17,14 @@ from wavetank.checks.small_cluster import isolate_objects
 from wavetank.inventory.workloads import (
     Workload,
     kind_and_key_of,
+    pod_of,
     scaler_of,
     selected_workloads,
     with_replicas_at_most,
     workloads_of,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of
@@ -72,7 +74,7 @@ def plan_trials(manifests: Manifests, config: KubeConfig) -> Iterator[IsolatedTr
     runs = (
         (_termination_settings(obj), kind_and_key_of(obj), obj)
         for obj in (*manifests.of_kind(Job.kind), *manifests.of_kind(CronJob.kind))
-        if controller_of(obj) is None and not obj.spec.suspend
+        if controller_of(obj) is None and not obj.spec.suspend and not _declares_its_end(obj)
     )
     for obj, others in group_similar(runs):
         yield IsolatedTrial(
@@ -101,6 +103,13 @@ def _termination_settings(obj: Any) -> Hashable:
     """Return the settings that can end a run of a Job or CronJob."""
     job = obj.spec.job_template.spec if isinstance(obj, CronJob) else obj.spec
     return getattr(obj.spec, "concurrency_policy", ""), job.active_deadline_seconds is None
+
+
+def _declares_its_end(obj: Any) -> bool:
+    """Return whether an annotation says when the Job's run ends, so that it does not hang."""
+    pod = pod_of(obj)
+    declared = () if pod is None else parse_behaviours(pod).values()
+    return any(each.ends_after is not None for each in declared)
 
 
 def _budgets_with_workloads(manifests: Manifests) -> Iterator[tuple[Hashable, str, Any]]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from difflib import get_close_matches
 from typing import Any
 
 from wavetank.checks.experiment import Experiment, request_service, wait_seconds
@@ -19,6 +20,7 @@ from wavetank.invariants.operations.object_intent import (
     what_is_asked_for_runs,
     whoever_asks_is_answered,
 )
+from wavetank.inventory.container_settings import command_line_of
 from wavetank.inventory.placeholders import config_references
 from wavetank.inventory.workloads import (
     Workload,
@@ -28,7 +30,7 @@ from wavetank.inventory.workloads import (
 )
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import Container, Pod, Probe
+from wavetank.model.api.pod import Container, ContainerPort, Pod, Probe
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import probe_named
@@ -40,6 +42,17 @@ PROBES = ("startup", "liveness", "readiness")
 COMPONENT_PORTS = range(10_248, 10_260)
 """The ports on which Kubernetes components and its ingress controller serve probes unlisted."""
 
+
+HEALTH_PORTS = frozenset({9440, 9808, 13_133, 15_020, 15_021, 61_779})
+"""Default health ports of Cluster API providers, CSI drivers, the OpenTelemetry Collector, Istio
+and the AWS Load Balancer Controller.
+"""
+
+CONTROLLER_HEALTH_PORT = 8081
+"""The health port of programs built with controller-runtime."""
+
+_AUXILIARY_PORT = re.compile("metric|prom|stats|monitor|webhook|pprof|debug|jmx")
+"""Matches the names of ports that are not the one on which a program serves its clients."""
 
 UNLISTED_PROBE_PORT = "a probe asks a port that nobody lists"
 
@@ -84,9 +97,7 @@ _REMOTE_PORT = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
 
 
 def _is_port_mentioned(manifests: Manifests, workload: Workload, port: int) -> bool:
-    """Return whether the port appears in a command line, environment or ConfigMap, and so is
-    open.
-    """
+    """Return whether the port appears in a command line, environment or configuration file."""
     pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
     given = {each.name for each in config_references(pod)}
     settings = [
@@ -96,6 +107,11 @@ def _is_port_mentioned(manifests: Manifests, workload: Workload, port: int) -> b
     ]
     settings += [
         each.data for each in manifests.of_kind("ConfigMap") if kind_and_key_of(each) in given
+    ]
+    settings += [
+        each.rest.get("stringData")
+        for each in manifests.of_kind("Secret")
+        if kind_and_key_of(each) in given
     ]
     return re.search(rf"\b{port}\b", _REMOTE_PORT.sub("", repr(settings))) is not None
 
@@ -127,7 +143,15 @@ def _is_open(manifests: Manifests, workload: Workload, container: Container, por
     """
     if not isinstance(port, int):
         return port is None or any(port == each.name for each in container.ports)
-    if not container.ports or lists_port(workload, port) or port in COMPONENT_PORTS:
+    if lists_port(workload, port) or port in COMPONENT_PORTS or port in HEALTH_PORTS:
+        return True
+    if all(_AUXILIARY_PORT.search(each.name) for each in container.ports):
+        return True  # its main port is not listed either
+    is_controller = re.search(
+        "operator|controller|manager|leader-elect",
+        f"{container.name} {container.image} {command_line_of(container)}",
+    )
+    if port == CONTROLLER_HEALTH_PORT and is_controller:
         return True
     return _is_port_mentioned(manifests, workload, port)
 
@@ -170,6 +194,19 @@ def _report_probe(
     )
 
 
+def _reaches(port: ServicePort, ports: Sequence[ContainerPort]) -> bool:
+    target = port.target_port or port.port
+    return any(
+        p.container_port == target or (p.name, p.protocol) == (target, port.protocol) for p in ports
+    )
+
+
+def _is_misspelt(service: Service, name: str, ports: Sequence[ContainerPort]) -> bool:
+    """Return whether the Service fails to reach a container port with a similar name."""
+    unused = [p.name for p in ports if not any(_reaches(s, (p,)) for s in service.spec.ports)]
+    return bool(get_close_matches(name, unused))
+
+
 def _check_target_port(
     manifests: Manifests, serving: Sequence[Workload], service: Service, port: ServicePort
 ) -> Iterator[ManifestFinding]:
@@ -177,19 +214,28 @@ def _check_target_port(
     ports = [
         each for workload in serving for c in _long_running_containers(workload) for each in c.ports
     ]
-    if any(
-        p.container_port == target or (p.name, p.protocol) == (target, port.protocol) for p in ports
-    ):
+    if _reaches(port, ports):
         return
+    is_headless = service.spec.cluster_ip == "None"
+    is_secondary = any(_reaches(each, ports) for each in service.spec.ports)
+    if isinstance(target, int) and is_secondary and _AUXILIARY_PORT.search(port.name):
+        return  # programs open such ports by default
     if isinstance(target, int):
         containers = [each for workload in serving for each in _long_running_containers(workload)]
         probed = {_probe_and_port(each, name)[1] for each in containers for name in PROBES}
         is_open = target in probed or any(
             _is_port_mentioned(manifests, each, target) for each in serving
         )
-        if is_open or service.spec.cluster_ip == "None" or not all(c.ports for c in containers):
+        if is_open or is_headless or not all(c.ports for c in containers):
             return
     listed = ", ".join(sorted({f"{p.container_port}/{p.protocol} {p.name}".strip() for p in ports}))
+    weight = Severity.WARNING if isinstance(target, int) else Severity.WRONG
+    if weight is Severity.WRONG and is_headless:  # clients connect to the pod's own address
+        weight = Severity.NOTE if is_secondary else Severity.WARNING
+    elif (
+        weight is Severity.WRONG and is_secondary and not _is_misspelt(service, str(target), ports)
+    ):
+        weight = Severity.WARNING  # probably for a feature that is switched off
     yield ManifestFinding(
         "a service names a port that nobody has",
         (
@@ -198,8 +244,9 @@ def _check_target_port(
             f"(declared: {listed or 'none'})",
         ),
         "set targetPort to the name or number of a container port with the same protocol",
-        Severity.WARNING if isinstance(target, int) else Severity.WRONG,
+        weight,
         about=kind_and_key_of(service),
+        field_path=f"spec.ports[{service.spec.ports.index(port)}].targetPort",
         experiment=service_request_experiment(service, port, serving[0]),
     )
 

@@ -8,16 +8,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from difflib import SequenceMatcher
 from typing import Any
 
 from wavetank.checks.experiment import Experiment, request_ingress, request_service
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rollouts import services_of
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     a_stateful_pod_is_found_by_name,
     more_load_brings_more_pods,
     whoever_asks_is_answered,
 )
+from wavetank.inventory.runtime_objects import grants, has_operator
 from wavetank.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -75,7 +78,9 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
             continue
         labels = ", ".join(f"{key}={value}" for key, value in service.spec.selector.items())
         near = find_closest_workload(manifests, service, service.spec.selector)
-        unless = _describe_exception(manifests, service, near)
+        weight, unless = _judge_empty_service(manifests, service, near)
+        if weight is None:
+            continue
         requests = tuple(request_service(service, port) for port in service.spec.ports)
         yield ManifestFinding(
             "a service selects nobody",
@@ -86,8 +91,9 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
                 *map(describe_labels, near),
             ),
             "make its selector match the labels of a pod template",
-            Severity.WARNING if unless else Severity.WRONG,
+            weight,
             about=kind_and_key_of(service),
+            field_path="spec.selector",
             experiment=Experiment(
                 whoever_asks_is_answered, (service, *(each.template_of for each in near)), requests
             ),
@@ -98,20 +104,54 @@ _ROLE_LABEL = re.compile("active|leader|master|primary|replica|standby")
 """Matches the role labels that pods set on themselves, as those of Vault and Patroni do."""
 
 
-def _describe_exception(manifests: Manifests, service: Any, near: Sequence[Workload]) -> str:
-    """Return a clause on how the Service may still get pods, or "" if it cannot."""
-    wanted, space = service.spec.selector, service.metadata.namespace
-    if manifests.may_make_more_pods:
-        return ", unless an operator creates matching pods"
-    if space == "kube-system" and not near:
-        return ", unless it selects the cluster's system pods"
-    for each in near:
+MIN_LIKENESS = 0.8
+"""The similarity from which a label value counts as a misspelling of another."""
+
+
+def _judge_empty_service(
+    manifests: Manifests, service: Any, near: Sequence[Workload]
+) -> tuple[Severity | None, str]:
+    """Return the severity of a Service without pods, and a clause on how it may still get some.
+
+    The severity is None if the manifests show that its pods are created or labelled elsewhere.
+    """
+    wanted, meta = service.spec.selector, service.metadata
+    workloads = all_pod_sources(manifests)
+    for each in (w for w in workloads if w.namespace == meta.namespace):
         lacking = [key for key in wanted if each.labels.get(key) != wanted[key]]
-        if lacking and all(
-            k not in each.labels and _ROLE_LABEL.search(k + wanted[k]) for k in lacking
-        ):
-            return f", unless pods are labelled {lacking[0]} at runtime"
-    return ""
+        if len(lacking) == len(wanted) or any(key in each.labels for key in lacking):
+            continue
+        if all(_ROLE_LABEL.search(key + wanted[key]) for key in lacking):
+            if grants(manifests, ("patch", "update"), ("pods",)):
+                return None, ""
+            return Severity.WARNING, f", unless pods are labelled {lacking[0]} at runtime"
+    is_meant = any(
+        is_near(wanted, each.labels) or (each.namespace, each.name) == (meta.namespace, meta.name)
+        for each in workloads
+    )
+    if has_operator(manifests):
+        if is_meant and near and not services_of(manifests, near[0]):
+            return Severity.WARNING, ", unless an operator creates matching pods"
+        return None, ""
+    if meta.namespace == "kube-system" and not is_meant:
+        return None, ""  # it selects the cluster's own pods
+    is_exposed = service.spec.type != "ClusterIP" or any(
+        name == meta.name
+        for ingress in manifests.of_kind("Ingress")
+        for name, _ in _backends(ingress.spec.rest)
+    )
+    is_spare = workloads and all(services_of(manifests, each) for each in near or workloads)
+    return Severity.WARNING if is_spare and not (is_meant or is_exposed) else Severity.WRONG, ""
+
+
+def is_near(wanted: Mapping[str, str], labels: Mapping[str, str]) -> bool:
+    """Return whether each wanted label is there, misspelt, or there under another key."""
+    return bool(wanted) and all(
+        value in labels.values()
+        or SequenceMatcher(None, value.lower(), labels.get(key, "").lower()).ratio() >= MIN_LIKENESS
+        or sorted(value) == sorted(labels.get(key, ""))
+        for key, value in wanted.items()
+    )
 
 
 def find_closest_workload(

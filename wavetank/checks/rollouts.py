@@ -24,7 +24,9 @@ from wavetank.invariants.feasibility import (
     decide_feasibility,
 )
 from wavetank.invariants.feasibility.deadline import TimeLeft, start_deadline
+from wavetank.invariants.feasibility.preemption import possible_victims, preemption_threshold
 from wavetank.invariants.feasibility.problem import affinity_of, anti_affinity_of, spreads_of
+from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit
 from wavetank.invariants.operations.object_intent import what_is_asked_for_runs
 from wavetank.invariants.operations.rollouts_and_drains import a_service_keeps_a_ready_pod
@@ -112,7 +114,7 @@ def _check_surge_capacity(
     """Report a rollout whose first surge pod does not fit while no old pod may be deleted."""
     unavailable = workload.template_of.spec.strategy.max_unavailable
     answer = _solve_with_surge_pods((workload,), wanted, left)
-    if isinstance(answer, Infeasible):
+    if isinstance(answer, Infeasible) and not _can_preempt_for_surge(workload, wanted, left):
         yield ManifestFinding(
             "a rollout never completes",
             (
@@ -133,6 +135,17 @@ def _check_surge_capacity(
                 whole=True,
             ),
         )
+
+
+def _can_preempt_for_surge(workload: Workload, wanted: PodDemand, left: TimeLeft) -> bool:
+    """Return whether the surge pod fits without the pods that it may preempt."""
+    surging, problem = wanted.template(workload, 1, "next"), wanted.problem
+    victims = possible_victims(problem, (surging,))
+    kept = [each for each in problem.groups if each.spec.priority >= preemption_threshold(surging)]
+    if not victims and len(kept) == len(problem.groups):
+        return False
+    emptied = apply_steps(problem, victims, (*kept, surging))
+    return isinstance(decide_feasibility(emptied, left=left), Feasible)
 
 
 def suspect_daemon_surge(manifests: Manifests) -> Iterator[ManifestFinding]:

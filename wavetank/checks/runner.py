@@ -16,6 +16,7 @@ from math import inf
 
 from attrs import define, evolve, field, frozen
 
+from wavetank.checks.advice import review_findings
 from wavetank.checks.autoscalers import TWO_SCALERS, check_autoscalers
 from wavetank.checks.budgets import check_budgets
 from wavetank.checks.claims import NO_VOLUME, check_claims
@@ -33,7 +34,6 @@ from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.misconfigurations import suspect_misconfigurations
 from wavetank.checks.operation_findings import CHURN, PODS_REJECTED, ROLLOUT_OUTAGE, merge_findings
 from wavetank.checks.partitions import is_large, partition_cluster
-from wavetank.checks.placing.questions import Question, find_placement
 from wavetank.checks.ports import check_ports
 from wavetank.checks.quotas import check_quotas
 from wavetank.checks.references import check_references
@@ -41,12 +41,12 @@ from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.rollout_traffic import check_rollout_traffic
 from wavetank.checks.rollouts import (
     check_paused,
-    check_rollouts,
     check_single_replicas,
     check_slow_rollouts,
 )
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
 from wavetank.checks.rules import declared
+from wavetank.checks.scheduling import check_placement
 from wavetank.checks.selectors import check_selectors
 from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
@@ -54,15 +54,13 @@ from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.extensions import invariants_for, loaded_extensions
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntProgress, HuntResult, hunt
-from wavetank.invariants.feasibility import Infeasible, Undecided
-from wavetank.invariants.feasibility.deadline import TimeLeft, WorkLimit, start_deadline
+from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
 from wavetank.invariants.invariant import Kind
 from wavetank.inventory.configuration import (
     build_kube_config,
     describe_excess_pods,
     describe_unsimulated_kinds,
 )
-from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.installation import as_installed
 from wavetank.inventory.kinds import (
     SIMULATED_KINDS,
@@ -131,37 +129,12 @@ def run_static_checks(
     """Yield the findings that need no simulation. ``ends`` is a deadline on the monotonic clock."""
     seconds = min(ends - time.monotonic(), STATIC_SECONDS)
     left = WorkLimit(seconds) if ends == inf else start_deadline(seconds)
-    about_room = _check_placement(manifests, config, left)
+    about_room = check_placement(manifests, config, left)
     yield from (
         about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
     )
     for causes in (*STATIC_CHECKS, *declared("STATIC_CHECKS")):
         yield from causes(manifests)
-
-
-def _check_placement(
-    manifests: Manifests, config: KubeConfig, left: TimeLeft
-) -> Iterator[ManifestFinding]:
-    """Yield findings for pods that do not fit on the nodes, now or during a rollout."""
-    wanted = PodDemand(manifests, config.nodes)
-    answer = find_placement(wanted, Question(), left).answer
-    if isinstance(answer, Infeasible):
-        for reasons in (answer.reasons, *answer.further):
-            yield ManifestFinding(
-                "not everything can be placed",
-                reasons,
-                "lower a request, add a suitable node, or relax one of the listed constraints",
-                about_nodes=True,
-            )
-    elif isinstance(answer, Undecided):
-        yield ManifestFinding(
-            "placement is undecided",
-            (answer.why,),
-            "run `wavetank feasible` with a longer --timeout",
-            Severity.UNDECIDED,
-        )
-    else:
-        yield from check_rollouts(wanted, left)
 
 
 def _downgrade_for_generated_nodes(cause: ManifestFinding) -> ManifestFinding:
@@ -276,7 +249,8 @@ def check(
         work.result = evolve(work.result, interrupted=True)
     if work.is_cut_short:
         work.causes.append(_report_timeout(limit))
-    graded = [lower_if_routine(cause, manifests) for cause in work.causes]
+    reviewed = review_findings(work.causes, manifests, config)
+    graded = [lower_if_routine(cause, manifests) for cause in reviewed]
     causes = restate_for_custom_kinds(graded, manifests)
     traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in work.result.traces)
     return CheckResult(

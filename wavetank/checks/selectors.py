@@ -32,6 +32,7 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
         others = [
             each for each in selected_workloads(manifests, owner.template_of) if each != owner
         ]
+        is_harmless = not owner.scaled_by and all(w.kind in ("Job", "CronJob") for w in others)
         if others:
             yield ManifestFinding(
                 "a workload selects the pods of another",
@@ -41,7 +42,7 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                     "count them too",
                 ),
                 "give each workload a unique label in its selector and pod template",
-                Severity.WARNING,
+                Severity.NOTE if is_harmless else Severity.WARNING,
                 about=kind_and_key_of(owner.template_of),
                 experiment=Experiment(
                     a_selector_finds_its_own_pods, (owner.template_of, others[0].template_of)

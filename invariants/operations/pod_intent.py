@@ -1,0 +1,136 @@
+"""Checks that pods run as their authors intend: Jobs complete, and containers stop gracefully.
+
+Kubernetes guarantees none of these: they depend on the manifests. Each is checked on its own, in a
+small cluster that contains only the relevant objects.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import always, eventually, transition
+from wavetank.invariants.kube.oracle.pods import is_active, is_ready
+from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.operations.diagnosis import container_statuses_of
+from wavetank.invariants.operations.object_intent import ROUNDS_PER_MINUTE
+from wavetank.invariants.selection import selector_matches
+from wavetank.model.api.batch import Job
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.machines.machine import Machine
+from wavetank.model.world import Action
+
+SIGKILL_EXIT_CODE = 137
+
+
+def _belongs_to_job(pod: Pod) -> bool:
+    owner = controller_of(pod)
+    return owner is not None and owner.kind == Job.kind
+
+
+@eventually("operations", source="Kubernetes documentation: Jobs", within=ROUNDS_PER_MINUTE)
+def a_job_completes(plane: ControlPlane) -> Iterator[str]:
+    """A Job whose containers behave as declared completes."""
+    for job in plane.objects(Job.kind):
+        reasons = {c.type: c.reason for c in job.status.conditions if c.status == "True"}
+        if "Complete" in reasons:
+            continue
+        if failure := reasons.get("Failed") or reasons.get("FailureTarget"):
+            yield f"Job {key_of(job)} fails: {failure}"
+        else:
+            yield f"Job {key_of(job)} does not complete"
+        pods = [pod for pod in plane.objects(Pod.kind) if _belongs_to_job(pod)]
+        yield from _explain_unfinished(pods[0]) if pods else ()
+
+
+def _explain_unfinished(pod: Pod) -> Iterator[str]:
+    if pod.status.reason:
+        yield f"pod {key_of(pod)} fails: {pod.status.reason}"
+    for status in container_statuses_of(pod):
+        end = status.state.terminated or status.last_state.terminated
+        if end is not None and end.reason == "OOMKilled":
+            yield f"container {status.name} of pod {key_of(pod)} is OOMKilled"
+    statuses = pod.status.container_statuses
+    ended = [each.name for each in statuses if each.state.terminated]
+    for status in statuses if ended else ():
+        if status.state.running:
+            yield f"container {status.name} keeps running after container {ended[0]} has exited"
+
+
+@transition(
+    "operations", source="Kubernetes documentation: CronJob, concurrency policy", sees=(ApiEvent,)
+)
+def a_job_is_not_replaced_while_it_runs(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A CronJob does not delete a Job whose containers behave as declared before it completes."""
+    for seen in observed:
+        if seen.kind == Job.kind and seen.verb == "deleted" and seen.obj.status.active:
+            yield f"Job {seen.key} is deleted by {seen.by} while it runs"
+
+
+@always("operations", source="Kubernetes documentation: Pod Lifecycle, termination", each=machines)
+def containers_stop_gracefully(name: str, machine: Machine) -> Iterator[str]:
+    """The containers of a terminating pod exit within the grace period, without SIGKILL."""
+    for sandbox in machine.pods.values():
+        for run in sandbox.containers if sandbox.state != "running" else ():
+            if run.state == "ended" and run.exit_code == SIGKILL_EXIT_CODE:
+                yield f"container {run.name} of pod {sandbox.key} is killed with SIGKILL"
+
+
+@transition(
+    "operations", source="Kubernetes documentation: Pod Priority and Preemption", sees=(ApiEvent,)
+)
+def servers_are_not_preempted(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """The scheduler preempts no long-running pod. One of negative priority is meant to give way."""
+    for seen in observed:
+        if seen.kind != Pod.kind or not seen.by.startswith("scheduler") or seen.before is None:
+            continue
+        pod = seen.before
+        is_removed = is_active(pod) and (seen.verb == "deleted" or not is_active(seen.obj))
+        if is_removed and pod.spec.restart_policy == "Always" and pod.spec.priority >= 0:
+            owner = controller_of(pod)
+            stored = owner and after.object(owner.kind, f"{pod.metadata.namespace}/{owner.name}")
+            top = (stored and controller_of(stored)) or owner
+            of = "" if top is None else f" of {top.kind} {top.name}"
+            yield f"pod {seen.key}{of} is preempted on node {pod.spec.node_name}"
+
+
+@eventually("operations", source="Kubernetes documentation: Disruptions", within=ROUNDS_PER_MINUTE)
+def a_budget_counts_only_servers(plane: ControlPlane) -> Iterator[str]:
+    """A PodDisruptionBudget counts no more healthy pods than there are ready long-running ones."""
+    for budget in plane.objects(PodDisruptionBudget.kind):
+        servers = sum(
+            is_ready(pod) and selector_matches(budget.spec.selector, pod.metadata.labels)
+            for pod in plane.objects(Pod.kind)
+            if not _belongs_to_job(pod)
+        )
+        if budget.status.current_healthy > servers:
+            yield (
+                f"PodDisruptionBudget {key_of(budget)} counts {budget.status.current_healthy} "
+                f"healthy pods, of which {servers} are not a Job's"
+            )
+
+
+@eventually(
+    "operations",
+    source="Kubernetes documentation: Assigning Pods to Nodes; Pod Topology Spread Constraints",
+    within=ROUNDS_PER_MINUTE,
+)
+def scheduling_terms_select_pods(plane: ControlPlane) -> Iterator[str]:
+    """Each pod affinity term, anti-affinity term and topology spread constraint selects a pod."""
+    pods = plane.objects(Pod.kind)
+    for pod in pods:
+        selectors = [each.label_selector for each in pod.spec.topology_spread_constraints]
+        affinity = pod.spec.affinity
+        for rules in (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else ():
+            if rules is not None:
+                terms = (*rules.required, *(each.pod_affinity_term for each in rules.preferred))
+                selectors += (each.label_selector for each in terms)
+        if not all(any(selector_matches(s, p.metadata.labels) for p in pods) for s in selectors):
+            yield f"pod {key_of(pod)} is scheduled by a rule that selects 0 pods"

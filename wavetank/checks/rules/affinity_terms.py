@@ -1,0 +1,174 @@
+"""Pod affinity terms, anti-affinity terms and topology spread constraints that select no pod."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.references import describe_labels, is_near
+from wavetank.invariants.operations.object_intent import what_is_asked_for_runs
+from wavetank.invariants.operations.pod_intent import scheduling_terms_select_pods
+from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
+from wavetank.inventory.container_settings import pod_spec_path
+from wavetank.inventory.demand import REVISION_LABELS
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    pod_of,
+    with_replicas_at_most,
+)
+from wavetank.manifests import Manifests
+from wavetank.model.api.affinity import PodAffinityTerm
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.cluster.users import Apply
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import once
+
+UNSATISFIABLE = FindingType("affinity-unsatisfiable", "Required pod affinity selects no pods")
+INEFFECTIVE = FindingType("scheduling-rule-ineffective", "Scheduling rule selects no pods")
+
+GENERATED_LABELS = frozenset(
+    {*PER_POD_LABELS, *REVISION_LABELS.values(), "job-name", "batch.kubernetes.io/job-name"}
+)
+"""Labels that controllers add to pods, and that templates therefore lack."""
+
+
+class Rule(NamedTuple):
+    """A rule: its ``kind`` and ``path``, and the pods that it means. No ``namespaces``: any."""
+
+    kind: str
+    path: str
+    selector: LabelSelector | None
+    namespaces: tuple[str, ...]
+
+
+def _rules_of(workload: Workload) -> Iterator[Rule]:
+    pod, path = pod_of(workload.template_of), pod_spec_path(workload)
+    assert pod is not None
+    for nth, spread in enumerate(pod.spec.topology_spread_constraints):
+        at = f"{path}.topologySpreadConstraints[{nth}]"
+        yield Rule("topology spread constraint", at, spread.label_selector, (workload.namespace,))
+    if (affinity := pod.spec.affinity) is None:
+        return
+
+    def rule(kind: str, at: str, term: PodAffinityTerm) -> Rule:
+        spaces = term.namespaces or (workload.namespace,)
+        return Rule(
+            kind, at, term.label_selector, () if "namespaceSelector" in term.rest else spaces
+        )
+
+    for name, rules in (
+        ("podAffinity", affinity.pod_affinity),
+        ("podAntiAffinity", affinity.pod_anti_affinity),
+    ):
+        at = f"{path}.affinity.{name}.%sDuringSchedulingIgnoredDuringExecution[%d]"
+        for nth, term in enumerate(rules.required if rules else ()):
+            yield rule(f"required {name}", at % ("required", nth), term)
+        for nth, each in enumerate(rules.preferred if rules else ()):
+            yield rule(f"preferred {name}", at % ("preferred", nth), each.pod_affinity_term)
+
+
+@once
+def _labels_by_namespace(manifests: Manifests) -> dict[str, dict[FrozenMap[str, str], None]]:
+    found: dict[str, dict[FrozenMap[str, str], None]] = {}
+    for pod in filter(None, map(pod_of, manifests.objects)):
+        found.setdefault(pod.metadata.namespace, {})[pod.metadata.labels] = None
+    return found
+
+
+def _wanted_labels(selector: LabelSelector | None) -> dict[str, str]:
+    """Return the labels that the selector requires, with the first of several values."""
+    expressions = selector.match_expressions if selector else ()
+    wanted = {each.key: each.values[0] for each in expressions if each.operator == "In"}
+    return wanted | dict(selector.match_labels if selector else {})
+
+
+def _selects_nothing(manifests: Manifests, workload: Workload, rule: Rule) -> bool:
+    if rule.selector is None:
+        return True
+    keys = {*rule.selector.match_labels, *(each.key for each in rule.selector.match_expressions)}
+    is_own = workload.namespace in (rule.namespaces or (workload.namespace,))
+    if keys & GENERATED_LABELS or (is_own and matches(rule.selector, workload.labels)):
+        return False
+    known = _labels_by_namespace(manifests)
+    every = (labels for space in rule.namespaces or known for labels in known.get(space, ()))
+    return not any(matches(rule.selector, labels) for labels in every)
+
+
+def check_affinity_terms(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Report the first rule of each workload that selects no pod."""
+    for workload in all_pod_sources(manifests):
+        rules = (r for r in _rules_of(workload) if _selects_nothing(manifests, workload, r))
+        for rule in sorted(rules, key=lambda rule: rule.kind != "required podAffinity")[:1]:
+            yield from _report(manifests, workload, rule)
+
+
+def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[ManifestFinding]:
+    wanted, owner = _wanted_labels(rule.selector), workload.template_of
+    candidates = (workload, *all_pod_sources(manifests))
+    near = next((each for each in candidates if is_near(wanted, each.labels)), None)
+    labels = ", ".join(f"{key}={value}" for key, value in wanted.items())
+    selects = f"selects {labels or 'labels'}, which no pod in the manifests has"
+    fix = "make its labelSelector match the labels of the intended pods"
+    if rule.selector is None:
+        selects = "has no labelSelector, and so selects no pod"
+    elif near is not None and matches(rule.selector, near.labels):
+        selects = f"looks for {labels} in namespace {', '.join(rule.namespaces)} only"
+        fix = f"add {near.namespace} to the term's namespaces"
+    details = () if near is None else (describe_labels(near),)
+    is_certain = near is not None or rule.selector is None
+    if rule.kind == "required podAffinity":
+        if getattr(owner.status, "ready_replicas", 0) and not manifests.of_kind("Pod"):
+            return  # its pods were scheduled, next to pods that the dump lacks
+        is_certain = is_certain or bool(manifests.of_kind("Node"))
+        unless = "" if is_certain else ", unless such a pod already runs in the cluster"
+        small = with_replicas_at_most(owner, 1)
+        yield ManifestFinding(
+            UNSATISFIABLE.id,
+            (
+                f"the {rule.kind} of {workload.title} {selects}: its pods stay Pending{unless}",
+                *details,
+            ),
+            fix,
+            Severity.WRONG if is_certain else Severity.WARNING,
+            about=kind_and_key_of(owner),
+            field_path=rule.path,
+            # Applied as an edit, because an experiment's objects lose an affinity to absent pods.
+            experiment=Experiment(
+                what_is_asked_for_runs,
+                (),
+                (fixed_actions(Apply(kind_and_key_of(small))), *fair_rounds(1)),
+                "cannot be scheduled",
+                {"edits": (small,)},
+            ),
+        )
+        return
+    is_about_itself = (
+        is_certain or rule.kind.startswith("topology") or _shares_labels(workload, wanted)
+    )
+    matters = is_about_itself and (
+        workload.replicas > 1 or workload.scaled_by or near not in (None, workload)
+    )
+    yield ManifestFinding(
+        INEFFECTIVE.id,
+        (f"the {rule.kind} of {workload.title} {selects}: the rule has no effect", *details),
+        fix,
+        Severity.WARNING
+        if matters or (workload.replicas > 1 and "Anti" in rule.kind)
+        else Severity.NOTE,
+        about=kind_and_key_of(owner),
+        field_path=rule.path,
+        experiment=Experiment(scheduling_terms_select_pods, (owner,)),
+    )
+
+
+def _shares_labels(workload: Workload, wanted: Mapping[str, str]) -> bool:
+    return any(workload.labels.get(key) == value for key, value in wanted.items())
+
+
+FINDING_TYPES = (UNSATISFIABLE, INEFFECTIVE)
+STATIC_CHECKS = (check_affinity_terms,)

@@ -1,0 +1,132 @@
+"""Settings that no simulation can test: a variable set twice, and a heap above the memory limit.
+
+No image runs in the model, so both are warnings that say so. Values of variables are never printed.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.inventory.admission import Admission
+from wavetank.inventory.container_settings import command_line_of, containers_of, environment_of
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quantity import format_amount
+
+DUPLICATE = FindingType("env-duplicate", "Environment variable is set twice")
+HEAP = FindingType("heap-exceeds-memory-limit", "Heap may outgrow the memory limit")
+
+NOT_SIMULATED = "(read from the manifest, not simulated)"
+
+
+def check_duplicate_variables(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Warn of variables whose first value is never used. ``$(NAME)`` may build on it."""
+    for workload in all_pod_sources(manifests):
+        for path, container in containers_of(workload):
+            unused: dict[str, Any] = {}
+            for nth, variable in enumerate(container.rest.get("env") or ()):
+                name = variable["name"]
+                for used in re.findall(r"\$\(([^()]+)\)", str(variable.get("value"))):
+                    unused.pop(used, None)
+                if name in unused:
+                    is_same = unused[name] == variable
+                    effect = "with the same value" if is_same else "and the later entry wins"
+                    yield ManifestFinding(
+                        DUPLICATE.id,
+                        (
+                            f"container {container.name} of {workload.title} sets {name} twice, "
+                            f"{effect} {NOT_SIMULATED}",
+                        ),
+                        "remove one of the two entries",
+                        Severity.NOTE if is_same else Severity.WARNING,
+                        about=kind_and_key_of(workload.template_of),
+                        field_path=f"{path}.env[{nth}]",
+                    )
+                unused[name] = variable
+
+
+class Heap(NamedTuple):
+    """A heap limit: the ``setting`` that states it, its ``size`` in bytes, and its ``source``."""
+
+    setting: str
+    size: int
+    source: str
+
+
+_JVM = re.compile(r"(?:-Xm([xs])|-XX:(Max|Initial)HeapSize=)(\d{1,15})([kmgt]?)\b", re.IGNORECASE)
+_JVM_SHARE = re.compile(r"-XX:MaxRAMPercentage=(\d{1,3})(?:\.\d+)?")
+_NODE = re.compile(r"--max[-_]old[-_]space[-_]size[= ](\d{1,9})\b")
+_GO = re.compile(r"(\d{1,15})(?:([KMGT])iB|B)?")
+_HEAP_VARIABLE = re.compile(r"(\w+_)?(MAX_HEAP(_?SIZE)?|HEAP_?SIZE|HEAP_MAX|XMX)")
+_PRECEDENCE = {"JAVA_TOOL_OPTIONS": 0, "NODE_OPTIONS": 0, "its command": 2, "_JAVA_OPTIONS": 3}
+"""Of several sources, the runtime obeys the highest. Variables for start scripts have 1."""
+
+
+def _bytes(number: str, unit: str) -> int:
+    return int(number) << 10 * " kmgt".index(unit.lower() or " ")
+
+
+def _heaps(sources: Mapping[str, str], limit: int) -> Iterator[Heap]:
+    """Yield the heap limit that is in effect for each runtime."""
+    largest = initial = share = node = None
+    for source in sorted(sources, key=lambda name: _PRECEDENCE.get(name, 1)):
+        text = sources[source]
+        for found in _JVM.finditer(text):
+            heap = Heap(found[0], _bytes(found[3], found[4]), source)
+            if (found[1] or found[2]).lower() in ("x", "max"):
+                largest = heap
+            else:
+                initial = heap
+        for found in _JVM_SHARE.finditer(text):
+            share = Heap(found[0], limit * int(found[1]) // 100, source)
+        for found in _NODE.finditer(text):
+            node = Heap(found[0], _bytes(found[1], "m"), source)
+        sized = re.fullmatch(r"(\d{1,9})([mg])b?", text, re.IGNORECASE)
+        if sized and _HEAP_VARIABLE.fullmatch(source):
+            largest = Heap(text, _bytes(sized[1], sized[2]), source)
+    yield from filter(None, (largest or share or initial, node))
+    go = _GO.fullmatch(sources.get("GOMEMLIMIT", ""))
+    if go and (size := _bytes(go[1], go[2] or "")) > limit:  # it covers more than the heap
+        yield Heap(go[0], size, "GOMEMLIMIT")
+
+
+def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Warn of a JVM, Node.js or Go heap that leaves no memory for the rest of the process."""
+    admission = Admission(manifests)
+    for workload in all_pod_sources(manifests):
+        pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
+        spec = admission.review(pod).spec if admission.has_policy else pod.spec
+        limits = {c.name: c.limits.get("memory") for c in spec.init_containers + spec.containers}
+        for path, container in containers_of(workload):
+            limit = limits.get(container.name) or (
+                spec.resources.limits.get("memory") if spec.resources else None
+            )
+            if not limit:
+                continue
+            sources = environment_of(manifests, workload.namespace, container)
+            for heap in _heaps(sources | {"its command": command_line_of(container)}, limit):
+                if heap.size >= limit:
+                    yield ManifestFinding(
+                        HEAP.id,
+                        (
+                            f"container {container.name} of {workload.title} allows a heap of "
+                            f"{format_amount('memory', heap.size)} ({heap.setting} in "
+                            f"{heap.source}) under a memory limit of "
+                            f"{format_amount('memory', limit)}: it is OOMKilled before the heap "
+                            f"is full {NOT_SIMULATED}",
+                        ),
+                        f"lower the heap to about {limit * 3 // 4 >> 20:,}Mi, or raise the limit",
+                        Severity.WARNING,
+                        about=kind_and_key_of(workload.template_of),
+                        field_path=f"{path}.resources.limits.memory",
+                    )
+
+
+FINDING_TYPES = (DUPLICATE, HEAP)
+STATIC_CHECKS = (check_duplicate_variables, check_heaps)

@@ -1,0 +1,77 @@
+"""Containers that are killed because their preStop hook and shutdown outlast the grace period."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from wavetank.checks.experiment import Experiment, wait_seconds
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.scripted_pods import catch_up, declared_behaviours, with_scripts
+from wavetank.invariants.operations.pod_intent import containers_stop_gracefully
+from wavetank.inventory.container_settings import concurrent_containers_of, pod_spec_path
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.users import DeletePod
+from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.life import LEFT_AFTER_HOOK
+from wavetank.model.world import Action
+
+GRACE_TOO_SHORT = FindingType("grace-period-too-short", "Shutdown outlasts the grace period")
+
+SHUTDOWN_MARGIN = 10
+"""The seconds for the shutdown that the suggested grace period allows, if none are declared."""
+
+
+def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Suspect the containers whose hook, plus any declared shutdown, fills the grace period."""
+    for workload in all_pod_sources(manifests):
+        if workload.spec.restart_policy != "Always":
+            continue
+        grace = workload.spec.termination_grace_period_seconds
+        declared = declared_behaviours(workload)
+        for _, container in concurrent_containers_of(workload):
+            behaviour = declared.get(container.name, Behaviour())
+            hook, stops_in = hook_seconds(container, PRE_STOP, behaviour), behaviour.stops_in or 0
+            if hook and hook >= grace:
+                behaviour = evolve(behaviour, stops_in=stops_in or LEFT_AFTER_HOOK + 1)
+                takes = f"has a preStop hook of {hook:,} seconds"
+                effect = f"it gets {LEFT_AFTER_HOOK} seconds between SIGTERM and SIGKILL"
+            elif hook + stops_in > grace:
+                takes = f"needs {stops_in:,} seconds to stop"
+                takes += f" after a preStop hook of {hook:,}" if hook else ""
+                effect = "it is killed before it has stopped"
+            else:
+                continue
+            owner, settings = with_scripts(workload, {container.name: behaviour})
+            yield ManifestFinding(
+                GRACE_TOO_SHORT.id,
+                (
+                    f"container {container.name} of {workload.title} {takes}, but "
+                    f"terminationGracePeriodSeconds is {grace:,}: {effect}",
+                ),
+                "raise terminationGracePeriodSeconds to at least "
+                f"{hook + (stops_in or SHUTDOWN_MARGIN):,}" + ", or shorten the hook" * bool(hook),
+                Severity.WARNING,
+                about=kind_and_key_of(workload.template_of),
+                field_path=f"{pod_spec_path(workload)}.terminationGracePeriodSeconds",
+                experiment=Experiment(
+                    containers_stop_gracefully,
+                    (owner,),
+                    (_delete_first_pod, catch_up, *wait_seconds(grace + LEFT_AFTER_HOOK)),
+                    f"container {container.name} ",
+                    settings,
+                ),
+            )
+
+
+def _delete_first_pod(plane: ControlPlane) -> list[Action]:
+    return [DeletePod(key) for key in plane.pods[:1]]
+
+
+FINDING_TYPES = (GRACE_TOO_SHORT,)
+CONFIRMED_CHECKS = (suspect_grace_periods,)

@@ -1,0 +1,84 @@
+"""PodDisruptionBudgets that select the pods of a Job or CronJob beside those of a server.
+
+A Job has no scale, so the disruption controller cannot evaluate ``maxUnavailable`` or a percentage
+while one of its pods exists, even a finished one. It then allows no disruption.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from wavetank.checks.experiment import Experiment
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.scripted_pods import with_scripts
+from wavetank.invariants.operations.pod_intent import a_budget_counts_only_servers
+from wavetank.invariants.operations.rollouts_and_drains import a_drain_ends
+from wavetank.inventory.budgets import describe_limit
+from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
+from wavetank.manifests import Manifests
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.users import Drain
+from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.world import Action
+
+SELECTS_JOB_PODS = FindingType("pdb-selects-job-pods", "PodDisruptionBudget selects a Job's pods")
+
+RUN_SECONDS = 3600
+"""How long the Job runs in the experiments."""
+
+
+def suspect_job_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Suspect each budget that selects both kinds of pods."""
+    for budget in manifests.of_kind("PodDisruptionBudget"):
+        selected = selected_workloads(manifests, budget)
+        servers = [w for w in selected if w.replicas and w.spec.restart_policy == "Always"]
+        jobs = [w for w in selected if w.kind in ("CronJob", "Job") and not _is_transient(w)]
+        if servers and jobs:
+            yield _report(budget, servers, min(jobs, key=lambda job: job.kind))
+
+
+def _is_transient(job: Workload) -> bool:
+    """Return whether the Job never runs, or runs once and is then deleted with its pods."""
+    owner = job.template_of
+    if owner.spec.suspend or job.kind == "CronJob":
+        return bool(owner.spec.suspend)
+    policies = " ".join(v for k, v in owner.metadata.annotations.items() if "delete-policy" in k)
+    is_deleted = "hook-succeeded" in policies or "HookSucceeded" in policies
+    return is_deleted or owner.spec.ttl_seconds_after_finished is not None
+
+
+def _drain_server(plane: ControlPlane) -> list[Action]:
+    servers = (pod for pod in plane.objects(Pod.kind) if pod.spec.restart_policy == "Always")
+    return [Drain(pod.spec.node_name) for pod in servers if pod.spec.node_name][:1]
+
+
+def _report(budget: Any, servers: Sequence[Workload], job: Workload) -> ManifestFinding:
+    running = {each.name: Behaviour(ends_after=RUN_SECONDS) for each in job.spec.containers}
+    owner, settings = with_scripts(job, running)
+    objects = (servers[0].as_scaled, owner, budget)
+    if isinstance(budget.spec.min_available, int):
+        effect = "they count as available while they run, so a drain can evict too many servers"
+        experiment = Experiment(a_budget_counts_only_servers, objects, settings=settings)
+    else:
+        effect = "while one of them exists, even a finished one, every eviction is refused"
+        experiment = Experiment(a_drain_ends, objects, (_drain_server,), "0 disruptions", settings)
+    blocks = experiment.invariant is a_drain_ends
+    return ManifestFinding(
+        SELECTS_JOB_PODS.id,
+        (
+            f"{kind_and_key_of(budget)} ({describe_limit(budget)}) of {servers[0].title} also "
+            f"selects the pods of {job.title}: {effect}" + ", so drains block" * blocks,
+        ),
+        f"give the pods of the {job.kind} labels that the budget does not select",
+        Severity.WRONG if blocks and job.kind == "CronJob" else Severity.WARNING,
+        about=kind_and_key_of(budget),
+        field_path="spec.selector",
+        experiment=experiment,
+    )
+
+
+FINDING_TYPES = (SELECTS_JOB_PODS,)
+CONFIRMED_CHECKS = (suspect_job_budgets,)

@@ -1,0 +1,310 @@
+"""Jobs that never complete: a sidecar keeps running, or a run is ended before it is done.
+
+A run's duration is what ``ends_after`` declares, or else what the command certainly sleeps.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from math import ceil
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.experiment import Experiment, ExperimentStep, fixed_actions
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.scripted_pods import catch_up, declared_behaviours, pass_time, with_scripts
+from wavetank.invariants.operations.pod_intent import (
+    a_job_completes,
+    a_job_is_not_replaced_while_it_runs,
+)
+from wavetank.inventory.container_settings import (
+    command_line_of,
+    containers_of,
+    image_name_of,
+    pod_spec_path,
+)
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.model.api.batch import CronJob, Job, JobSpec
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Container
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.users import Apply
+from wavetank.model.cluster.work import CatchUp
+from wavetank.model.kubelet.hooks import sleep_seconds
+from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.life import next_end
+from wavetank.model.world import Action
+
+SIDECAR = FindingType("job-sidecar-never-exits", "Sidecar keeps a Job from completing")
+DEADLINE = FindingType("job-deadline-too-short", "Job is terminated before its run ends")
+OUT_OF_MEMORY = FindingType("job-out-of-memory", "Job exceeds its memory limit")
+
+FOREVER = 10**8
+"""The run time in seconds of a container that does not exit."""
+
+MAX_EXITS = 12
+"""The number of successive container exits that an experiment follows."""
+
+SIDECAR_IMAGES = re.compile(
+    r"(cloud-?sql|gce|alloydb-auth|oauth2|linkerd2?|kube-rbac|sql)-proxy|proxyv2|envoy|daprd"
+    r"|pgbouncer|proxysql|fluent-?bit|fluentd|promtail|filebeat|jaeger-agent|statsd-exporter"
+    r"|(opentelemetry|otel)-collector|aws-xray-daemon"
+)
+"""Matches the images of proxies and agents that run until they are stopped."""
+
+SERVER_NAMES = re.compile(r"sidecar|proxy|shipper|tunnel|^(nginx|redis|memcached|dind)$")
+
+_ENDLESS_COMMAND = re.compile(
+    r"\bsleep inf|\btail (-\S+ (\+?\d+ )?)*-[fF]\b|\bwhile (true|:|\[ ?(1|true) ?\])\s*[;\n]"
+)
+_LEAVES_LOOP = re.compile(r"\b(break|exit|timeout|kill)\b|--pid\b")
+_STOPS_SIDECAR = re.compile(
+    r"/(quit|shutdown|drain_listeners)|\b(p?kill|killall|scuttle|kubexit|linkerd-await)\b"
+    r"|\bshutdown\b",
+    re.IGNORECASE,
+)
+"""Matches the usual ways in which a Job's script ends its sidecar."""
+
+
+def suspect_jobs(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield the suspected findings of Jobs and CronJobs, each with its experiment."""
+    for workload in all_pod_sources(manifests):
+        if workload.kind in ("Job", "CronJob") and not workload.template_of.spec.suspend:
+            declared = declared_behaviours(workload)
+            behaviours = _with_sleeps(workload, declared)
+            yield from _suspect_sidecars(workload, declared)
+            yield from _suspect_deadlines(workload, behaviours)
+            yield from _suspect_replacement(workload, behaviours)
+            yield from _suspect_memory(workload, declared)
+
+
+def _job_spec(obj: Any) -> JobSpec:
+    spec: JobSpec = obj.spec.job_template.spec if isinstance(obj, CronJob) else obj.spec
+    return spec
+
+
+def _with_sleeps(workload: Workload, declared: Mapping[str, Behaviour]) -> dict[str, Behaviour]:
+    """Add the run time of the containers whose command sleeps."""
+    sleeps = ((c.name, sleep_seconds(command_line_of(c))) for _, c in containers_of(workload))
+    timed = {name: Behaviour(ends_after=seconds) for name, seconds in sleeps if seconds}
+    return {**timed, **declared}
+
+
+def _run_seconds(workload: Workload, behaviours: Mapping[str, Behaviour]) -> int:
+    """Return the least time that one pod takes."""
+
+    def seconds(container: Container) -> int:
+        return behaviours.get(container.name, Behaviour()).ends_after or 0
+
+    spec = workload.spec
+    inits = (each for each in spec.init_containers if each.restart_policy != "Always")
+    return sum(map(seconds, inits)) + max(map(seconds, spec.containers))
+
+
+def _successive_pods(spec: JobSpec) -> int:
+    """Return how many pods must run one after the other."""
+    if spec.success_policy is not None:
+        return 1
+    return ceil((spec.completions or 1) / (spec.parallelism or 1))
+
+
+def _endless_containers(
+    workload: Workload, declared: Mapping[str, Behaviour]
+) -> Iterator[tuple[str, Container, bool]]:
+    """Yield (path, container, whether it is certain) for regular containers that do not exit."""
+    has_declared_end = any(each.ends_after is not None for each in declared.values())
+    for path, each in containers_of(workload):
+        command, behaviour = command_line_of(each), declared.get(each.name)
+        if each not in workload.spec.containers or (behaviour and behaviour.ends_after is not None):
+            continue
+        is_script = bool(re.match(r"(\S*/)?(ba|a|da)?sh\b", command))
+        loops = _ENDLESS_COMMAND.search(command) and not _LEAVES_LOOP.search(command)
+        serves = bool(each.ports and (each.readiness_probe or each.liveness_probe))
+        if (
+            loops
+            or (SIDECAR_IMAGES.search(image_name_of(each)) and not is_script)
+            or (has_declared_end and behaviour is not None)
+        ):
+            yield path, each, True
+        elif not is_script and (
+            serves or any(map(SERVER_NAMES.search, (each.name, image_name_of(each))))
+        ):
+            yield path, each, has_declared_end
+
+
+def _suspect_sidecars(
+    workload: Workload, declared: Mapping[str, Behaviour]
+) -> Iterator[ManifestFinding]:
+    endless = list(_endless_containers(workload, declared))
+    if len(endless) == len(workload.spec.containers):  # the work itself may look like a server
+        endless = [each for each in endless if each[2]]
+    names = [each.name for _, each, _ in endless]
+    workers = [each for each in workload.spec.containers if each.name not in names]
+    if not names or not workers:
+        return
+    is_certain = any(each[2] for each in endless)
+    if any(_STOPS_SIDECAR.search(repr(each.rest.discard("lifecycle"))) for each in workers):
+        return
+    if any("quitquitquit" in command_line_of(each) for _, each, _ in endless):
+        is_certain = False  # the program may call it
+    behaviours = {each.name: Behaviour(ends_after=1) for each in workers}
+    behaviours |= {name: Behaviour(ends_after=FOREVER) for name in names}
+    owner, settings = with_scripts(workload, behaviours)
+    job = _as_serial_job(owner, completions=1, active_deadline_seconds=None)
+    effect = "the Job never completes"
+    if _job_spec(owner).active_deadline_seconds is not None:
+        effect = "the Job fails at its deadline"
+    elif getattr(owner.spec, "concurrency_policy", "") == "Forbid":
+        effect += ", and concurrencyPolicy: Forbid skips all later runs"
+    sidecar, worker = f"container {' and '.join(names)} of {workload.title}", workers[0].name
+    yield ManifestFinding(
+        SIDECAR.id,
+        (
+            f"{sidecar} keeps running after container {worker} exits, so {effect}"
+            if is_certain
+            else f"{sidecar} looks like a server: unless container {worker} stops it, {effect}",
+        ),
+        "make it a native sidecar: move it to initContainers and set restartPolicy: Always",
+        Severity.WRONG if is_certain else Severity.WARNING,
+        about=kind_and_key_of(workload.template_of),
+        field_path=endless[0][0],
+        experiment=Experiment(a_job_completes, (job,), (), "keeps running", settings),
+    )
+
+
+def _as_serial_job(owner: Any, **changes: Any) -> Job:
+    """Return one Job of this Job or CronJob that runs one pod at a time."""
+    meta = ObjectMeta(owner.metadata.name, owner.metadata.namespace)
+    return Job(meta, evolve(_job_spec(owner), parallelism=1, **changes))
+
+
+def _follow_exits(seconds: int) -> tuple[ExperimentStep, ...]:
+    """Return steps that run a new Job for this long, pausing at each container's exit."""
+
+    def to_next_exit(plane: ControlPlane) -> Iterator[Action]:
+        exits = filter(None, map(next_end, plane.machines.values()))
+        return wait_until(plane, min(exits, default=0))
+
+    def wait_until(plane: ControlPlane, moment: int) -> Iterator[Action]:
+        end = plane.objects(Job.kind)[0].metadata.creation_timestamp + seconds
+        if (left := min(moment, end) - plane.clock) > 0:
+            yield from pass_time(plane, left)
+
+    return (
+        *(catch_up, catch_up, to_next_exit) * MAX_EXITS,
+        lambda plane: wait_until(plane, plane.clock + seconds),
+        catch_up,
+    )
+
+
+def _suspect_deadlines(
+    workload: Workload, behaviours: Mapping[str, Behaviour]
+) -> Iterator[ManifestFinding]:
+    spec, path = _job_spec(workload.template_of), pod_spec_path(workload)
+    seconds, pods = _run_seconds(workload, behaviours), _successive_pods(spec)
+    limits = (
+        ("its pods'", workload.spec.rest.get("activeDeadlineSeconds"), seconds, path),
+        ("its", spec.active_deadline_seconds, seconds * pods, path.removesuffix(".template.spec")),
+    )
+    for whose, deadline, needed, parent in limits:
+        if deadline is None or needed <= deadline:
+            continue
+        owner, settings = with_scripts(workload, behaviours)
+        in_turn = f" ({pods} pods in turn)" if needed != seconds else ""
+        yield ManifestFinding(
+            DEADLINE.id,
+            (
+                f"a run of {workload.title} takes {needed:,} seconds{in_turn}, but {whose} "
+                f"activeDeadlineSeconds is {deadline:,}: it fails with DeadlineExceeded",
+            ),
+            f"raise activeDeadlineSeconds above {needed:,}",
+            about=kind_and_key_of(workload.template_of),
+            field_path=f"{parent}.activeDeadlineSeconds",
+            experiment=Experiment(
+                a_job_completes,
+                (_as_serial_job(owner, completions=pods),),
+                _follow_exits(deadline),
+                "DeadlineExceeded",
+                settings | {"warm_up": 0},
+            ),
+        )
+        return
+
+
+def _suspect_replacement(
+    workload: Workload, behaviours: Mapping[str, Behaviour]
+) -> Iterator[ManifestFinding]:
+    """Suspect that the next run replaces one that is still running."""
+    spec, seconds = workload.template_of.spec, _run_seconds(workload, behaviours)
+    if getattr(spec, "concurrency_policy", "") != "Replace" or seconds <= 60:
+        return
+    owner, settings = with_scripts(workload, behaviours)
+
+    def to_next_run(plane: ControlPlane) -> Iterator[Action]:
+        due = [when for when, _ in plane.processes["cronjob-controller"].later]
+        if due and (left := min(due) - plane.clock) > 0:
+            yield from pass_time(plane, left)
+
+    yield ManifestFinding(
+        DEADLINE.id,
+        (
+            f"a run of {workload.title} takes {seconds:,} seconds, but the next one on the "
+            f"schedule {spec.schedule!r} replaces it sooner (concurrencyPolicy: Replace)",
+        ),
+        "set concurrencyPolicy: Forbid, or run it less often",
+        about=kind_and_key_of(workload.template_of),
+        field_path="spec.concurrencyPolicy",
+        experiment=Experiment(
+            a_job_is_not_replaced_while_it_runs,
+            (),
+            (
+                fixed_actions(Apply(kind_and_key_of(owner))),
+                *(catch_up, catch_up, to_next_run, *_job_before_cron_job()) * 2,
+                catch_up,
+            ),
+            settings=settings | {"edits": (owner,)},
+        ),
+    )
+
+
+def _job_before_cron_job() -> tuple[ExperimentStep, ...]:
+    """Return steps in which a Job that ended during a wait is seen to have ended."""
+
+    def others(plane: ControlPlane) -> list[Action]:
+        return [each for each in catch_up(plane) if each != CatchUp("cronjob-controller")]
+
+    return (others, others)
+
+
+def _suspect_memory(
+    workload: Workload, declared: Mapping[str, Behaviour]
+) -> Iterator[ManifestFinding]:
+    for path, each in containers_of(workload):
+        behaviour, limit = declared.get(each.name), each.limits.get("memory")
+        if behaviour is None or limit is None:
+            continue
+        seconds = behaviour.ends_after or 0
+        if behaviour.memory + behaviour.leaks * seconds > limit:
+            owner, settings = with_scripts(workload, declared)
+            yield ManifestFinding(
+                OUT_OF_MEMORY.id,
+                (f"container {each.name} of {workload.title} is OOMKilled before its run ends",),
+                "raise its memory limit above the use that its annotation declares",
+                about=kind_and_key_of(workload.template_of),
+                field_path=f"{path}.resources.limits.memory",
+                experiment=Experiment(
+                    a_job_completes,
+                    (_as_serial_job(owner, completions=1),),
+                    _follow_exits(seconds + 1),
+                    "OOMKilled",
+                    settings | {"warm_up": 0},
+                ),
+            )
+
+
+FINDING_TYPES = (SIDECAR, DEADLINE, OUT_OF_MEMORY)
+CONFIRMED_CHECKS = (suspect_jobs,)

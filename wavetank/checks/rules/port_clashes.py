@@ -1,0 +1,169 @@
+"""Two containers of a pod that need the same port, and two workloads that need one host port."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from itertools import combinations
+
+from wavetank.checks.experiment import Experiment, fair_rounds
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.scripted_pods import declared_behaviours, with_scripts
+from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.invariants.operations.object_intent import (
+    containers_keep_running,
+    what_is_asked_for_runs,
+)
+from wavetank.invariants.operations.pod_intent import a_job_completes
+from wavetank.inventory.container_settings import (
+    command_line_of,
+    concurrent_containers_of,
+    environment_of,
+)
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.model.api.pod import Container, PodSpec
+from wavetank.model.machines.behaviour import Behaviour
+
+PORT_CLASH = FindingType("container-port-conflict", "Two containers of a pod use the same port")
+HOST_PORT_CLASH = FindingType("host-port-conflict", "Two workloads need the same host port")
+
+Port = tuple[int, str]
+"""A port number and its protocol."""
+
+_LISTENS = re.compile(
+    r"(?:(?:listen|bind)[\w.-]*[= ]\"?(?:0\.0\.0\.0|\[::\])?:|listen[-_]?port[= ]|TCP4?-LISTEN:"
+    r"|\bn(?:c|cat) (?:-\w+ )*-\w*l\w* (?:-\w+ )*|http\.server |\bhttpd (?:-\w )*-p )(\d{2,5})\b",
+    re.IGNORECASE,
+)
+"""Matches ``--listen-address=:8080``, ``nc -l -p 8080`` and the like."""
+
+
+def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Suspect the pods in which two containers list or listen on the same port."""
+    for workload in all_pod_sources(manifests):
+        containers = list(concurrent_containers_of(workload))
+        if len(containers) < 2:
+            continue
+        ports = {each.name: _ports_of(manifests, workload, each) for _, each in containers}
+        for (_, first), (path, second) in combinations(containers, 2):
+            ours, theirs = ports[first.name], ports[second.name]
+            for port in sorted(ours.keys() & theirs.keys())[:1]:
+                yield _report(workload, first, second, path, port[0], ours[port] and theirs[port])
+
+
+def _ports_of(manifests: Manifests, workload: Workload, container: Container) -> dict[Port, bool]:
+    """Return the container's ports, each with whether more than ``ports`` says that it is open."""
+    environment = environment_of(manifests, workload.namespace, container)
+    settings = " ".join((command_line_of(container), *map("=".join, environment.items())))
+    behaviour = declared_behaviours(workload).get(container.name, Behaviour())
+    bound = {*map(int, _LISTENS.findall(settings)), *behaviour.ports, *behaviour.binds} - {0}
+    probes = (container.readiness_probe, container.liveness_probe)
+    probed = {
+        handler.get("port")
+        for probe in filter(None, probes)
+        for handler in map(probe.rest.get, ("httpGet", "tcpSocket", "grpc"))
+        if handler
+    }
+    listed = {
+        (each.container_port, each.protocol): bool(
+            probed & {each.container_port, each.name}
+            or re.search(rf"(?<![\w.:])(\S*[=]|0\.0\.0\.0)?:?{each.container_port}\b", settings)
+        )
+        for each in container.ports
+    }
+    return listed | {(number, "TCP"): True for number in bound}
+
+
+def _report(
+    workload: Workload, first: Container, second: Container, path: str, port: int, is_certain: bool
+) -> ManifestFinding:
+    binding = Behaviour(binds=(port,))
+    owner, settings = with_scripts(workload, {first.name: binding, second.name: binding})
+    is_server = workload.spec.restart_policy == "Always"
+    effect = "the one that starts second exits with 'address already in use'"
+    return ManifestFinding(
+        PORT_CLASH.id,
+        (
+            f"containers {first.name} and {second.name} of {workload.title} share a network "
+            f"namespace and both {'use' if is_certain else 'declare'} port {port}: "
+            + (effect if is_certain else f"if both listen on it, {effect}"),
+        ),
+        f"move container {second.name} to another port"
+        + ("" if is_certain else ", or declare the port only where it is served"),
+        Severity.WRONG if is_certain else Severity.WARNING,
+        about=kind_and_key_of(workload.template_of),
+        field_path=f"{path}.ports",
+        experiment=Experiment(containers_keep_running, (owner,), fair_rounds(3), "", settings)
+        if is_server
+        else Experiment(a_job_completes, (owner,), (), "", settings),
+    )
+
+
+def _host_ports(spec: PodSpec) -> set[tuple[int, str, str]]:
+    """Return (number, protocol, address) for each host port. The address "" stands for all."""
+    sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
+    on_host = spec.rest.get("hostNetwork")
+    return {
+        (port.host_port or port.container_port, port.protocol, port.host_ip.replace("0.0.0.0", ""))
+        for container in (*sidecars, *spec.containers)
+        for port in container.ports
+        if port.host_port or on_host
+    }
+
+
+def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Report pods whose host port a DaemonSet takes on every node, whatever the nodes are.
+
+    If the input has nodes, the placement check decides this exactly.
+    """
+    if manifests.of_kind("Node"):
+        return
+    users = [(w, ports) for w in all_pod_sources(manifests) if (ports := _host_ports(w.spec))]
+    users.sort(key=lambda user: user[0].kind != "DaemonSet")
+    for (daemon, taken), (other, wanted) in combinations(users, 2):
+        shared = sorted(
+            a[0] for a in taken for b in wanted if a[:2] == b[:2] and (a == b or "" in (a[2], b[2]))
+        )
+        is_running = other.replicas or other.kind == "DaemonSet"
+        if daemon.kind != "DaemonSet" or not shared or not is_running:
+            continue
+        is_certain = _covers(daemon.spec, other.spec) or (
+            other.kind == "DaemonSet" and _covers(other.spec, daemon.spec)
+        )
+        if not is_certain and (node_terms_of(daemon.spec) or _exclude(daemon.spec, other.spec)):
+            continue
+        yield ManifestFinding(
+            HOST_PORT_CLASH.id,
+            (
+                f"{daemon.title} and {other.title} both need host port {shared[0]}: "
+                f"{'' if is_certain else 'on a node that both select, '}one of their pods stays "
+                "Pending",
+            ),
+            "change one of the ports, or give the two workloads separate nodes",
+            Severity.WRONG if is_certain else Severity.WARNING,
+            about=kind_and_key_of(other.template_of),
+            experiment=Experiment(what_is_asked_for_runs, (daemon.template_of, other.template_of)),
+        )
+
+
+def _covers(daemon: PodSpec, other: PodSpec) -> bool:
+    """Return whether the DaemonSet runs on every node that the other pods can use."""
+    selects = daemon.node_selector.items() <= other.node_selector.items()
+    tolerates = set(other.tolerations) <= set(daemon.tolerations) or any(
+        not (each.key or each.effect) for each in daemon.tolerations
+    )
+    is_anywhere = not other.node_selector and node_terms_of(other) is None
+    same_terms = node_terms_of(daemon) in (None, node_terms_of(other))
+    return selects and same_terms and (tolerates or is_anywhere)
+
+
+def _exclude(one: PodSpec, other: PodSpec) -> bool:
+    """Return whether the node selectors contradict each other."""
+    return any(other.node_selector.get(key, v) != v for key, v in one.node_selector.items())
+
+
+FINDING_TYPES = (PORT_CLASH, HOST_PORT_CLASH)
+STATIC_CHECKS = (check_host_ports,)
+CONFIRMED_CHECKS = (suspect_port_clashes,)

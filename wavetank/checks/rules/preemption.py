@@ -1,0 +1,95 @@
+"""Runs of Jobs, and surge pods of rollouts, that get their node by preempting a server.
+
+Whether a pod must preempt depends on the free capacity, so the input must have its nodes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions, rollout_action
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.reproduction import reproduce_finding
+from wavetank.invariants.operations.pod_intent import servers_are_not_preempted
+from wavetank.inventory.admission import Admission
+from wavetank.inventory.container_settings import pod_spec_path
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.model.api.batch import CronJob, Job
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.users import Apply
+from wavetank.model.world import Action
+
+PREEMPTION = FindingType("pod-preemption", "Pods preempt running servers")
+
+AVOID_PREEMPTION = (
+    "set preemptionPolicy: Never on its PriorityClass so that it waits, lower its requests, or add "
+    "capacity"
+)
+
+MAX_EXPERIMENTS = 4
+"""How many workloads are tried: Jobs first, and then those with the largest pods."""
+
+
+def simulate_preemption(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
+    """Start each high-priority Job, and roll out each such Deployment, beside all servers."""
+    if not manifests.of_kind("Node"):
+        return
+    admission, workloads = Admission(manifests), all_pod_sources(manifests)
+    specs = {
+        each.title: admission.review(Pod(ObjectMeta(each.name, each.namespace), each.spec)).spec
+        for each in workloads
+    }
+    servers = [each for each in workloads if each.spec.restart_policy == "Always"]
+    priorities = (specs[each.title].priority for each in servers)
+    lowest = min((each for each in priorities if each >= 0), default=None)
+    suspects = [
+        each
+        for each in workloads
+        if lowest is not None
+        and specs[each.title].priority > lowest
+        and each.kind in ("CronJob", "Job", "Deployment")
+        and not getattr(each.template_of.spec, "suspend", False)
+    ]
+    suspects.sort(key=lambda w: (w.kind == "Deployment", -requests_of(w.spec).get("cpu", 0)))
+    for workload in suspects[:MAX_EXPERIMENTS]:
+        found = reproduce_finding(_suspect(workload, servers), config)
+        if found.shown is not None:
+            yield evolve(found, story=(f"{found.story[0]}: {found.shown.evidence[0]}",))
+
+
+def _suspect(workload: Workload, servers: Sequence[Workload]) -> ManifestFinding:
+    owner, settings = workload.template_of, dict[str, Any]()
+    action: Action
+    if workload.kind == "Deployment":
+        action, subject = rollout_action(owner), "a surge pod"
+    else:
+        spec = owner.spec.job_template.spec if isinstance(owner, CronJob) else owner.spec
+        job = Job(ObjectMeta(workload.name, workload.namespace), spec)
+        action, subject, settings = Apply(kind_and_key_of(job)), "a run", {"edits": (job,)}
+    return ManifestFinding(
+        PREEMPTION.id,
+        (f"{subject} of {workload.title} fits on no node, and preempts lower-priority pods",),
+        AVOID_PREEMPTION,
+        Severity.WARNING,
+        about=kind_and_key_of(owner),
+        field_path=f"{pod_spec_path(workload)}.priorityClassName",
+        experiment=Experiment(
+            servers_are_not_preempted,
+            tuple(each.as_scaled for each in servers),
+            (fixed_actions(action), *fair_rounds(3)),
+            settings=settings,
+            whole=True,
+        ),
+    )
+
+
+FINDING_TYPES = (PREEMPTION,)
+SIMULATED_CHECKS = (simulate_preemption,)

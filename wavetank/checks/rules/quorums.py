@@ -1,0 +1,124 @@
+"""StatefulSets that never start, because a member is ready only once it has found its peers."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.checks.experiment import Experiment
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rollouts import services_of
+from wavetank.checks.scripted_pods import annotations_of
+from wavetank.invariants.operations.object_intent import what_is_asked_for_runs
+from wavetank.inventory.container_settings import command_line_of, environment_of, image_name_of
+from wavetank.inventory.workloads import Workload, kind_and_key_of, workloads_of
+from wavetank.manifests import Manifests
+from wavetank.model.api.pod import Container, Probe
+from wavetank.model.cluster.containers import PODS_NEEDED
+from wavetank.model.frozen_map import FrozenMap
+
+QUORUM_DEADLOCK = FindingType(
+    "quorum-never-forms", "StatefulSet waits for a quorum that cannot form"
+)
+
+QUORUM = "wavetank.dev/quorum"
+"""Pod template annotation: the number of members that must run before any becomes ready."""
+
+_QUORUM_PROBE = re.compile(
+    r"quorum|endpoint\W+health|/v1/status/leader|/_cluster/health(?!\?local=true)|/health\?ready=1"
+)
+"""Matches readiness probes that ask about the whole cluster."""
+
+_NEEDS_PEERS = re.compile(
+    r"initial[-_]cluster[= ]\S+,|bootstrap[-_]expect[= ][2-9]|initial_master_nodes=\S+,\w"
+    r"|quorum[._]voters=\S+,|--join[= ]\S+,",
+    re.IGNORECASE,
+)
+"""Matches settings with which a member cannot bootstrap alone."""
+
+
+def suspect_quorums(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Suspect ordered starts, and headless Services that hide the members that are not ready."""
+    for workload in workloads_of(manifests):
+        owner = workload.template_of
+        if workload.kind != "StatefulSet" or workload.replicas < 2 or owner.status.ready_replicas:
+            continue
+        for container in workload.spec.containers:
+            if (is_declared := _needs_quorum(manifests, workload, container)) is not None:
+                yield from _suspect(manifests, workload, container, is_declared)
+                break
+
+
+def _handler(probe: Probe | None) -> list[Any]:
+    return [probe and probe.rest.get(name) for name in ("httpGet", "exec", "tcpSocket", "grpc")]
+
+
+def _needs_quorum(manifests: Manifests, workload: Workload, container: Container) -> bool | None:
+    """Return True if an annotation says so, False if the probe suggests it, and otherwise None."""
+    if container.readiness_probe is None:
+        return None
+    annotations, handler = annotations_of(workload), _handler(container.readiness_probe)
+    asks_cluster = bool(_QUORUM_PROBE.search(repr(handler)))
+    declared = annotations.get(QUORUM, "")
+    if (
+        asks_cluster
+        or container.liveness_probe is None
+        or handler == _handler(container.liveness_probe)
+    ):
+        declared = declared or annotations.get(PODS_NEEDED, "")
+    if declared.isdecimal():
+        return declared.lstrip("0") not in ("", "1") or None
+    environment = environment_of(manifests, workload.namespace, container)
+    settings = " ".join((command_line_of(container), *map("=".join, environment.items())))
+    path = (handler[0] or {}).get("path")
+    asks_cluster |= image_name_of(container) == "etcd" and path in ("/health", "/readyz")
+    is_likely = "quorum" in repr(handler) or (asks_cluster and _NEEDS_PEERS.search(settings))
+    return False if is_likely else None
+
+
+def _suspect(
+    manifests: Manifests, workload: Workload, container: Container, is_declared: bool
+) -> Iterator[ManifestFinding]:
+    owner, settings = workload.template_of, {"quorums": FrozenMap({container.image: 2})}
+    probe = f"the readiness probe of container {container.name} of {workload.title}"
+    needs = (
+        f"{probe} needs a quorum, but" if is_declared else f"{probe} seems to need a quorum, but"
+    )
+    headless = [s for s in services_of(manifests, workload) if s.spec.cluster_ip == "None"]
+    is_hidden = headless and not any(s.spec.publish_not_ready_addresses for s in headless)
+    publish = (
+        f"set publishNotReadyAddresses: true on Service {headless[0].metadata.name}"
+        if is_hidden
+        else ""
+    )
+    if owner.spec.pod_management_policy == "OrderedReady":
+        yield ManifestFinding(
+            QUORUM_DEADLOCK.id,
+            (f"{needs} OrderedReady starts no second pod until the first is ready",),
+            "set podManagementPolicy: Parallel" + (publish and f", and {publish}"),
+            Severity.WRONG if is_declared else Severity.WARNING,
+            about=kind_and_key_of(owner),
+            field_path="spec.podManagementPolicy",
+            experiment=Experiment(what_is_asked_for_runs, (owner,), (), "not ready", settings),
+        )
+    elif is_hidden:
+        yield ManifestFinding(
+            QUORUM_DEADLOCK.id,
+            (
+                f"{needs} Service {headless[0].metadata.name} has DNS records only for ready pods: "
+                "members that find each other by name never become ready",
+            ),
+            publish,
+            Severity.WRONG if is_declared else Severity.WARNING,
+            about=kind_and_key_of(headless[0]),
+            field_path="spec.publishNotReadyAddresses",
+            experiment=Experiment(
+                what_is_asked_for_runs, (owner, *headless), (), "not ready", settings
+            ),
+        )
+
+
+FINDING_TYPES = (QUORUM_DEADLOCK,)
+CONFIRMED_CHECKS = (suspect_quorums,)

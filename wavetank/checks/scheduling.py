@@ -1,0 +1,166 @@
+"""Checks that all pods can be scheduled, with preemption if priorities allow it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from copy import copy
+
+from attrs import evolve
+
+from wavetank.checks.dependencies import workloads_without_claims
+from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.operation_findings import UNPLACEABLE
+from wavetank.checks.placing.cron_jobs import with_next_jobs
+from wavetank.checks.placing.questions import Question, find_placement
+from wavetank.checks.rollouts import check_rollouts
+from wavetank.checks.rules.affinity_terms import UNSATISFIABLE, check_affinity_terms
+from wavetank.checks.rules.port_clashes import check_host_ports
+from wavetank.checks.rules.preemption import AVOID_PREEMPTION, PREEMPTION
+from wavetank.checks.small_cluster import estimate_pods
+from wavetank.invariants.feasibility import (
+    FeasibilityResult,
+    Feasible,
+    Infeasible,
+    PlacementStep,
+    PodGroup,
+    Undecided,
+)
+from wavetank.invariants.feasibility.deadline import TimeLeft
+from wavetank.invariants.feasibility.messages import format_names
+from wavetank.invariants.feasibility.preemption import possible_victims
+from wavetank.invariants.feasibility.problem import spreads_of
+from wavetank.invariants.feasibility.transforms import apply_steps
+from wavetank.invariants.plurals import format_count
+from wavetank.inventory.demand import PodDemand
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.model.cluster.config import KubeConfig
+
+HONOR_TAINTS = (
+    "set nodeTaintsPolicy: Honor on the topology spread constraint, so that tainted and cordoned "
+    "nodes do not count as empty domains"
+)
+
+
+def check_placement(
+    manifests: Manifests, config: KubeConfig, left: TimeLeft
+) -> Iterator[ManifestFinding]:
+    """Yield findings for pods that do not fit on the nodes, now or during a rollout."""
+    wanted = PodDemand(_without_blocked_workloads(manifests), config.nodes)
+    answer = _solve(wanted, left)
+    if isinstance(answer, Infeasible) and possible_victims(wanted.problem, wanted.problem.groups):
+        answer = _solve(wanted, left, Question(preempt=True))
+        if isinstance(answer, Feasible):
+            steps, wanted = answer.steps, _with_victims_pending(wanted, answer.steps)
+            yield from _report_preemption(manifests, steps)
+            answer = _solve(wanted, left)
+    if isinstance(answer, Infeasible):
+        yield from _report_infeasible(wanted, answer, left)
+    elif isinstance(answer, Undecided):
+        yield ManifestFinding(
+            "placement is undecided",
+            (answer.why,),
+            "run `wavetank feasible` with a longer --timeout",
+            Severity.UNDECIDED,
+        )
+    else:
+        yield from check_rollouts(wanted, left)
+        if estimate_pods(config) > MAX_EXPERIMENT_PODS:  # otherwise the runs are simulated
+            yield from _check_next_jobs(wanted, left)
+
+
+def _solve(
+    wanted: PodDemand, left: TimeLeft, question: Question | None = None
+) -> FeasibilityResult:
+    return find_placement(wanted, question or Question(), left).answer
+
+
+def _without_blocked_workloads(manifests: Manifests) -> Manifests:
+    """Drop the workloads that another finding shows to be unschedulable on any nodes."""
+    blocked = {
+        *workloads_without_claims(manifests),
+        *(each.about for each in check_affinity_terms(manifests) if each.name == UNSATISFIABLE.id),
+        *(each.about for each in check_host_ports(manifests)),
+    }
+    if not blocked:
+        return manifests
+    kept = [nth for nth, obj in enumerate(manifests.objects) if kind_and_key_of(obj) not in blocked]
+    return evolve(
+        manifests,
+        objects=tuple(manifests.objects[nth] for nth in kept),
+        places=tuple(manifests.places[nth] for nth in kept if manifests.places),
+    )
+
+
+def _with_victims_pending(wanted: PodDemand, steps: Sequence[PlacementStep]) -> PodDemand:
+    """Return the demand with the preempted pods gone, and their replacements to be placed.
+
+    A pod of negative priority is a placeholder or a filler, which may stay pending.
+    """
+    removals = [step for step in steps if step.count < 0]
+    victims = Counter(s.group for s in removals if not s.group.tied and s.group.spec.priority >= 0)
+    replacements = (evolve(group, count=count) for group, count in victims.items())
+    after = copy(wanted)
+    after.problem = apply_steps(wanted.problem, removals, (*wanted.problem.groups, *replacements))
+    return after
+
+
+def _report_preemption(
+    manifests: Manifests, steps: Sequence[PlacementStep]
+) -> Iterator[ManifestFinding]:
+    """Yield one warning for each workload that preempts. Victims precede their preemptor."""
+    by_preemptor: dict[str, list[str]] = {}
+    for nth, step in enumerate(steps):
+        if step.count < 0 and step.group.spec.priority >= 0:
+            later = (s for s in steps[nth:] if s.count > 0 and s.node == step.node)
+            by_preemptor.setdefault(next(later, step).group.name, []).append(step.pod)
+    objects = {each.title: kind_and_key_of(each.template_of) for each in all_pod_sources(manifests)}
+    for title, victims in by_preemptor.items():
+        yield ManifestFinding(
+            PREEMPTION.id,
+            (
+                f"the pods of {title} fit only by preempting "
+                f"{format_count(len(victims), 'running pod')}, such as {format_names(victims)}",
+            ),
+            "lower its requests or add capacity, unless it is meant to preempt"
+            if title.startswith("DaemonSet")
+            else AVOID_PREEMPTION,
+            Severity.WARNING,
+            about=objects.get(title, ""),
+        )
+
+
+def _check_next_jobs(wanted: PodDemand, left: TimeLeft) -> Iterator[ManifestFinding]:
+    """Report the CronJobs whose next run fits only by preempting running pods."""
+    for group in with_next_jobs(wanted).problem.groups[len(wanted.problem.groups) :]:
+        if left() > 0 and possible_victims(wanted.problem, (group,)):
+            busy = _with_groups(wanted, (*wanted.problem.groups, group))
+            answer = _solve(busy, left, Question(preempt=True))
+            if isinstance(answer, Feasible):
+                yield from _report_preemption(wanted.manifests, answer.steps)
+
+
+def _with_groups(wanted: PodDemand, groups: Sequence[PodGroup]) -> PodDemand:
+    changed = copy(wanted)
+    changed.problem = evolve(wanted.problem, groups=tuple(groups))
+    return changed
+
+
+def _honouring_taints(group: PodGroup) -> PodGroup:
+    spreads = (evolve(s, node_taints_policy="Honor") for s in spreads_of(group.spec))
+    return evolve(group, spec=evolve(group.spec, topology_spread_constraints=tuple(spreads)))
+
+
+def _report_infeasible(
+    wanted: PodDemand, answer: Infeasible, left: TimeLeft
+) -> Iterator[ManifestFinding]:
+    suggestion = "lower a request, add a suitable node, or relax one of the listed constraints"
+    groups = wanted.problem.groups
+    if any(spreads_of(g.spec) for g in groups) and any(n.spec.taints for n in wanted.nodes):
+        honouring = _with_groups(wanted, list(map(_honouring_taints, groups)))
+        if isinstance(_solve(honouring, left), Feasible):
+            suggestion = HONOR_TAINTS
+    for reasons in (answer.reasons, *answer.further):
+        yield ManifestFinding(UNPLACEABLE, reasons, suggestion, about_nodes=True)
