@@ -132,6 +132,9 @@ class _Dump:
             "status" in data
         ):
             raise UnsupportedSyntax
+        conditions = (status or {}).get("conditions") or ()
+        if any(each["type"].startswith("PodResize") for each in conditions):
+            raise UnsupportedSyntax  # its size is in the container statuses, which are skipped here
         meta = {key: value for key, value in metadata.items() if key not in _PER_POD_METADATA}
         if given := metadata.get("annotations"):
             mirror, protected = _KEPT_ANNOTATIONS

@@ -1,0 +1,248 @@
+"""Faults inside pods and Jobs, each with inputs that resemble it and are correct."""
+
+import pytest
+
+from tests.checks.small_inputs import (
+    budget,
+    container,
+    declares,
+    findings,
+    is_reproduced,
+    job,
+    node,
+    obj,
+    service,
+    severity,
+    workload,
+)
+
+
+def shell(script, name="main", **fields):
+    return container(name, command=["sh", "-c", script], **fields)
+
+
+PROXY = container("db", image="gcr.io/cloud-sql-connectors/cloud-sql-proxy:2")
+SERVER = container(
+    "cache", ports=[{"containerPort": 80}], readinessProbe={"tcpSocket": {"port": 80}}
+)
+
+
+@pytest.mark.parametrize(
+    ("manifest", "expected"),
+    [
+        (job(container(), PROXY), "wrong"),
+        (job(container(), shell("tail -F /log/out", "logs"), cron={}), "wrong"),
+        (job(container(), SERVER, annotations=declares(main="ends_after=5")), "wrong"),
+        (job(container(), SERVER), "warning"),
+        (job(container(), pod={"initContainers": [PROXY | {"restartPolicy": "Always"}]}), None),
+        (job(shell("work; curl -XPOST localhost:9091/quitquitquit"), PROXY), None),
+        (job(container(), shell("while true; do [ -f /done ] && exit; done", "sidecar")), None),
+        (job(container(), container("upload")), None),
+    ],
+)
+def test_sidecars_of_jobs(manifest, expected):
+    assert severity("job-sidecar-never-exits", manifest) == expected
+
+
+RUN = declares(main="ends_after=125")
+EVERY_TWO_MINUTES = {"schedule": "*/2 * * * *", "concurrencyPolicy": "Replace"}
+
+
+@pytest.mark.parametrize(
+    ("manifest", "expected"),
+    [
+        (job(annotations=RUN, activeDeadlineSeconds=120, cron={}), "wrong"),
+        (job(annotations=RUN, activeDeadlineSeconds=130), None),
+        (job(annotations=RUN, pod={"activeDeadlineSeconds": 60}), "wrong"),
+        (job(annotations=RUN, activeDeadlineSeconds=300, completions=6, parallelism=2), "wrong"),
+        (job(annotations=RUN, activeDeadlineSeconds=300, completions=6, parallelism=3), None),
+        (job(shell("prepare && sleep 2h"), activeDeadlineSeconds=3600), "wrong"),
+        (job(shell("work || sleep 2h"), activeDeadlineSeconds=3600), None),
+        (job(annotations=RUN, cron=EVERY_TWO_MINUTES), "wrong"),
+        (job(annotations=RUN, cron=EVERY_TWO_MINUTES | {"schedule": "*/3 * * * *"}), None),
+    ],
+)
+def test_deadlines_of_jobs(manifest, expected):
+    assert severity("job-deadline-too-short", manifest) == expected
+
+
+def test_a_job_above_its_memory_limit():
+    limited = container(resources={"limits": {"memory": "100Mi"}})
+    for memory, expected in (("200Mi", "wrong"), ("50Mi", None)):
+        manifest = job(limited, annotations=declares(main=f"ends_after=30 memory={memory}"))
+        assert severity("job-out-of-memory", manifest) == expected
+
+
+def stopping(script):
+    return container(lifecycle={"preStop": {"exec": {"command": ["/bin/sh", "-c", script]}}})
+
+
+@pytest.mark.parametrize(
+    ("manifest", "expected"),
+    [
+        (workload(stopping("sleep 1m")), "warning"),
+        (workload(stopping("sleep 20; drain; sleep 15"), kind="StatefulSet"), "warning"),
+        (workload(container(lifecycle={"preStop": {"sleep": {"seconds": 30}}})), "warning"),
+        (
+            workload(stopping("drain"), annotations=declares(main="hook_takes=20 stops_in=20")),
+            "warning",
+        ),
+        (workload(stopping("sleep 1m"), pod={"terminationGracePeriodSeconds": 70}), None),
+        (workload(stopping("if a; then sleep 20; else sleep 15; fi")), None),
+    ],
+)
+def test_grace_periods(manifest, expected):
+    assert severity("grace-period-too-short", manifest) == expected
+
+
+def listing(name, port=80, protocol="TCP", **fields):
+    return container(name, ports=[{"containerPort": port, "protocol": protocol}], **fields)
+
+
+@pytest.mark.parametrize(
+    ("manifest", "expected"),
+    [
+        (workload(SERVER, shell("nc -l -p 80", "side")), "wrong"),
+        (workload(SERVER, listing("side", args=["--web.listen-address=:80"])), "wrong"),
+        (
+            workload(SERVER, pod={"initContainers": [listing("s", restartPolicy="Always")]}),
+            "warning",
+        ),
+        (job(listing("a"), listing("b")), "warning"),
+        (workload(SERVER, listing("side", protocol="UDP")), None),
+        (workload(SERVER, pod={"initContainers": [listing("setup")]}), None),
+        (workload(SERVER, container("side", args=["--upstream=localhost:80"])), None),
+    ],
+)
+def test_ports_within_a_pod(manifest, expected):
+    assert severity("container-port-conflict", manifest) == expected
+
+
+def on_host(name, kind="DaemonSet", **selector):
+    pod = {"hostNetwork": True, "nodeSelector": selector}
+    return workload(listing(name, 9100), kind=kind, name=name, pod=pod)
+
+
+def test_host_ports_clash_on_any_nodes():
+    clash = on_host("a"), on_host("b", "Deployment")
+    assert {k: f.weight.value for k, f in findings(*clash).items()} == {
+        "host-port-conflict": "wrong"
+    }
+    assert is_reproduced("host-port-conflict", *clash)
+    assert not findings(on_host("a", pool="x"), on_host("b", pool="y"))
+
+
+@pytest.mark.parametrize(
+    ("other", "limit", "expected"),
+    [
+        (job(app="web", cron={}), {"maxUnavailable": 1}, "wrong"),
+        (job(app="web", cron={}), {"minAvailable": "50%"}, "wrong"),
+        (job(app="web", cron={}), {"minAvailable": 1}, "warning"),
+        (job(app="web"), {"maxUnavailable": 1}, "warning"),
+        (job(app="web", ttlSecondsAfterFinished=60), {"maxUnavailable": 1}, None),
+        (job(cron={}), {"maxUnavailable": 1}, None),
+    ],
+)
+def test_budgets_over_job_pods(other, limit, expected):
+    assert (
+        severity("pdb-selects-job-pods", workload(replicas=2), other, budget(**limit)) == expected
+    )
+
+
+def members(policy, path="/ready", annotations=None):
+    probed = container(readinessProbe={"httpGet": {"path": path, "port": 80}})
+    spec = {"replicas": 3, "serviceName": "web", "podManagementPolicy": policy}
+    return workload(probed, kind="StatefulSet", annotations=annotations, **spec)
+
+
+QUORUM = {"wavetank.dev/quorum": "2"}
+
+
+@pytest.mark.parametrize(
+    ("manifest", "is_published", "expected"),
+    [
+        (members("OrderedReady", annotations=QUORUM), True, "wrong"),
+        (members("OrderedReady", annotations={"wavetank.dev/pods-needed": "2"}), True, "wrong"),
+        (members("OrderedReady", "/health/quorum"), True, "warning"),
+        (members("Parallel", annotations=QUORUM), False, "wrong"),
+        (members("Parallel", annotations=QUORUM), True, None),
+        (members("OrderedReady"), False, None),
+    ],
+)
+def test_quorums(manifest, is_published, expected):
+    headless = service(clusterIP="None", publishNotReadyAddresses=is_published)
+    assert severity("quorum-never-forms", manifest, headless) == expected
+
+
+def affine(kind, app, **term):
+    term |= {
+        "labelSelector": {"matchLabels": {"app": app}},
+        "topologyKey": "kubernetes.io/hostname",
+    }
+    rules = {kind: {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    return workload(replicas=2, pod={"affinity": rules})
+
+
+SPREAD = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "ScheduleAnyway"}
+
+
+@pytest.mark.parametrize(
+    ("manifest", "expected"),
+    [
+        (affine("podAffinity", "cahce"), {"affinity-unsatisfiable": "wrong"}),
+        (affine("podAffinity", "cache", namespaces=["x"]), {"affinity-unsatisfiable": "wrong"}),
+        (affine("podAffinity", "ledger"), {"affinity-unsatisfiable": "warning"}),
+        (affine("podAntiAffinity", "wbe"), {"scheduling-rule-ineffective": "warning"}),
+        (
+            workload(replicas=2, pod={"topologySpreadConstraints": [SPREAD]}),
+            {"scheduling-rule-ineffective": "warning"},
+        ),
+        (affine("podAffinity", "cache"), {}),
+        (affine("podAffinity", "web"), {}),
+    ],
+)
+def test_affinity_terms(manifest, expected):
+    objects = manifest, workload(name="cache")
+    assert {key: each.weight.value for key, each in findings(*objects).items()} == expected
+    assert all(is_reproduced(key, *objects) for key in expected)
+
+
+def with_env(*pairs, **fields):
+    env = [{"name": name, "value": value} for name, value in pairs]
+    return workload(container(env=env, resources={"limits": {"memory": "1Gi"}}, **fields))
+
+
+def test_a_variable_set_twice():
+    finding = findings(with_env(("A", "hunter2"), ("A", "other")))["env-duplicate"]
+    assert "sets A twice" in finding.story[0]
+    assert "not simulated" in finding.story[0]
+    assert "hunter2" not in finding.story[0]
+    assert not findings(with_env(("PATH", "/a"), ("PATH", "$(PATH):/b")))
+
+
+@pytest.mark.parametrize(
+    ("manifest", "expected"),
+    [
+        (with_env(("JAVA_OPTS", "-Xmx1024m")), "warning"),
+        (with_env(("JAVA_OPTS", "-XX:MaxRAMPercentage=100.0")), "warning"),
+        (with_env(args=["node", "--max-old-space-size=4096"]), "warning"),
+        (with_env(("GOMEMLIMIT", "2GiB")), "warning"),
+        (with_env(envFrom=[{"configMapRef": {"name": "jvm"}}]), "warning"),
+        (with_env(("JAVA_TOOL_OPTIONS", "-Xmx2g"), args=["-Xmx512m"]), None),
+        (with_env(("GOMEMLIMIT", "1GiB"), ("NODE_OPTIONS", "--max_old_space_size=700")), None),
+    ],
+)
+def test_heaps(manifest, expected):
+    settings = obj("ConfigMap", "jvm", data={"ES_JAVA_OPTS": "-Xms2G"})
+    assert severity("heap-exceeds-memory-limit", manifest, settings) == expected
+
+
+@pytest.mark.parametrize(
+    ("cpu", "policy", "expected"),
+    [("1500m", "PreemptLowerPriority", "warning"), ("1500m", "Never", None), ("500m", None, None)],
+)
+def test_runs_that_preempt_servers(cpu, policy, expected):
+    urgent = obj("PriorityClass", "urgent", value=100, preemptionPolicy=policy)
+    run = job(container(cpu=cpu), pod={"priorityClassName": "urgent"}, cron={})
+    servers = workload(container(cpu="1"), replicas=2)
+    assert severity("pod-preemption", node("a"), node("b"), urgent, run, servers) == expected
