@@ -1,0 +1,242 @@
+"""Expectations for an upgrade, in which a user applies new manifests to a converged cluster.
+
+Kubernetes guarantees none of these: they depend on the two versions. Each is checked on its own.
+The first evidence message starts with the kind and key of the affected object.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
+from wavetank.invariants.operations.diagnosis import (
+    RejectionsByWorkload,
+    explain_missing_pods,
+    refusals,
+)
+from wavetank.invariants.operations.rollouts_and_drains import long_running_workloads
+from wavetank.invariants.selection import selector_matches
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import Service, ServicePort
+from wavetank.model.apiserver.requests import Create, Delete, Get, target_of
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
+from wavetank.model.services.ingress import ways_of
+from wavetank.model.world import Action
+
+STALLS_SUFFIX = "does not finish its rollout"
+"""The end of the first evidence message for a workload whose rollout stalls."""
+
+_POD_OWNERS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "CronJob")
+
+
+@transition("operations", source="Kubernetes API reference: immutable fields", sees=(Answered,))
+def every_change_is_accepted(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """The API server accepts every object that a user creates or patches."""
+    for seen in observed:
+        answer = seen.response
+        if seen.process == KUBECTL and not answer.ok and not isinstance(seen.request, Get | Delete):
+            why = "; ".join(dict.fromkeys(f"{c.field}: {c.message}" for c in answer.causes))
+            yield f"{' '.join(target_of(seen.request))} is rejected: {why or answer.message}"
+
+
+@transition("operations", source="Kubernetes documentation: Service", sees=(ApiEvent,))
+def a_changed_service_keeps_a_backend(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A port of a Service that had a ready pod still has one after the Service is changed."""
+    for seen in observed:
+        if seen.kind != Service.kind or seen.before is None or seen.verb == "deleted":
+            continue
+        old, new = seen.before, seen.obj
+        was, now = _ready_pods(after, old), _ready_pods(after, new)
+        if was and new.spec.selector and not now:
+            wanted = new.spec.selector.items() - was[0].metadata.labels.items()
+            labels = ", ".join(f"{key}={value}" for key, value in sorted(wanted))
+            yield f"Service {seen.key} has no ready endpoints: no running pod has the label {labels}"
+            continue
+        ports = {(port.port, port.protocol): port for port in old.spec.ports}
+        for port in new.spec.ports if now else ():
+            earlier = ports.get((port.port, port.protocol))
+            had = earlier is not None and any(_serves(pod, earlier) for pod in was)
+            if had and not any(_serves(pod, port) for pod in now):
+                yield (
+                    f"Service {seen.key} has no backend for port {port.port}: no running pod has "
+                    f"the targetPort {port.target_port}"
+                )
+
+
+def _ready_pods(plane: ControlPlane, service: Service) -> list[Pod]:
+    return [
+        pod
+        for pod in plane.objects(Pod.kind)
+        if service.spec.selector
+        and pod.metadata.namespace == service.metadata.namespace
+        and service.spec.selector.items() <= pod.metadata.labels.items()
+        and is_ready(pod)
+        and not is_deleting(pod)
+    ]
+
+
+def _serves(pod: Pod, port: ServicePort) -> bool:
+    """Return whether the pod lists or probes the target port. One with no ports has any number."""
+    target = port.target_port or port.port
+    containers = (*pod.spec.init_containers, *pod.spec.containers)
+    known = {each for c in containers for p in c.ports for each in (p.container_port, p.name)}
+    probes = (c.readiness_probe.rest for c in containers if c.readiness_probe is not None)
+    handlers = (probe.get(name) for probe in probes for name in ("httpGet", "tcpSocket", "grpc"))
+    known |= {each["port"] for each in handlers if each and isinstance(each.get("port"), int)}
+    return target in known or (isinstance(target, int) and not known)
+
+
+@transition("operations", source="Helm documentation: helm upgrade", sees=(Answered,))
+def nothing_in_use_is_deleted(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """A user deletes no object that a remaining object refers to."""
+    for seen in observed:
+        if seen.process == KUBECTL and isinstance(seen.request, Delete) and seen.response.ok:
+            gone = before.stored_object(seen.request.kind, seen.request.key)
+            stored = (each.value for each in after.store.keys.values())
+            users = [
+                f"{obj.kind} {key_of(obj)}"
+                for obj in stored
+                if not is_deleting(obj) and controller_of(obj) is None and _uses(obj, gone)
+            ]
+            if users:
+                more = f" and {len(users) - 3:,} more" if len(users) > 3 else ""
+                yield f"{gone.kind} {key_of(gone)} is deleted while in use by {', '.join(users[:3])}{more}"
+
+
+def _uses(obj: Any, other: Any) -> bool:
+    name, space = other.metadata.name, other.metadata.namespace
+    if other.kind == "Namespace":
+        return obj.metadata.namespace == name and obj.kind in (*_POD_OWNERS, "Service")
+    if other.kind == "CustomResourceDefinition":
+        return bool(obj.kind == f"{other.spec.names.kind}.{other.spec.group}")
+    if obj.kind in ("RoleBinding", "ClusterRoleBinding"):
+        role = encode_object(obj).get("roleRef", {})
+        is_named = (role.get("kind"), role.get("name")) == (other.kind, name)
+        return is_named and space in ("", obj.metadata.namespace)
+    if obj.kind == "Ingress":
+        return other.kind == Service.kind and any(w.service == key_of(other) for w in ways_of(obj))
+    pod = _template_pod(obj) if obj.kind in _POD_OWNERS else None
+    if pod is None:
+        return False
+    if other.kind == Service.kind:
+        is_governing = (obj.metadata.namespace, getattr(obj.spec, "service_name", "")) == (space, name)
+        return is_governing or _calls(pod, other)
+    return any(each.name == f"{other.kind} {key_of(other)}" for each in _needs(pod))
+
+
+def _template_pod(obj: Any) -> Pod:
+    if isinstance(obj, Pod):
+        return obj
+    spec = obj.spec.job_template.spec if obj.kind == "CronJob" else obj.spec
+    return Pod(obj.metadata, spec.template.spec)
+
+
+def _needs(pod: Pod) -> Iterator[Reference]:
+    """Yield the objects without which the pod cannot be created or started."""
+    space, fields = pod.metadata.namespace, pod.spec.rest
+    yield from (each for each in in_volumes(pod) if not each.optional)
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        yield from (each for each in in_environment(pod, container) if not each.optional)
+    for volume in fields.get("volumes") or ():
+        if claim := volume.get("persistentVolumeClaim"):
+            yield Reference("PersistentVolumeClaim", f"{space}/{claim.get('claimName')}")
+    if (account := fields.get("serviceAccountName") or "default") != "default":
+        yield Reference("ServiceAccount", f"{space}/{account}")
+    for name, kind in (("priorityClassName", "PriorityClass"), ("runtimeClassName", "RuntimeClass")):
+        if fields.get(name):
+            yield Reference(kind, fields[name])
+
+
+def _calls(pod: Pod, service: Service) -> bool:
+    """Return whether a variable or an argument of the pod has the Service as a host."""
+    name, space = re.escape(service.metadata.name), re.escape(service.metadata.namespace)
+    host = rf"(?<![\w.-]){name}\.{space}(\.svc|(?![\w.-]))"
+    if pod.metadata.namespace == service.metadata.namespace:
+        host += rf"|(://|@){name}(?![\w.-])|(?<![\w./-]){name}:\d+(?![\w.-])"
+        host += rf"|(?i:host|hostname|addr|address|server)={name}(?![\w.-])"
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        words = [*(container.rest.get("command") or ()), *(container.rest.get("args") or ())]
+        words += [f"{e['name']}={e.get('value', '')}" for e in container.rest.get("env") or ()]
+        if re.search(host, " ".join(words)):
+            return True
+    return False
+
+
+@transition("operations", source="Helm documentation: Chart Hooks", sees=(Answered,))
+def a_hook_finds_what_it_needs(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """A Job or pod that a user creates, and waits for, needs nothing that is only applied later."""
+    later = {f"{obj.kind} {key_of(obj)}" for obj in after.config.edits}
+    for seen in observed:
+        hook = seen.request.obj if isinstance(seen.request, Create) else None
+        if seen.process != KUBECTL or hook is None or hook.kind not in ("Job", Pod.kind):
+            continue
+        for each in _needs(_template_pod(hook)):
+            lead, found = f"{hook.kind} {key_of(hook)} needs", after.stored_object(each.kind, each.key)
+            if found is None and each.name in later:
+                yield f"{lead} {each.name}, which does not exist yet"
+            for key in each.entries if found is not None else ():
+                if key not in (*found.data, *(found.rest.get("binaryData") or ())):
+                    yield f"{lead} the key {key} of {each.name}, which does not exist yet"
+
+
+@eventually(
+    "operations",
+    source="Kubernetes documentation: Deployments, complete Deployment; StatefulSets; DaemonSets",
+    within=rounds_to_converge,
+    ghosts=(refusals,),
+)
+def every_rollout_finishes(plane: ControlPlane, refused: RejectionsByWorkload) -> Iterator[str]:
+    """Every workload eventually reports that all its pods are updated and ready.
+
+    A paused, OnDelete or partitioned rollout only needs its pods to be ready.
+    """
+    for owner in long_running_workloads(plane):
+        wanted, updated, ready, total = _progress(owner)
+        is_seen = owner.status.observed_generation >= owner.metadata.generation
+        if is_seen and ready >= wanted and (_is_held(owner) or updated >= max(wanted, total)):
+            continue
+        yield f"{owner.kind} {key_of(owner)} {STALLS_SUFFIX}"
+        yield f"{updated} of {wanted:,} pods are updated, and {ready} pods are ready"
+        pods = [
+            pod
+            for pod in plane.objects(Pod.kind)
+            if pod.metadata.namespace == owner.metadata.namespace
+            and selector_matches(owner.spec.selector, pod.metadata.labels)
+            and not is_terminal(pod)
+        ]
+        why = refused.get(owner.metadata.uid)
+        yield from (why,) if why else explain_missing_pods(plane, pods)
+
+
+def _progress(owner: Any) -> tuple[int, int, int, int]:
+    """Return the numbers of desired, updated, ready and existing pods."""
+    status = owner.status
+    if owner.kind == "DaemonSet":
+        wanted = status.desired_number_scheduled
+        return wanted, status.updated_number_scheduled, status.number_ready, wanted
+    updated = getattr(status, "updated_replicas", status.replicas)
+    return owner.spec.replicas, updated, status.ready_replicas, status.replicas
+
+
+def _is_held(owner: Any) -> bool:
+    strategy = getattr(owner.spec, "update_strategy", None)
+    if strategy is None:
+        return bool(getattr(owner.spec, "paused", False))
+    return strategy.type == "OnDelete" or bool(getattr(strategy.rolling_update, "partition", 0))

@@ -1,0 +1,77 @@
+"""The finding types of upgrades, and a check for versions in fields that an upgrade cannot change.
+
+The upgrade itself is simulated in ``checks/upgrade/``, if an old version is given.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests import Manifests
+
+REJECTED = FindingType("upgrade-rejected", "Upgrade is rejected")
+HOOK_STUCK = FindingType("upgrade-hook-stuck", "Pre-upgrade hook never completes")
+STALLS = FindingType("upgrade-stalls", "Rollout stalls during the upgrade")
+OUTAGE = FindingType("upgrade-outage", "Upgrade causes an outage")
+REMOVED_IN_USE = FindingType("upgrade-removes-used-object", "Upgrade deletes an object in use")
+DATA_LOST = FindingType("upgrade-loses-data", "Upgrade leaves stored data behind")
+REPLICAS_RESET = FindingType("upgrade-resets-replicas", "Upgrade scales a workload to one pod")
+REDUCED = FindingType("upgrade-capacity-unchecked", "Capacity for the upgrade is not checked")
+VERSION_LABEL = FindingType("version-label-breaks-upgrade", "Version label breaks the next upgrade")
+
+FINDING_TYPES = (
+    *(REJECTED, HOOK_STUCK, STALLS, OUTAGE, REMOVED_IN_USE),
+    *(DATA_LOST, REPLICAS_RESET, REDUCED, VERSION_LABEL),
+)
+
+_VERSION_LABELS = ("helm.sh/chart", "app.kubernetes.io/version")
+_MAYBE_VERSION = re.compile(r"(^|[/._-])(chart|(app|chart)?[-_]?version)$", re.IGNORECASE)
+_RELEASE_NUMBER = re.compile(r"\d+\.\d+\.\d+")
+
+
+def _version_labels(labels: Mapping[str, str], name: str) -> list[str]:
+    """Return the labels that change with each release, unless the object's name does too.
+
+    ``version: v1``, as service meshes use it, names a variant and is not one of them.
+    """
+    return [
+        key
+        for key, value in labels.items()
+        if (key in _VERSION_LABELS or (_MAYBE_VERSION.search(key) and _RELEASE_NUMBER.search(value)))
+        and re.search(r"\d", value)
+        and not name.endswith(("-" + value, "-" + value.replace(".", "-")))
+    ]
+
+
+def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Warn of version labels in selectors and claim templates."""
+    stand_ins = {each.title for each in manifests.stand_ins}
+    for kind in ("Deployment", "StatefulSet", "DaemonSet", "Service"):
+        for obj in manifests.of_kind(kind):
+            title, selector = kind_and_key_of(obj), obj.spec.selector
+            if kind == "Service":
+                fields = {"spec.selector": selector}
+                effect = "the next version has no endpoints until a new pod is ready"
+            else:
+                fields = {"spec.selector.matchLabels": selector.match_labels if selector else {}}
+                effect = "the next version is rejected, because that field is immutable"
+            for number, each in enumerate(getattr(obj.spec, "volume_claim_templates", ())):
+                labels = (each.get("metadata") or {}).get("labels") or {}
+                fields[f"spec.volumeClaimTemplates[{number}].metadata.labels"] = labels
+            for path, labels in fields.items() if title not in stand_ins else ():
+                if keys := _version_labels(labels, obj.metadata.name):
+                    yield ManifestFinding(
+                        VERSION_LABEL.id,
+                        (f"{title} has {' and '.join(keys)} in {path}: {effect}",),
+                        "use only labels that are the same in every version there",
+                        Severity.WARNING,
+                        about=title,
+                        field_path=f"{path}.{keys[0]}",
+                    )
+
+
+STATIC_CHECKS = (check_version_labels,)

@@ -1,0 +1,229 @@
+"""Explains an upgrade's failures, and reports what the model does not simulate: Helm's own rules,
+lost data, and references from objects that are left out of the simulation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules import upgrades as types
+from wavetank.checks.upgrade.cluster import WEBHOOK_KINDS
+from wavetank.checks.upgrade.patches import manifest_of, previous_manifest
+from wavetank.checks.upgrade.plan import (
+    DELETE_POLICY,
+    KEEP,
+    Change,
+    Entry,
+    Upgrade,
+    entries_of,
+    is_in_release,
+    release_of,
+)
+from wavetank.inventory.installation import HELM_HOOK
+from wavetank.manifests.adapters.gateway_api import ROUTES, referent, service_backends
+from wavetank.model.api.objects import encode_object
+
+_FIXED_IN_STATEFUL_SET = ("selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy")
+_ORPHAN = "delete it with kubectl delete --cascade=orphan before the upgrade"
+
+_FIXES = (
+    ("", "spec.strategy", "set spec.strategy.rollingUpdate: null, or patch the strategy first"),
+    ("StatefulSet", "spec.volumeClaimTemplates", f"keep the templates (resize the claims themselves), or {_ORPHAN}"),
+    ("", "spec.selector", "keep the old selector (new labels can go in the pod template alone), or rename the workload"),
+    ("StatefulSet", "", f"keep the old value, or {_ORPHAN}"),
+    ("Job", "", "give the Job a new name in each version, or make it a Helm hook"),
+    ("PersistentVolumeClaim", "", "keep the old spec, or copy the data to a claim with a new name"),
+    ("ConfigMap", "", "give the new content a new name, and refer to that"),
+    ("Secret", "", "give the new content a new name, and refer to that"),
+    ("", "", "keep the old value, give the object a new name, or delete it before the upgrade"),
+)
+"""The fix for a rejected update, by the first row whose kind and field fit. "" fits all."""
+
+_REMOVAL_EFFECTS = {
+    "PersistentVolumeClaim": "it stays Terminating while pods use it; then its data is lost, and new pods stay Pending",
+    "ServiceAccount": "running pods lose their API access, and no new pod can be created",
+    "Service": "its name no longer resolves, so requests to it fail",
+    "CustomResourceDefinition": "all custom resources of its kind are deleted with it",
+    "Namespace": "everything in it is deleted with it",
+    "Role": "the binding's subjects lose their permissions",
+    "ClusterRole": "the binding's subjects lose their permissions",
+}
+
+
+def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> ManifestFinding:
+    """Return the finding for a rejected request, with the field that has changed."""
+    entry, path, severity = change.entry, evidence.partition("rejected: ")[2].partition(":")[0], Severity.WRONG
+    story = [f"{upgrade.command} fails: {evidence}"]
+    fix = "raise the quota" if "quota" in evidence else "change the object so that it is admitted"
+    if change.old is not None:
+        old, new = encode_object(change.old.obj), encode_object(entry.obj)
+        paths = [path]
+        if entry.obj.kind == "StatefulSet" and path == "spec":
+            paths = [f"spec.{name}" for name in _FIXED_IN_STATEFUL_SET]
+        elif entry.obj.kind == "PersistentVolumeClaim":
+            paths = [f"spec.{name}" for name in new["spec"]]
+        found = [each for at in paths for each in _differences(_at(old, at), _at(new, at), at)]
+        if entry.obj.kind not in ("Secret", "ConfigMap"):
+            story += [f"{at} changes from {_shown(a)} to {_shown(b)}" for at, a, b in found[:3]]
+        path = found[0][0] if found else path
+        if [each[:2] for each in found] == [("spec.storageClassName", None)]:
+            severity = Severity.WARNING
+            story.append("this is accepted only if the claim already has that class, as the default")
+        if "quota" not in evidence:
+            fix = next(f for kind, at, f in _FIXES if kind in ("", entry.obj.kind) and path.startswith(at))
+        if "resize" in evidence:
+            fix = "set allowVolumeExpansion: true on the StorageClass, or keep the old size"
+    return ManifestFinding(
+        types.REJECTED.id,
+        tuple(story),
+        fix,
+        severity,
+        about=entry.name,
+        field_path="" if " " in path else path,
+    )
+
+
+def _at(data: Any, path: str) -> Any:
+    for name in path.partition("[")[0].split("."):
+        data = data.get(name) if isinstance(data, dict) else None
+    return data
+
+
+def _differences(old: Any, new: Any, path: str) -> Iterator[tuple[str, Any, Any]]:
+    """Yield the path and both values of each field that differs."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        for key in sorted(old.keys() | new.keys()):
+            if not key.endswith(("controller-uid", "job-name")):
+                yield from _differences(old.get(key), new.get(key), f"{path}.{key}")
+    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        for number, pair in enumerate(zip(old, new, strict=True)):
+            yield from _differences(*pair, f"{path}[{number}]")
+    elif old != new:
+        yield path, old, new
+
+
+def _shown(value: Any) -> str:
+    if isinstance(value, list):
+        return f"a list of {len(value)}"
+    text = "unset" if value is None else repr(value)
+    return text if len(text) <= 80 else f"{text[:76]} ..."
+
+
+def explain_removal(upgrade: Upgrade, gone: Entry) -> tuple[str, str]:
+    """Return the effect of deleting an object that is in use, and the fix."""
+    usual = "running pods continue, but a new or restarted pod cannot start"
+    effect = _REMOVAL_EFFECTS.get(gone.obj.kind, usual)
+    keep = f", or annotate it with {KEEP}: keep first" if upgrade.tool == "helm" else ""
+    return (
+        f"the new manifests lack it, so {upgrade.command} deletes it: {effect}",
+        f"keep the {gone.obj.kind} in the manifests, or remove the references to it{keep}",
+    )
+
+
+def review_upgrade(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+    """Yield the findings that need no simulation."""
+    yield from _check_ownership(upgrade)
+    yield from _check_unsimulated_users(upgrade)
+    yield from _check_lost_data(upgrade)
+    for change in upgrade.changes:
+        if change.old is not None and change.new is not None:
+            yield from _check_removed_fields(upgrade, change.old, change.new)
+
+
+def _check_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+    """Report the objects that exist already, and that Helm therefore refuses to create."""
+    if upgrade.tool != "helm":
+        return
+    before = entries_of(upgrade.old)
+    release = release_of(upgrade.running, entries_of(upgrade.new))
+    for change in upgrade.changes:
+        new, old = change.new, before.get(change.entry.name)
+        if new is None or old is None or "/crds/" in new.place.template:
+            continue
+        hook, policy = old.annotation(HELM_HOOK), old.annotation(DELETE_POLICY)
+        is_left = ("install" in hook or "upgrade" in hook) and (old.is_live or "hook-succeeded" not in policy)
+        if change.hook:
+            if is_left and "before-hook-creation" not in (new.annotation(DELETE_POLICY) or "before-hook-creation"):
+                why, fix = "is left from the last run of its hook", f"add before-hook-creation to {DELETE_POLICY}"
+            else:
+                continue
+        elif is_left or (old.is_live and release and not is_in_release(old, release)):
+            why = "was created as a hook" if is_left else "belongs to no release, or to another"
+            why += ", so Helm does not adopt it (invalid ownership metadata)"
+            fix = "delete it before the upgrade, or pass --take-ownership to helm"
+        else:
+            continue
+        story = f"helm upgrade fails: {new.name} already exists. It {why}"
+        yield ManifestFinding(types.REJECTED.id, (story,), fix, about=new.name)
+
+
+def _check_unsimulated_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+    """Report deleted Services that a route or a webhook still names."""
+    users: dict[str, str] = {}
+    for route in (each for each in upgrade.new.resources if each.qualified_kind in ROUTES):
+        users |= {"/".join(referent(route, path)): route.title for path in service_backends(route)}
+    for obj in (obj for kind in WEBHOOK_KINDS for obj in upgrade.new.of_kind(kind)):
+        for webhook in encode_object(obj).get("webhooks", ()):
+            if service := webhook.get("clientConfig", {}).get("service"):
+                key = f"{service.get('namespace')}/{service.get('name')}"
+                users[key] = f"{obj.kind} {obj.metadata.name}"
+    deleted = upgrade.deleted
+    for key, user in users.items():
+        if gone := deleted.get(f"Service {key}"):
+            effect, fix = explain_removal(upgrade, gone)
+            story = f"{gone.name} is deleted while in use by {user}", effect
+            yield ManifestFinding(types.REMOVED_IN_USE.id, story, fix, about=gone.name)
+
+
+def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+    created = [each.entry for each in upgrade.changes if each.old is None]
+    successors = [e for e in created if e.obj.kind == "StatefulSet" and e.obj.spec.volume_claim_templates]
+    for gone in upgrade.deleted.values():
+        if gone.obj.kind == "PersistentVolumeClaim":
+            story = f"{upgrade.command} deletes {gone.name}, and by default its volume's data"
+            fix = "keep the claim and its name, or back up the data first"
+        elif gone.obj.kind == "StatefulSet" and gone.obj.spec.volume_claim_templates and successors:
+            story = (
+                f"{successors[0].name} replaces {gone.name}, and starts with empty volumes, "
+                "because the names of claims contain that of their StatefulSet"
+            )
+            fix = "keep the StatefulSet's name, or migrate the data"
+        else:
+            continue
+        yield ManifestFinding(types.DATA_LOST.id, (story,), fix, Severity.WARNING, about=gone.name)
+
+
+def _check_removed_fields(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[ManifestFinding]:
+    if new.obj.kind not in ("Deployment", "StatefulSet"):
+        return
+    before, after = previous_manifest(old).get("spec", {}), manifest_of(new).get("spec", {})
+    if "replicas" in before and "replicas" not in after and old.obj.spec.replicas > 1:
+        yield ManifestFinding(
+            types.REPLICAS_RESET.id,
+            (
+                f"{new.name} drops from {old.obj.spec.replicas} replicas to 1 until an autoscaler "
+                "reacts, because a field that is removed from a manifest gets its default",
+            ),
+            "remove spec.replicas from the last applied manifest first (kubectl apply "
+            "edit-last-applied), or upgrade when one pod is enough",
+            Severity.WARNING,
+            about=new.name,
+            field_path="spec",
+        )
+    is_switched = new.obj.kind == "Deployment" and (
+        (old.obj.spec.strategy.type, new.obj.spec.strategy.type) == ("RollingUpdate", "Recreate")
+    )
+    if is_switched and upgrade.tool == "helm" and not before.get("strategy", {}).get("rollingUpdate"):
+        yield ManifestFinding(
+            types.REJECTED.id,
+            (
+                f"{new.name} changes to strategy Recreate, which server-side apply (the default "
+                "for releases of Helm 4) rejects: the defaulted spec.strategy.rollingUpdate remains",
+            ),
+            "patch the strategy before the upgrade, or pass --server-side=false to helm",
+            Severity.WARNING,
+            about=new.name,
+            field_path="spec.strategy",
+        )

@@ -1,0 +1,182 @@
+"""The simulated cluster of an upgrade: the old objects, and the requests as user actions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.checks.small_cluster import estimate_pods, isolate_objects
+from wavetank.checks.upgrade.patches import patch_for
+from wavetank.checks.upgrade.plan import Change, Upgrade
+from wavetank.inventory.configuration import build_kube_config
+from wavetank.inventory.installation import as_initial_object, as_installed
+from wavetank.inventory.nodes import get_or_generate_nodes
+from wavetank.inventory.placeholders import (
+    DEFAULT_STORAGE_CLASS,
+    PLACEHOLDER_PROVISIONER,
+    find_external_dependencies,
+    generate_pod_classes,
+)
+from wavetank.inventory.workloads import kind_and_key_of, with_replicas_at_most
+from wavetank.manifests import Manifests
+from wavetank.model.api.claims import DEFAULT_CLASS, class_name
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.storage import StorageClass
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.edit_operations import PatchObject
+from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.cluster.users import Apply, DeleteObject
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+MAX_WHOLE_CLUSTER = 300
+"""The most pods and nodes that are simulated. Of a larger cluster, only the release is."""
+
+MAX_REDUCED_REPLICAS = 4
+
+WEBHOOK_KINDS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
+"""Left out, because a simulated webhook would reject every request. They are assumed to admit."""
+
+
+@frozen(eq=False)
+class UpgradeCluster:
+    """The ``config`` of the old cluster, and the ``steps``: each change with its action.
+
+    - ``has_nodes``: whether its nodes are the user's, all of them.
+    - ``is_reduced``: whether the cluster was too large to be simulated whole.
+    """
+
+    config: KubeConfig
+    steps: tuple[tuple[Change, Action], ...]
+    has_nodes: bool
+    is_reduced: bool
+
+
+def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
+    """Return the cluster in which the upgrade is simulated."""
+    entries = [e for e in upgrade.running.values() if e.obj.kind not in WEBHOOK_KINDS]
+    old = evolve(
+        upgrade.old, objects=tuple(e.obj for e in entries), places=tuple(e.place for e in entries)
+    )
+    config, _ = build_kube_config(as_installed(old))
+    both = Manifests((*old.objects, *upgrade.new.objects))
+    given = old.of_kind("Node") or upgrade.new.of_kind("Node")
+    changes = [each for each in upgrade.changes if each.entry.obj.kind not in WEBHOOK_KINDS]
+    live = {kind_and_key_of(obj): obj for obj in config.objects}
+    for each in changes:
+        if each.old is not None and each.old.name not in live:  # a Job that has finished
+            live[each.old.name] = as_initial_object(each.old.obj)
+    live |= {kind_and_key_of(obj): obj for obj in generate_pod_classes(both)}
+    for each in changes:
+        if each.old is None:
+            live.pop(each.entry.name, None)  # a placeholder for a class that is created now
+    nodes = get_or_generate_nodes(Manifests(given) if given else both)
+    config = evolve(config, nodes=nodes, objects=tuple(live.values()))
+    is_reduced = estimate_pods(config) + len(nodes) > MAX_WHOLE_CLUSTER
+    if is_reduced:
+        config = _reduced(config, changes)
+        live = {kind_and_key_of(obj): obj for obj in config.objects}
+    patches: list[ObjectPatch] = []
+    edits: list[Any] = []
+    steps: list[tuple[Change, Action]] = []
+    for each in changes:
+        name = each.entry.name
+        if each.new is None:
+            steps.append((each, DeleteObject(name)))
+        elif each.old is None:
+            obj = as_initial_object(each.new.obj)
+            edits.append(with_replicas_at_most(obj, MAX_REDUCED_REPLICAS) if is_reduced else obj)
+            steps.append((each, Apply(name)))
+        elif patch := patch_for(
+            each.old, each.new, live[name], is_server_side=upgrade.tool == "server-side"
+        ):
+            patch = _without_replicas(patch) if is_reduced else patch
+            steps.append((each, PatchObject(len(patches), key_of(live[name]), patch.summary())))
+            patches.append(patch)
+    config = evolve(
+        config,
+        objects=_with_storage(config.objects, edits, patches),
+        edits=tuple(edits),
+        patches=tuple(patches),
+        granted=tuple(_granted(upgrade, config.objects, edits)),
+        wishes=len(steps),
+        images=(),
+        faults=FrozenMap(),
+    )
+    return UpgradeCluster(config, tuple(steps), bool(given) and not is_reduced, is_reduced)
+
+
+def _reduced(config: KubeConfig, changes: list[Change]) -> KubeConfig:
+    """Keep only the objects that the upgrade touches, with few replicas."""
+    touched = {each.entry.name for each in changes}
+    objects = [
+        with_replicas_at_most(obj, MAX_REDUCED_REPLICAS)
+        for obj in config.objects
+        if kind_and_key_of(obj) in touched or obj.kind == StorageClass.kind
+    ]
+    return isolate_objects(config, objects, 2 * MAX_REDUCED_REPLICAS)
+
+
+def _without_replicas(patch: ObjectPatch) -> ObjectPatch:
+    spec = patch.body.get("spec")
+    if not isinstance(spec, FrozenMap) or "replicas" not in spec:
+        return patch
+    return evolve(patch, body=patch.body.set("spec", spec.discard("replicas")))
+
+
+def _with_storage(
+    objects: tuple[Any, ...], edits: list[Any], patches: list[ObjectPatch]
+) -> tuple[Any, ...]:
+    """Let the claims bind if one is changed, because only a bound claim can grow.
+
+    A class that the input lacks is assumed to allow expansion.
+    """
+    if not any(each.kind == "PersistentVolumeClaim" and "spec" in each.body for each in patches):
+        return objects
+    given = [
+        obj
+        for obj in objects
+        if obj.kind != StorageClass.kind or obj.provisioner != PLACEHOLDER_PROVISIONER
+    ]
+    classes = [obj for obj in (*given, *edits) if obj.kind == StorageClass.kind]
+    names = {name for obj in (*given, *edits) for name in _class_names(obj) if name}
+    names -= {each.metadata.name for each in classes}
+    added = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in sorted(names)]
+    if not any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes):
+        added.append(DEFAULT_STORAGE_CLASS)
+    expanding = (evolve(each, rest=each.rest.set("allowVolumeExpansion", True)) for each in added)
+    return (*expanding, *given)
+
+
+def _class_names(obj: Any) -> Iterator[str | None]:
+    if obj.kind == "PersistentVolumeClaim":
+        yield class_name(obj)
+    for template in obj.spec.volume_claim_templates if obj.kind == "StatefulSet" else ():
+        yield (template.get("spec") or {}).get("storageClassName")
+
+
+def _granted(upgrade: Upgrade, objects: tuple[Any, ...], edits: list[Any]) -> Iterator[str]:
+    """Yield the missing objects that are assumed to exist.
+
+    One that only the new pods need is missing if a dump lists its kind in that namespace.
+    """
+    before = set(find_external_dependencies(objects))
+    created = set(map(kind_and_key_of, edits))
+    live = [each.obj for each in upgrade.running.values() if each.is_live]
+    listed = {f"{obj.kind} {obj.metadata.namespace}" for obj in live if not _is_built_in(obj)}
+    has_makers = any(obj.kind == "Job" for obj in edits)
+    for name in find_external_dependencies((*objects, *upgrade.new.objects)):
+        where, _, short = name.partition("/")
+        is_absent = where in listed and name not in upgrade.running and name not in before
+        if not is_absent or has_makers or short in upgrade.new.promised:
+            yield name
+    hooks = (name for name in map(kind_and_key_of, upgrade.new.objects) if name not in created)
+    yield from (name for name in hooks if name not in upgrade.running and name not in before)
+    yield from sorted(before)
+
+
+def _is_built_in(obj: Any) -> bool:
+    """Return whether every namespace has the object, which then says nothing about a dump."""
+    return bool(obj.metadata.name == "kube-root-ca.crt")

@@ -1,0 +1,264 @@
+"""The creations, patches and deletions with which a tool turns old manifests into new ones.
+
+Follows ``helm upgrade`` (pkg/action/upgrade.go and pkg/kube/client.go of helm/helm): pre-upgrade
+hooks by weight, then the release's objects in the order of their kinds, then the deletion of those
+that the new release lacks, then post-upgrade hooks. ``kubectl apply`` has no hooks, and deletes
+only with ``--prune``. It gets Helm's order too, so that no result depends on the order of files.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.inventory.installation import HELM_HOOK, is_initial_object
+from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.manifests.dump import read_dump
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.ordering import PREREQUISITE_KINDS, in_canonical_order
+from wavetank.model.api.meta import controller_of
+from wavetank.support.errors import BadInput, did_you_mean
+
+TOOLS = {
+    "helm": "helm upgrade",
+    "server-side": "server-side apply",
+    "kubectl": "kubectl apply",
+    "kubectl-prune": "kubectl apply --prune",
+}
+"""The ways to apply manifests, each with its name in messages."""
+
+RELEASE_NAME, KEEP = "meta.helm.sh/release-name", "helm.sh/resource-policy"
+DELETE_POLICY = "helm.sh/hook-delete-policy"
+
+LARGE_DUMP_CHARS = 5_000_000
+"""From this size, the old input is read as a dump, without the lines of its fields."""
+
+_KIND_ORDER = (
+    *PREREQUISITE_KINDS,
+    *("DaemonSet", "Pod", "ReplicaSet", "Deployment", "HorizontalPodAutoscaler", "StatefulSet"),
+    *("Job", "CronJob", "IngressClass", "Ingress"),
+)
+
+SURROUNDING_KINDS = (
+    *("Node", "Namespace", "ResourceQuota", "LimitRange", "PriorityClass", "RuntimeClass"),
+    *("StorageClass", "ConfigMap", "Secret", "ServiceAccount"),
+)
+"""The kinds of a cluster that the new manifests depend on, even if they do not contain them."""
+
+
+@frozen(eq=False)
+class Entry:
+    """An object, ``obj``, with its location, ``place``."""
+
+    obj: Any
+    place: SourceLocation
+
+    @property
+    def name(self) -> str:
+        """The kind and key: ``Service default/web``."""
+        return kind_and_key_of(self.obj)
+
+    def annotation(self, name: str) -> str:
+        """Return the value of an annotation, or ""."""
+        return str(self.obj.metadata.annotations.get(name, ""))
+
+    @property
+    def is_live(self) -> bool:
+        """Whether the object comes from a cluster, and not from a manifest."""
+        return bool(self.obj.metadata.uid)
+
+
+@frozen(eq=False)
+class Change:
+    """One request: ``old`` is None for a creation, and ``new`` for a deletion.
+
+    ``hook`` is the Helm hook that it belongs to, or "".
+    """
+
+    old: Entry | None
+    new: Entry | None
+    hook: str = ""
+
+    @property
+    def entry(self) -> Entry:
+        """The new object, or the deleted one."""
+        found = self.new or self.old
+        assert found is not None
+        return found
+
+
+@frozen(eq=False)
+class Upgrade:
+    """An upgrade from ``old`` to ``new`` with ``tool``, a key of :data:`TOOLS`.
+
+    - ``running``: the old objects that exist when it begins, by kind and key.
+    - ``changes``: its requests in order, including patches that change nothing.
+    """
+
+    old: Manifests
+    new: Manifests
+    tool: str
+    running: dict[str, Entry]
+    changes: tuple[Change, ...]
+
+    @property
+    def command(self) -> str:
+        """The name of the tool in messages."""
+        return TOOLS[self.tool]
+
+    @property
+    def deleted(self) -> dict[str, Entry]:
+        """The objects that it deletes, by kind and key."""
+        return {each.entry.name: each.entry for each in self.changes if each.new is None}
+
+
+def entries_of(manifests: Manifests) -> dict[str, Entry]:
+    """Return the named objects by kind and key."""
+    entries = map(Entry, manifests.objects, manifests.places)
+    return {each.name: each for each in entries if each.obj.metadata.name}
+
+
+def plan_upgrade(paths: Sequence[str], new: Manifests, tool: str = "auto") -> Upgrade:
+    """Read the old manifests or dump, and plan the upgrade to ``new``. Raises ``BadInput``."""
+    if tool != "auto" and tool not in TOOLS:
+        known = ("auto", *TOOLS)
+        raise BadInput(
+            f"unknown tool {tool!r}{did_you_mean(tool, known)}; choose from: {', '.join(known)}"
+        )
+    old = in_canonical_order(with_stand_ins(read_dump(paths, LARGE_DUMP_CHARS)))
+    before, after = entries_of(old), entries_of(new)
+    tool = _choose_tool(before, after) if tool == "auto" else tool
+    has_hooks = not tool.startswith("kubectl")
+    running = {
+        name: each
+        for name, each in before.items()
+        if not (has_hooks and each.annotation(HELM_HOOK)) and not _is_recreated(each, after.get(name))
+    }
+    applied = sorted((e for e in after.values() if is_initial_object(e.obj)), key=_rank)
+    hooks = [each for each in applied if has_hooks and each.annotation(HELM_HOOK)]
+    release = [each for each in applied if each not in hooks]
+    kept = {each.name for each in release}
+    kept |= {f"{each.qualified_kind} {key}" for each in new.resources for key in _keys(each)}
+    gone = [] if tool == "kubectl" else _find_gone(running, after, kept, has_hooks)
+    changes = (
+        *_hook_changes(hooks, "pre-upgrade", running),
+        *(Change(running.get(each.name), each) for each in release),
+        *(Change(each, None) for each in sorted(gone, key=_rank, reverse=True)),
+        *_hook_changes([e for e in hooks if "pre-upgrade" not in e.annotation(HELM_HOOK)], "post-upgrade", running),
+    )
+    return Upgrade(old, new, tool, running, changes)
+
+
+def _keys(resource: Any) -> tuple[str, str]:
+    """Return the keys that a custom resource has if it is namespaced, and if it is not."""
+    return f"{resource.namespace}/{resource.name}", resource.name
+
+
+def _rank(entry: Entry) -> tuple[int, str]:
+    kind = entry.obj.kind
+    return _KIND_ORDER.index(kind) if kind in _KIND_ORDER else len(_KIND_ORDER), entry.name
+
+
+def _choose_tool(before: dict[str, Entry], after: dict[str, Entry]) -> str:
+    """A cluster records its tool. Two sets of manifests are two versions of one whole."""
+    if any(each.is_live for each in before.values()):
+        is_release = any(e.annotation(RELEASE_NAME) for name, e in before.items() if name in after)
+        return "helm" if is_release else "kubectl"
+    is_chart = any(
+        each.place.template
+        or each.annotation(HELM_HOOK)
+        or each.annotation(KEEP)
+        or "helm.sh/chart" in each.obj.metadata.labels
+        or each.obj.metadata.labels.get("app.kubernetes.io/managed-by") == "Helm"
+        for each in (*before.values(), *after.values())
+    )
+    return "helm" if is_chart else "kubectl-prune"
+
+
+def _is_recreated(old: Entry, new: Entry | None) -> bool:
+    """Return whether a Job is gone by the next upgrade, or an object is replaced and not patched."""
+    if old.obj.kind == "Job" and not old.is_live:
+        if (old.place.tree and old.place.tree.plain()["spec"].get("ttlSecondsAfterFinished")) is not None:
+            return True
+    return new is not None and bool(
+        new.annotation("argocd.argoproj.io/hook")
+        or "Force=true" in new.annotation("argocd.argoproj.io/sync-options")
+        or new.annotation("kustomize.toolkit.fluxcd.io/force").lower() == "enabled"
+    )
+
+
+def release_of(running: dict[str, Entry], after: dict[str, Entry]) -> tuple[str, str] | None:
+    """Return the name and namespace of the Helm release that has most of the new objects."""
+    found = [_release(each) for name, each in running.items() if name in after]
+    found = [each for each in found if each[0]]
+    return max(found, key=found.count, default=None)
+
+
+def _release(entry: Entry) -> tuple[str, str]:
+    return entry.annotation(RELEASE_NAME), entry.annotation("meta.helm.sh/release-namespace")
+
+
+def is_in_release(entry: Entry, release: tuple[str, str] | None) -> bool:
+    """Return whether a live object carries the annotations of this Helm release."""
+    return _release(entry) == release
+
+
+def _find_gone(
+    running: dict[str, Entry], after: dict[str, Entry], kept: set[str], is_helm: bool
+) -> list[Entry]:
+    """Return the old objects that the tool manages and the new manifests lack."""
+    release = release_of(running, after)
+    spaces = {each.obj.metadata.namespace for each in after.values()} - {""}
+    is_dump = any(each.is_live for each in running.values())
+
+    def is_managed(entry: Entry) -> bool:
+        if not is_dump:
+            return "/crds/" not in entry.place.template  # Helm never touches that folder again
+        if is_helm:
+            return is_in_release(entry, release)
+        is_applied = entry.annotation("kubectl.kubernetes.io/last-applied-configuration")
+        return bool(is_applied) and entry.obj.metadata.namespace in spaces
+
+    return [
+        each
+        for name, each in running.items()
+        if name not in kept
+        and is_initial_object(each.obj)
+        and controller_of(each.obj) is None
+        and is_managed(each)
+        and not (is_helm and each.annotation(KEEP) == "keep")
+        and "Prune=false" not in each.annotation("argocd.argoproj.io/sync-options")
+        and each.annotation("kustomize.toolkit.fluxcd.io/prune") != "disabled"
+    ]
+
+
+def _hook_changes(hooks: Sequence[Entry], event: str, running: dict[str, Entry]) -> Iterator[Change]:
+    def weight(entry: Entry) -> tuple[int, str]:
+        text = entry.annotation("helm.sh/hook-weight")
+        return int(text) if text.removeprefix("-").isdecimal() else 0, entry.obj.metadata.name
+
+    for each in sorted(hooks, key=weight):
+        if event in each.annotation(HELM_HOOK) and each.name not in running:
+            yield Change(None, each, event)
+
+
+def with_surroundings(upgrade: Upgrade) -> Manifests:
+    """Return the new manifests, with the remaining old objects that their pods depend on."""
+    new, deleted = upgrade.new, upgrade.deleted
+    present = entries_of(new)
+    spaces = {"", *(obj.metadata.namespace for obj in new.objects)}
+    around = [
+        each
+        for name, each in upgrade.running.items()
+        if each.obj.kind in SURROUNDING_KINDS
+        and each.obj.metadata.namespace in spaces
+        and name not in present
+        and name not in deleted
+    ]
+    objects = (*new.objects, *(each.obj for each in around))
+    places = (*new.places, *(each.place for each in around))
+    return in_canonical_order(evolve(new, objects=objects, places=places))

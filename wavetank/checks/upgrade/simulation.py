@@ -1,0 +1,243 @@
+"""Sends an upgrade's requests to the converged old cluster, and reports what goes wrong."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules import upgrades as types
+from wavetank.checks.timeline import summarize_run
+from wavetank.checks.upgrade.advice import explain_rejection, explain_removal, review_upgrade
+from wavetank.checks.upgrade.cluster import UpgradeCluster, build_cluster
+from wavetank.checks.upgrade.plan import Change, Upgrade
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
+from wavetank.invariants.operations.upgrades import STALLS_SUFFIX
+from wavetank.inventory.workloads import pod_of
+from wavetank.model.cluster.work import CatchUp
+from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.world import Action
+from wavetank.runs.run import Run
+from wavetank.traces.record import build_trace
+from wavetank.worlds import OPERATIONS_WORLD, layer_named
+
+MAX_WARM_UP_ROUNDS = 20
+"""The number of fair rounds after which an old cluster that has not converged is used as it is."""
+
+MAX_SUMMARY_LINES = 8
+
+CONTROLLER_TURNS = 4
+"""The turns in which a deletion reaches a workload's pods. No container starts that fast."""
+
+Step = tuple[Change, Action]
+
+
+def with_upgrade_findings(
+    upgrade: Upgrade, reported: Sequence[ManifestFinding]
+) -> list[ManifestFinding]:
+    """Return the findings of the upgrade, and those about the new manifests that are left."""
+    found = list(review_upgrade(upgrade))
+    cluster = build_cluster(upgrade)
+    if cluster.steps:
+        found += _Simulation(upgrade, cluster).findings(reported)
+    gone = [each.about for each in found if each.name == types.REMOVED_IN_USE.id]
+    patterns = [rf"\b{n.split()[0]} (\S+/)?{re.escape(n.split()[1].split('/')[-1])}(?![\w-])" for n in gone]
+
+    def is_repeated(finding: ManifestFinding) -> bool:
+        text = " ".join(finding.story)
+        return "not in the manifests" in text and any(re.search(each, text) for each in patterns)
+
+    return [*found, *(each for each in reported if not is_repeated(each))]
+
+
+class _Simulation:
+    """The runs of one upgrade. Each checks one invariant, from the same converged state."""
+
+    def __init__(self, upgrade: Upgrade, cluster: UpgradeCluster) -> None:
+        self.upgrade, self.cluster = upgrade, cluster
+        self.layer, self.config = layer_named(OPERATIONS_WORLD), cluster.config
+        first = self._start("every_rollout_finishes")
+        self.stuck = set(_stalls(first.findings[0].evidence)) if first.settle() else set()
+        rounds = MAX_WARM_UP_ROUNDS if first.calm is None or first.findings else first.calm.rounds
+        self.config = evolve(self.config, warm_up=rounds)
+
+    def _start(self, invariant: str) -> Run[Any]:
+        checker = Checker.of(self.layer, [invariant_named(self.layer, invariant)])
+        return Run(self.layer, self.config, checker)
+
+    def _violations(self, invariant: str, steps: Iterable[Step]) -> Iterator[tuple[Change, Run[Any]]]:
+        """Take the steps, and yield and undo each one that violates the invariant."""
+        start = run = self._start(invariant)
+        for change, action in steps:
+            after = Run.resume(run)
+            if not after.follow([action]):
+                run = after
+                continue
+            alone = Run.resume(start)
+            is_enough = alone.follow([action]) and alone.findings[0].evidence == after.findings[0].evidence
+            yield change, alone if is_enough else after
+
+    def findings(self, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
+        """Yield the findings. A failed hook or a rejection ends the upgrade, as it does in Helm."""
+        failures = [*self._check_hooks(), *self._check_rejections()]
+        yield from failures
+        if any(each.weight is Severity.WRONG for each in failures):
+            return
+        yield from self._check_services()
+        removals = list(self._check_removals())
+        yield from removals
+        if not removals:
+            yield from self._check_rollouts(reported)
+        if self.cluster.is_reduced:
+            yield ManifestFinding(
+                types.REDUCED.id,
+                ("the cluster is large, so the upgrade was simulated without its other workloads",),
+                "check capacity with `wavetank feasible --rollout`",
+                Severity.NOTE,
+            )
+
+    def _check_hooks(self) -> Iterator[ManifestFinding]:
+        hooks = [step for step in self.cluster.steps if step[0].hook == "pre-upgrade"]
+        for change, run in self._violations("a_hook_finds_what_it_needs", hooks):
+            yield _shown(
+                run,
+                types.HOOK_STUCK.id,
+                change.entry.name,
+                "Helm waits for this pre-upgrade hook before it applies anything else",
+                "make what it needs a pre-upgrade hook too, with a lower helm.sh/hook-weight",
+            )
+
+    def _check_rejections(self) -> Iterator[ManifestFinding]:
+        steps = [step for step in self.cluster.steps if step[0].new is not None]
+        stand_ins = {each.title for each in self.upgrade.new.stand_ins}
+        for change, run in self._violations("every_change_is_accepted", steps):
+            if change.entry.name not in stand_ins:  # a custom kind has rules of its own
+                found = explain_rejection(self.upgrade, change, run.findings[0].evidence[0])
+                yield evolve(found, shown=_trace(run), happened=_summary(run))
+
+    def _check_services(self) -> Iterator[ManifestFinding]:
+        steps = self.cluster.steps
+        edits = [step for step in steps if step[0].entry.obj.kind == "Service" and step[0].new]
+        lost = set()
+        for change, run in self._violations("a_changed_service_keeps_a_backend", edits):
+            is_port = "targetPort" in run.findings[0].evidence[0]
+            lost.add(change.entry.name)
+            yield _shown(
+                run,
+                types.OUTAGE.id,
+                change.entry.name,
+                "the Service changes at once, so requests fail until a new pod is ready",
+                "use a named targetPort that both the old and the new pods have"
+                if is_port
+                else "upgrade in two steps: first label the pods, then change the selector",
+                "spec.ports" if is_port else "spec.selector",
+            )
+        applied = [a for c, a in steps if c.new is not None or c.entry.obj.kind == "Service"]
+        for change, action in steps:
+            if change.new is None and pod_of(change.entry.obj) is not None:
+                yield from self._check_deleted_workload(change, (*applied, action), lost)
+
+    def _check_deleted_workload(
+        self, change: Change, actions: Sequence[Action], lost: set[str]
+    ) -> Iterator[ManifestFinding]:
+        run = self._start("a_service_keeps_a_ready_pod")
+        kubelets = set(map(kubelet_of, run.world.nodes))
+        turn = [CatchUp(name) for name in run.world.names if name not in kubelets]
+        if not run.follow((*actions, *turn * CONTROLLER_TURNS)):
+            return
+        first, last = run.findings[0].evidence[:2]
+        service, key = " ".join(first.split()[:2]), change.entry.name.split()[1]
+        if service not in lost and last.startswith(f"pod {key}"):
+            lost.add(service)
+            yield _shown(
+                run,
+                types.OUTAGE.id,
+                service,
+                f"{self.upgrade.command} deletes {change.entry.name}, which the new manifests "
+                "lack, before any other pod of the Service is ready",
+                "keep the workload's name, or keep the old workload for one more release",
+            )
+
+    def _check_removals(self) -> Iterator[ManifestFinding]:
+        if not self.upgrade.deleted:
+            return
+        for change, run in self._violations("nothing_in_use_is_deleted", self.cluster.steps):
+            effect, fix = explain_removal(self.upgrade, change.entry)
+            yield _shown(run, types.REMOVED_IN_USE.id, change.entry.name, effect, fix)
+
+    def _check_rollouts(self, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
+        run = self._start("every_rollout_finishes")
+        run.follow(action for change, action in self.cluster.steps if not change.hook)
+        if not run.settle():
+            return
+        for name, lines in _stalls(run.findings[0].evidence).items():
+            why = " ".join(lines[2:])
+            about_nodes = "cannot be scheduled" in why and "does not exist" not in why
+            is_unsure = about_nodes and not self.cluster.has_nodes
+            if name not in self.stuck and not is_unsure and not _is_reported(name, reported):
+                fix = next(fix for word, fix in _STALL_FIXES if word in why)
+                found = _shown(run, types.STALLS.id, name, "", fix)
+                yield evolve(found, story=(f"{lines[0]} in the upgrade", *lines[1:]), about_nodes=about_nodes)
+
+
+_STALL_FIXES = (
+    ("exceeded quota", "raise the quota for old and new pods together, or set maxUnavailable: 1"),
+    (REJECTION_PREFIX, "change the pod template so that the API server admits its pods"),
+    ("affinity", "add a node, set maxUnavailable: 1, or limit the term with matchLabelKeys"),
+    ("not attached", "use strategy Recreate, so that the old pod releases the volume first"),
+    ("PersistentVolumeClaim", "add the claim, or a volume or StorageClass that it can use"),
+    ("cannot be scheduled", "add capacity for old and new pods together, or set maxUnavailable: 1"),
+    ("not found", "add the missing object to the manifests, or create it before the upgrade"),
+    ("", "replay the trace to see what the new pods are waiting for"),
+)
+"""The fix for a stalled rollout, by the first of these phrases in its cause."""
+
+
+def _is_reported(name: str, reported: Sequence[ManifestFinding]) -> bool:
+    """Return whether the new manifests alone already explain why the workload lacks pods."""
+    title = re.compile(re.escape(name).replace("default/", "(default/)?") + r"(?![\w-])")
+    return any(
+        title.search(" ".join((each.about, *each.story)))
+        for each in reported
+        if each.type.id in _EXPLAINS_STALL
+        or (each.weight is Severity.WRONG and not each.type.id.startswith(("pdb-", "hpa-")))
+    )
+
+
+_EXPLAINS_STALL = ("rollout-blocked-by-volume", "pvc-shared-across-nodes")
+
+
+def _stalls(evidence: Sequence[str]) -> dict[str, list[str]]:
+    """Group the lines of evidence by the workload that they concern."""
+    found: dict[str, list[str]] = {}
+    lines: list[str] = []
+    for line in evidence:
+        if line.endswith(STALLS_SUFFIX):
+            lines = found[line.removesuffix(f" {STALLS_SUFFIX}")] = []
+        lines.append(line)
+    return found
+
+
+def _trace(run: Run[Any]) -> Any:
+    return build_trace(run, None, "upgrade", None)
+
+
+def _summary(run: Run[Any]) -> tuple[str, ...]:
+    lines = [line if len(line) < 160 else f"{line[:156]} ..." for line in summarize_run(run)]
+    if len(lines) > MAX_SUMMARY_LINES:
+        lines[1 : 2 - MAX_SUMMARY_LINES] = ["..."]
+    return ("the old version is running", *lines)
+
+
+def _shown(
+    run: Run[Any], name: str, about: str, effect: str, fix: str, path: str = ""
+) -> ManifestFinding:
+    story = (run.findings[0].evidence[0], effect)
+    return ManifestFinding(
+        name, story, fix, about=about, shown=_trace(run), happened=_summary(run), field_path=path
+    )
