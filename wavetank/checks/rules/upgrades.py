@@ -21,11 +21,12 @@ REMOVED_IN_USE = FindingType("upgrade-removes-used-object", "Upgrade deletes an 
 DATA_LOST = FindingType("upgrade-loses-data", "Upgrade leaves stored data behind")
 REPLICAS_RESET = FindingType("upgrade-resets-replicas", "Upgrade scales a workload to one pod")
 REDUCED = FindingType("upgrade-capacity-unchecked", "Capacity for the upgrade is not checked")
+NOT_SIMULATED = FindingType("upgrade-not-simulated", "Upgrade cannot be simulated")
 VERSION_LABEL = FindingType("version-label-breaks-upgrade", "Version label breaks the next upgrade")
 
 FINDING_TYPES = (
     *(REJECTED, HOOK_STUCK, STALLS, OUTAGE, REMOVED_IN_USE),
-    *(DATA_LOST, REPLICAS_RESET, REDUCED, VERSION_LABEL),
+    *(DATA_LOST, REPLICAS_RESET, REDUCED, NOT_SIMULATED, VERSION_LABEL),
 )
 
 _VERSION_LABELS = ("helm.sh/chart", "app.kubernetes.io/version")

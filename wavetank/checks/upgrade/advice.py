@@ -174,7 +174,7 @@ def _check_unsimulated_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         if gone := deleted.get(f"Service {key}"):
             effect, fix = explain_removal(upgrade, gone)
             story = f"{gone.name} is deleted while in use by {user}", effect
-            yield ManifestFinding(types.REMOVED_IN_USE.id, story, fix, about=gone.name)
+            yield ManifestFinding(types.REMOVED_IN_USE.id, story, fix, about=gone.name, place=gone.place)
 
 
 def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:
@@ -192,7 +192,7 @@ def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             fix = "keep the StatefulSet's name, or migrate the data"
         else:
             continue
-        yield ManifestFinding(types.DATA_LOST.id, (story,), fix, Severity.WARNING, about=gone.name)
+        yield ManifestFinding(types.DATA_LOST.id, (story,), fix, Severity.WARNING, about=gone.name, place=gone.place)
 
 
 def _check_removed_fields(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[ManifestFinding]:

@@ -13,6 +13,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.invariants.plurals import format_count
 from wavetank.inventory.installation import HELM_HOOK, is_initial_object
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
@@ -109,6 +110,16 @@ class Upgrade:
     def command(self) -> str:
         """The name of the tool in messages."""
         return TOOLS[self.tool]
+
+    @property
+    def summary(self) -> str:
+        """One line on what is simulated."""
+        created = sum(each.old is None for each in self.changes)
+        applied = sum(each.new is not None for each in self.changes)
+        return (
+            f"upgrade: {self.command} of {format_count(applied, 'object')} ({created:,} new), "
+            f"{format_count(len(self.deleted), 'deletion')}"
+        )
 
     @property
     def deleted(self) -> dict[str, Entry]:

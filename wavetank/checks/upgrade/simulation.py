@@ -37,22 +37,33 @@ CONTROLLER_TURNS = 4
 Step = tuple[Change, Action]
 
 
-def with_upgrade_findings(
-    upgrade: Upgrade, reported: Sequence[ManifestFinding]
-) -> list[ManifestFinding]:
-    """Return the findings of the upgrade, and those about the new manifests that are left."""
-    found = list(review_upgrade(upgrade))
+def check_upgrade(
+    upgrade: Upgrade, reported: Sequence[ManifestFinding] = ()
+) -> Iterator[ManifestFinding]:
+    """Yield the findings of the upgrade. ``reported`` are those about the new manifests alone."""
+    yield from review_upgrade(upgrade)
     cluster = build_cluster(upgrade)
-    if cluster.steps:
-        found += _Simulation(upgrade, cluster).findings(reported)
-    gone = [each.about for each in found if each.name == types.REMOVED_IN_USE.id]
-    patterns = [rf"\b{n.split()[0]} (\S+/)?{re.escape(n.split()[1].split('/')[-1])}(?![\w-])" for n in gone]
+    if not cluster.steps:
+        return
+    try:
+        layer_named(OPERATIONS_WORLD).start(cluster.config)
+    except ValueError as error:
+        story = (f"the model's API server rejects an old object: {error}",)
+        fix = "correct that object, or remove it from the old input"
+        yield ManifestFinding(types.NOT_SIMULATED.id, story, fix, Severity.UNDECIDED)
+        return
+    yield from _Simulation(upgrade, cluster).findings(reported)
 
-    def is_repeated(finding: ManifestFinding) -> bool:
-        text = " ".join(finding.story)
-        return "not in the manifests" in text and any(re.search(each, text) for each in patterns)
 
-    return [*found, *(each for each in reported if not is_repeated(each))]
+def without_repetitions(findings: Sequence[ManifestFinding]) -> list[ManifestFinding]:
+    """Drop the findings about a missing object that is also reported as deleted while in use."""
+    gone = [each.about.split() for each in findings if each.name == types.REMOVED_IN_USE.id]
+    names = [rf"\b{kind} (\S+/)?{re.escape(key.split('/')[-1])}(?![\w-])" for kind, key in gone]
+
+    def is_repeated(text: str) -> bool:
+        return "not in the manifests" in text and any(re.search(each, text) for each in names)
+
+    return [each for each in findings if not is_repeated(" ".join(each.story))]
 
 
 class _Simulation:
