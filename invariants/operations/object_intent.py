@@ -270,4 +270,5 @@ def a_stateful_pod_is_found_by_name(plane: ControlPlane) -> Iterator[str]:
 
 def is_checked_in_isolation(invariant: Invariant) -> bool:
     """Return whether the invariant is checked in experiments only, and not on a whole cluster."""
-    return invariant.check.__module__ in (__name__, f"{__package__}.pod_intent")
+    modules = (f"{__package__}.{name}" for name in ("object_intent", "pod_intent", "upgrades"))
+    return invariant.check.__module__ in modules

@@ -63,7 +63,7 @@ def a_changed_service_keeps_a_backend(
         if was and new.spec.selector and not now:
             wanted = new.spec.selector.items() - was[0].metadata.labels.items()
             labels = ", ".join(f"{key}={value}" for key, value in sorted(wanted))
-            yield f"Service {seen.key} has no ready endpoints: no running pod has the label {labels}"
+            yield f"Service {seen.key} has no ready endpoints: no running pod has {labels}"
             continue
         ports = {(port.port, port.protocol): port for port in old.spec.ports}
         for port in new.spec.ports if now else ():
@@ -115,7 +115,8 @@ def nothing_in_use_is_deleted(
             ]
             if users:
                 more = f" and {len(users) - 3:,} more" if len(users) > 3 else ""
-                yield f"{gone.kind} {key_of(gone)} is deleted while in use by {', '.join(users[:3])}{more}"
+                names = ", ".join(users[:3]) + more
+                yield f"{gone.kind} {key_of(gone)} is deleted while in use by {names}"
 
 
 def _uses(obj: Any, other: Any) -> bool:
@@ -134,7 +135,10 @@ def _uses(obj: Any, other: Any) -> bool:
     if pod is None:
         return False
     if other.kind == Service.kind:
-        is_governing = (obj.metadata.namespace, getattr(obj.spec, "service_name", "")) == (space, name)
+        is_governing = (obj.metadata.namespace, getattr(obj.spec, "service_name", "")) == (
+            space,
+            name,
+        )
         return is_governing or _calls(pod, other)
     return any(each.name == f"{other.kind} {key_of(other)}" for each in _needs(pod))
 
@@ -157,7 +161,10 @@ def _needs(pod: Pod) -> Iterator[Reference]:
             yield Reference("PersistentVolumeClaim", f"{space}/{claim.get('claimName')}")
     if (account := fields.get("serviceAccountName") or "default") != "default":
         yield Reference("ServiceAccount", f"{space}/{account}")
-    for name, kind in (("priorityClassName", "PriorityClass"), ("runtimeClassName", "RuntimeClass")):
+    for name, kind in (
+        ("priorityClassName", "PriorityClass"),
+        ("runtimeClassName", "RuntimeClass"),
+    ):
         if fields.get(name):
             yield Reference(kind, fields[name])
 
@@ -188,7 +195,10 @@ def a_hook_finds_what_it_needs(
         if seen.process != KUBECTL or hook is None or hook.kind not in ("Job", Pod.kind):
             continue
         for each in _needs(_template_pod(hook)):
-            lead, found = f"{hook.kind} {key_of(hook)} needs", after.stored_object(each.kind, each.key)
+            lead, found = (
+                f"{hook.kind} {key_of(hook)} needs",
+                after.stored_object(each.kind, each.key),
+            )
             if found is None and each.name in later:
                 yield f"{lead} {each.name}, which does not exist yet"
             for key in each.entries if found is not None else ():

@@ -10,6 +10,7 @@ from attrs import field, frozen
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType, finding_type
 from wavetank.invariants.plurals import format_count
+from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.traces.trace import Trace
 
 
@@ -66,6 +67,7 @@ class ManifestFinding:
     - ``experiment``: how to obtain such a trace.
     - ``field_path``: the field to change within ``about`` (``spec.ports[0].targetPort``), which
       gives the line number. For a field that is not set, its nearest parent is used.
+    - ``place``: the location of ``about``, if an upgrade deletes it from the manifests.
     """
 
     name: str
@@ -79,6 +81,7 @@ class ManifestFinding:
     blames: tuple[str, ...] = ()
     experiment: Experiment | None = field(default=None, eq=False, repr=False)
     field_path: str = ""
+    place: SourceLocation | None = field(default=None, kw_only=True)
 
     @property
     def type(self) -> FindingType:

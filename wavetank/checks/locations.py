@@ -137,6 +137,8 @@ class ObjectIndex:
 
     def locate(self, finding: ManifestFinding) -> SourceLocation | None:
         """Return the location of the finding, or None if the input has no objects."""
+        if finding.place is not None:
+            return finding.place
         obj, custom = self.to_change(finding), self._resources.get(finding.about)
         usual = self.place_of(obj, USUAL_FIELDS.get(finding.type.id, ()))
         place = (

@@ -51,6 +51,7 @@ from wavetank.checks.selectors import check_selectors
 from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
+from wavetank.checks.upgrade.plan import Upgrade, plan_upgrade, with_surroundings
 from wavetank.extensions import invariants_for, loaded_extensions
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntProgress, HuntResult, hunt
@@ -163,6 +164,7 @@ class CheckResult:
     - ``unseen``: the workload kinds that the model does not simulate.
     - ``not_hunted``: why nothing was simulated, or "".
     - ``accepted``: the findings that the user has accepted, which are not in ``causes``.
+    - ``upgrade``: a description of the simulated upgrade, or "".
     """
 
     paths: tuple[str, ...]
@@ -175,6 +177,7 @@ class CheckResult:
     not_hunted: str = ""
     days: OperationsResult = OperationsResult()
     accepted: tuple[ManifestFinding, ...] = ()
+    upgrade: str = ""
 
     @property
     def problems(self) -> int:
@@ -214,12 +217,16 @@ def check(
     on_progress: Callable[[HuntProgress], None] = lambda progress: None,
     jobs: int = 1,
     all_traces: bool = True,
+    upgrade_from: Sequence[str] = (),
+    apply_with: str = "auto",
 ) -> CheckResult:
     """Read the manifests, check them, simulate routine operations, and hunt.
 
     - ``budget``: steps limit the hunt, and seconds limit everything. None is a number of steps.
     - ``jobs``: the number of processes, which changes no result.
     - ``all_traces``: if False, only the traces of errors are sure to be shrunk and have digests.
+    - ``upgrade_from``: the old manifests or a cluster dump, from which the upgrade is simulated.
+    - ``apply_with``: the tool of that upgrade, a key of ``upgrade.plan.TOOLS``, or ``auto``.
 
     An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
     """
@@ -229,7 +236,9 @@ def check(
     ends = time.monotonic() + (inf if limit.seconds is None else limit.seconds)
     no_hunt = HuntResult(MANIFESTS_WORLD, seed, limit, None, 0, 0, 0.0, ())
     with time_limit(limit.seconds) as reading:
-        manifests = as_installed(in_canonical_order(with_stand_ins(read_manifests(paths))))
+        manifests = in_canonical_order(with_stand_ins(read_manifests(paths)))
+        upgrade = plan_upgrade(upgrade_from, manifests, apply_with) if upgrade_from else None
+        manifests = as_installed(with_surroundings(upgrade) if upgrade else manifests)
         config, made_up = build_kube_config(manifests)
     if reading.passed:
         why = f"the manifests were not read within the limit of {limit}; increase --timeout"
@@ -244,6 +253,9 @@ def check(
         work.run_experiments()
         if not work.not_hunted:
             work.simulate_operations(1 if loaded_extensions() else jobs)
+        if upgrade is not None:
+            work.simulate_upgrade(upgrade)
+        if not work.not_hunted:
             work.hunt(is_custom)
     except KeyboardInterrupt:
         work.result = evolve(work.result, interrupted=True)
@@ -263,6 +275,7 @@ def check(
         list_skipped_workloads(manifests, SIMULATED_KINDS),
         work.not_hunted,
         work.days,
+        upgrade=upgrade.summary if upgrade else "",
     )
 
 
@@ -335,6 +348,13 @@ class _Check:
             down = {cause.about for cause in self.causes if cause.name == ROLLOUT_OUTAGE}
             findings = check_rollout_traffic(manifests, config, down)
             self._collect(findings, self._share(REQUESTS_SHARE))
+
+    def simulate_upgrade(self, upgrade: Upgrade) -> None:
+        """Add the findings of the upgrade, in place of the warnings that they make certain."""
+        from wavetank.checks.upgrade.simulation import check_upgrade, without_repetitions
+
+        self._collect(check_upgrade(upgrade, tuple(self.causes)), self._share(OPERATIONS_SHARE))
+        self.causes = without_repetitions(self.causes)
 
     def hunt(self, is_custom: bool) -> None:
         """Inject faults. ``is_custom``: the user has set up the hunt, so it checks liveness."""

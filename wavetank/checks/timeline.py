@@ -14,6 +14,7 @@ from typing import Any
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.invariants.operations.diagnosis import container_statuses_of
 from wavetank.invariants.plurals import format_count
+from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_wishes import SwitchOff
 from wavetank.model.cluster.users import (
@@ -37,7 +38,17 @@ FINAL_LINES = 5
 """The number of final events that are always listed. Earlier ones are collapsed."""
 
 
-USER_ACTIONS = (Drain, RollOut, Apply, SwitchOff, Scale, Cordon, DeleteObject, DeletePod)
+USER_ACTIONS = (
+    Drain,
+    RollOut,
+    Apply,
+    SwitchOff,
+    Scale,
+    Cordon,
+    DeleteObject,
+    DeletePod,
+    PatchObject,
+)
 
 
 def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:

@@ -25,6 +25,7 @@ from wavetank.checks.hunt_options import DEFAULT_STEPS, THOROUGH_STEPS, HuntOpti
 from wavetank.checks.linters import HARMLESS, confirmed_linter_checks, linter_verdicts
 from wavetank.checks.locations import object_index
 from wavetank.checks.runner import CheckResult, check
+from wavetank.checks.upgrade.plan import TOOLS
 from wavetank.cli.check_report import (
     SEPARATELY_SIMULATED_KINDS,
     SavedTraces,
@@ -54,7 +55,7 @@ from wavetank.cli.terminal import print_line, progress
 from wavetank.extensions import load_extensions
 from wavetank.hunts.budget import Budget
 from wavetank.invariants.plurals import format_count
-from wavetank.support.errors import did_you_mean
+from wavetank.support.errors import BadInput, did_you_mean
 from wavetank.support.namespaces import default_namespace
 from wavetank.traces.saving import SaveResult, save_traces
 from wavetank.traces.trace import Trace
@@ -63,6 +64,7 @@ EPILOG = """\
 examples:
   wavetank check examples/port
   helm template . -n prod | wavetank check - -n prod
+  wavetank check new.yaml --from old.yaml
   wavetank check k8s/ --format sarif > wavetank.sarif
   wavetank check k8s/ --with slo.py --start-converged --faults none --user-operations rollout
   wavetank check k8s/ --strict --accept 'service-selects-no-pods=Service prod/vault-active'
@@ -87,6 +89,20 @@ def add_to(commands: Any) -> None:
     add = parser.add_argument
     add("paths", nargs="+", metavar="PATH", help="Manifest files, directories, or - for stdin")
     add_namespace_option(parser)
+    add(
+        "--from",
+        dest="upgrade_from",
+        action="append",
+        default=[],
+        metavar="OLD",
+        help="Also simulate the upgrade from these manifests or this cluster dump (repeatable)",
+    )
+    add(
+        "--apply-with",
+        choices=("auto", *TOOLS),
+        default="auto",
+        help="The tool that applies the upgrade (default: auto, by labels and annotations)",
+    )
     add(
         "--steps",
         type=positive_int,
@@ -149,6 +165,10 @@ def run(options: argparse.Namespace) -> int:
         warm_up=options.warm_up,
         restrictions=restrictions_of(options),
     )
+    if options.apply_with != "auto" and not options.upgrade_from:
+        raise BadInput("--apply-with needs --from, with the old manifests or a cluster dump")
+    if "-" in options.paths and "-" in options.upgrade_from:
+        raise BadInput("standard input can hold only one version; save the other to a file")
     settings = read_config(options.config or find_config())
     fail_on = FAIL_LEVELS[options.fail_on or settings.fail_on or "error"]
     load_extensions(options.extensions)
@@ -163,6 +183,8 @@ def run(options: argparse.Namespace) -> int:
             on_progress=report,
             jobs=options.jobs or _default_jobs(),
             all_traces=options.save_all or html is not None,
+            upgrade_from=options.upgrade_from,
+            apply_with=options.apply_with,
         )
     checked = _accept(checked, options.accept, settings.accept)
     wanted = [each for each in checked.causes if options.save_all or each.weight is Severity.WRONG]

@@ -141,7 +141,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
         for line in manifests.passed_over:
             if "Helm creates it only" not in line and f"{CONFIG_NAME}: " not in line:
                 yield f"skipped: {line}"
-    yield from checked.gaps
+    yield from filter(None, (checked.upgrade, *checked.gaps))
     if not (checked.not_hunted or days.is_at_rest or checked.result.interrupted):
         yield "no rollout or drain was simulated: the cluster did not converge"
     if days.parts:

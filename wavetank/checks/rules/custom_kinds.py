@@ -60,7 +60,6 @@ def report_adapter_problems(manifests: Manifests) -> Iterator[ManifestFinding]:
             _SEVERITIES[problem.severity],
             about=resource.title,
             field_path=problem.path,
-            place=resource.place,
         )
 
 
@@ -88,7 +87,6 @@ def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
             Severity.UNDECIDED if stake else Severity.NOTE,
             about=resource.title,
             field_path=path,
-            place=resource.place,
         )
 
 

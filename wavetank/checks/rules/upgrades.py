@@ -42,7 +42,9 @@ def _version_labels(labels: Mapping[str, str], name: str) -> list[str]:
     return [
         key
         for key, value in labels.items()
-        if (key in _VERSION_LABELS or (_MAYBE_VERSION.search(key) and _RELEASE_NUMBER.search(value)))
+        if (
+            key in _VERSION_LABELS or (_MAYBE_VERSION.search(key) and _RELEASE_NUMBER.search(value))
+        )
         and re.search(r"\d", value)
         and not name.endswith(("-" + value, "-" + value.replace(".", "-")))
     ]

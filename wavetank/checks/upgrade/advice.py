@@ -7,6 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.cluster import WEBHOOK_KINDS
@@ -23,15 +25,27 @@ from wavetank.checks.upgrade.plan import (
 )
 from wavetank.inventory.installation import HELM_HOOK
 from wavetank.manifests.adapters.gateway_api import ROUTES, referent, service_backends
+from wavetank.model.api.claims import class_name
 from wavetank.model.api.objects import encode_object
+from wavetank.model.apiserver.admission.about import UPDATE, About
+from wavetank.model.apiserver.admission.growing_claims import may_grow
+from wavetank.model.apiserver.watch_cache import Cached
 
 _FIXED_IN_STATEFUL_SET = ("selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy")
 _ORPHAN = "delete it with kubectl delete --cascade=orphan before the upgrade"
 
 _FIXES = (
     ("", "spec.strategy", "set spec.strategy.rollingUpdate: null, or patch the strategy first"),
-    ("StatefulSet", "spec.volumeClaimTemplates", f"keep the templates (resize the claims themselves), or {_ORPHAN}"),
-    ("", "spec.selector", "keep the old selector (new labels can go in the pod template alone), or rename the workload"),
+    (
+        "StatefulSet",
+        "spec.volumeClaimTemplates",
+        f"keep the templates (resize the claims themselves), or {_ORPHAN}",
+    ),
+    (
+        "",
+        "spec.selector",
+        "keep the old selector (add new labels to the pod template only), or recreate the workload",
+    ),
     ("StatefulSet", "", f"keep the old value, or {_ORPHAN}"),
     ("Job", "", "give the Job a new name in each version, or make it a Helm hook"),
     ("PersistentVolumeClaim", "", "keep the old spec, or copy the data to a claim with a new name"),
@@ -42,7 +56,7 @@ _FIXES = (
 """The fix for a rejected update, by the first row whose kind and field fit. "" fits all."""
 
 _REMOVAL_EFFECTS = {
-    "PersistentVolumeClaim": "it stays Terminating while pods use it; then its data is lost, and new pods stay Pending",
+    "PersistentVolumeClaim": "its data is lost when its last pod ends, and new pods stay Pending",
     "ServiceAccount": "running pods lose their API access, and no new pod can be created",
     "Service": "its name no longer resolves, so requests to it fail",
     "CustomResourceDefinition": "all custom resources of its kind are deleted with it",
@@ -54,7 +68,11 @@ _REMOVAL_EFFECTS = {
 
 def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> ManifestFinding:
     """Return the finding for a rejected request, with the field that has changed."""
-    entry, path, severity = change.entry, evidence.partition("rejected: ")[2].partition(":")[0], Severity.WRONG
+    entry, path, severity = (
+        change.entry,
+        evidence.partition("rejected: ")[2].partition(":")[0],
+        Severity.WRONG,
+    )
     story = [f"{upgrade.command} fails: {evidence}"]
     fix = "raise the quota" if "quota" in evidence else "change the object so that it is admitted"
     if change.old is not None:
@@ -70,11 +88,13 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
         path = found[0][0] if found else path
         if [each[:2] for each in found] == [("spec.storageClassName", None)]:
             severity = Severity.WARNING
-            story.append("this is accepted only if the claim already has that class, as the default")
+            story.append(
+                "this is accepted only if the claim already has that class, as the default"
+            )
         if "quota" not in evidence:
-            fix = next(f for kind, at, f in _FIXES if kind in ("", entry.obj.kind) and path.startswith(at))
-        if "resize" in evidence:
-            fix = "set allowVolumeExpansion: true on the StorageClass, or keep the old size"
+            fix = next(
+                f for kind, at, f in _FIXES if kind in ("", entry.obj.kind) and path.startswith(at)
+            )
     return ManifestFinding(
         types.REJECTED.id,
         tuple(story),
@@ -130,6 +150,31 @@ def review_upgrade(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     for change in upgrade.changes:
         if change.old is not None and change.new is not None:
             yield from _check_removed_fields(upgrade, change.old, change.new)
+            yield from _check_expansion(upgrade, change.old, change.new)
+
+
+def _check_expansion(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[ManifestFinding]:
+    """Ask the admission plugin for growing claims, which simulated clusters do not enable."""
+    if new.obj.kind != "PersistentVolumeClaim":
+        return
+    name = class_name(old.obj)
+    known = upgrade.running | entries_of(upgrade.new)
+    if (of_class := known.get(f"StorageClass {name}")) is None:
+        return
+    grown = evolve(old.obj, spec=evolve(old.obj.spec, resources=new.obj.spec.resources))
+    plugin = may_grow(About(UPDATE, grown, old.obj))
+    try:
+        next(plugin)
+        plugin.send(Cached(of_class.obj, 1))
+    except StopIteration as end:
+        if end.value is not None:
+            yield ManifestFinding(
+                types.REJECTED.id,
+                (f"{upgrade.command} fails: {end.value.message}",),
+                f"set allowVolumeExpansion: true on StorageClass {name}, or keep the old size",
+                about=new.name,
+                field_path="spec.resources.requests.storage",
+            )
 
 
 def _check_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
@@ -143,10 +188,17 @@ def _check_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         if new is None or old is None or "/crds/" in new.place.template:
             continue
         hook, policy = old.annotation(HELM_HOOK), old.annotation(DELETE_POLICY)
-        is_left = ("install" in hook or "upgrade" in hook) and (old.is_live or "hook-succeeded" not in policy)
+        is_left = ("install" in hook or "upgrade" in hook) and (
+            old.is_live or "hook-succeeded" not in policy
+        )
         if change.hook:
-            if is_left and "before-hook-creation" not in (new.annotation(DELETE_POLICY) or "before-hook-creation"):
-                why, fix = "is left from the last run of its hook", f"add before-hook-creation to {DELETE_POLICY}"
+            if is_left and "before-hook-creation" not in (
+                new.annotation(DELETE_POLICY) or "before-hook-creation"
+            ):
+                why, fix = (
+                    "is left from the last run of its hook",
+                    f"add before-hook-creation to {DELETE_POLICY}",
+                )
             else:
                 continue
         elif is_left or (old.is_live and release and not is_in_release(old, release)):
@@ -174,12 +226,16 @@ def _check_unsimulated_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         if gone := deleted.get(f"Service {key}"):
             effect, fix = explain_removal(upgrade, gone)
             story = f"{gone.name} is deleted while in use by {user}", effect
-            yield ManifestFinding(types.REMOVED_IN_USE.id, story, fix, about=gone.name, place=gone.place)
+            yield ManifestFinding(
+                types.REMOVED_IN_USE.id, story, fix, about=gone.name, place=gone.place
+            )
 
 
 def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     created = [each.entry for each in upgrade.changes if each.old is None]
-    successors = [e for e in created if e.obj.kind == "StatefulSet" and e.obj.spec.volume_claim_templates]
+    successors = [
+        e for e in created if e.obj.kind == "StatefulSet" and e.obj.spec.volume_claim_templates
+    ]
     for gone in upgrade.deleted.values():
         if gone.obj.kind == "PersistentVolumeClaim":
             story = f"{upgrade.command} deletes {gone.name}, and by default its volume's data"
@@ -192,7 +248,9 @@ def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             fix = "keep the StatefulSet's name, or migrate the data"
         else:
             continue
-        yield ManifestFinding(types.DATA_LOST.id, (story,), fix, Severity.WARNING, about=gone.name, place=gone.place)
+        yield ManifestFinding(
+            types.DATA_LOST.id, (story,), fix, Severity.WARNING, about=gone.name, place=gone.place
+        )
 
 
 def _check_removed_fields(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[ManifestFinding]:
@@ -215,12 +273,16 @@ def _check_removed_fields(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[
     is_switched = new.obj.kind == "Deployment" and (
         (old.obj.spec.strategy.type, new.obj.spec.strategy.type) == ("RollingUpdate", "Recreate")
     )
-    if is_switched and upgrade.tool == "helm" and not before.get("strategy", {}).get("rollingUpdate"):
+    if (
+        is_switched
+        and upgrade.tool == "helm"
+        and not before.get("strategy", {}).get("rollingUpdate")
+    ):
         yield ManifestFinding(
             types.REJECTED.id,
             (
                 f"{new.name} changes to strategy Recreate, which server-side apply (the default "
-                "for releases of Helm 4) rejects: the defaulted spec.strategy.rollingUpdate remains",
+                "of Helm 4) rejects: the defaulted spec.strategy.rollingUpdate remains",
             ),
             "patch the strategy before the upgrade, or pass --server-side=false to helm",
             Severity.WARNING,

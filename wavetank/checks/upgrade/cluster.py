@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import count
 from typing import Any
 
 from attrs import evolve, frozen
@@ -73,7 +74,7 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
         if each.old is None:
             live.pop(each.entry.name, None)  # a placeholder for a class that is created now
     nodes = get_or_generate_nodes(Manifests(given) if given else both)
-    config = evolve(config, nodes=nodes, objects=tuple(live.values()))
+    config = evolve(config, nodes=nodes, objects=tuple(map(_with_address, live.values(), count(1))))
     is_reduced = estimate_pods(config) + len(nodes) > MAX_WHOLE_CLUSTER
     if is_reduced:
         config = _reduced(config, changes)
@@ -108,6 +109,14 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
     return UpgradeCluster(config, tuple(steps), bool(given) and not is_reduced, is_reduced)
 
 
+def _with_address(obj: Any, number: int) -> Any:
+    """Give a Service the cluster IP that it got when it was created, which it cannot change."""
+    if obj.kind != "Service" or obj.spec.cluster_ip or obj.spec.type == "ExternalName":
+        return obj
+    address = f"10.96.{1 + number // 250}.{1 + number % 250}"
+    return evolve(obj, spec=evolve(obj.spec, cluster_ip=address))
+
+
 def _reduced(config: KubeConfig, changes: list[Change]) -> KubeConfig:
     """Keep only the objects that the upgrade touches, with few replicas."""
     touched = {each.entry.name for each in changes}
@@ -129,10 +138,7 @@ def _without_replicas(patch: ObjectPatch) -> ObjectPatch:
 def _with_storage(
     objects: tuple[Any, ...], edits: list[Any], patches: list[ObjectPatch]
 ) -> tuple[Any, ...]:
-    """Let the claims bind if one is changed, because only a bound claim can grow.
-
-    A class that the input lacks is assumed to allow expansion.
-    """
+    """Let the claims bind if one is changed, because only a bound claim can grow."""
     if not any(each.kind == "PersistentVolumeClaim" and "spec" in each.body for each in patches):
         return objects
     given = [
@@ -146,8 +152,7 @@ def _with_storage(
     added = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in sorted(names)]
     if not any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes):
         added.append(DEFAULT_STORAGE_CLASS)
-    expanding = (evolve(each, rest=each.rest.set("allowVolumeExpansion", True)) for each in added)
-    return (*expanding, *given)
+    return (*added, *given)
 
 
 def _class_names(obj: Any) -> Iterator[str | None]:

@@ -42,6 +42,9 @@ def patch_for(old: Entry, new: Entry, live: Any, *, is_server_side: bool) -> Obj
     current = encode_object(live)
     if live.kind == "Secret":
         previous, wanted = _masked(old.obj, old.obj), _masked(new.obj, old.obj)
+    if live.kind == "Service" and not wanted.get("spec", {}).get("clusterIP"):
+        # The real API server keeps allocated addresses that a manifest omits or leaves empty.
+        previous, wanted = (_without(each, "clusterIP", "clusterIPs") for each in (previous, wanted))
     struct = struct_of_row(kind_named(live.kind)) if "." not in live.kind else None
     body = three_way_patch(previous, wanted, current, struct or "any")
     body = _without(body, RETAIN) if is_server_side else body
@@ -66,7 +69,9 @@ def previous_manifest(old: Entry) -> Data:
     del data["metadata"]
     spec = data.get("spec")
     if isinstance(spec, dict):
-        data["spec"] = _without({k: v for k, v in spec.items() if k not in _SET_BY_CLUSTER}, "nodePort")
+        data["spec"] = _without(
+            {k: v for k, v in spec.items() if k not in _SET_BY_CLUSTER}, "nodePort"
+        )
     if old.obj.kind == "Job":
         generated = (*JOB_UID_LABELS, "job-name", "batch.kubernetes.io/job-name")
         data = _without(data, "selector", *generated)

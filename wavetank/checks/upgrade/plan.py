@@ -22,6 +22,7 @@ from wavetank.manifests.dump import read_dump
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import PREREQUISITE_KINDS, in_canonical_order
 from wavetank.model.api.meta import controller_of
+from wavetank.model.api.objects import encode_object
 from wavetank.support.errors import BadInput, did_you_mean
 
 TOOLS = {
@@ -147,7 +148,8 @@ def plan_upgrade(paths: Sequence[str], new: Manifests, tool: str = "auto") -> Up
     running = {
         name: each
         for name, each in before.items()
-        if not (has_hooks and each.annotation(HELM_HOOK)) and not _is_recreated(each, after.get(name))
+        if not (has_hooks and each.annotation(HELM_HOOK))
+        and not _is_recreated(each, after.get(name))
     }
     applied = sorted((e for e in after.values() if is_initial_object(e.obj)), key=_rank)
     hooks = [each for each in applied if has_hooks and each.annotation(HELM_HOOK)]
@@ -159,7 +161,11 @@ def plan_upgrade(paths: Sequence[str], new: Manifests, tool: str = "auto") -> Up
         *_hook_changes(hooks, "pre-upgrade", running),
         *(Change(running.get(each.name), each) for each in release),
         *(Change(each, None) for each in sorted(gone, key=_rank, reverse=True)),
-        *_hook_changes([e for e in hooks if "pre-upgrade" not in e.annotation(HELM_HOOK)], "post-upgrade", running),
+        *_hook_changes(
+            [e for e in hooks if "pre-upgrade" not in e.annotation(HELM_HOOK)],
+            "post-upgrade",
+            running,
+        ),
     )
     return Upgrade(old, new, tool, running, changes)
 
@@ -191,10 +197,10 @@ def _choose_tool(before: dict[str, Entry], after: dict[str, Entry]) -> str:
 
 
 def _is_recreated(old: Entry, new: Entry | None) -> bool:
-    """Return whether a Job is gone by the next upgrade, or an object is replaced and not patched."""
-    if old.obj.kind == "Job" and not old.is_live:
-        if (old.place.tree and old.place.tree.plain()["spec"].get("ttlSecondsAfterFinished")) is not None:
-            return True
+    """Return whether a Job is gone by the upgrade, or an object is replaced and not patched."""
+    is_job = old.obj.kind == "Job" and not old.is_live
+    if is_job and "ttlSecondsAfterFinished" in encode_object(old.obj)["spec"]:
+        return True
     return new is not None and bool(
         new.annotation("argocd.argoproj.io/hook")
         or "Force=true" in new.annotation("argocd.argoproj.io/sync-options")
@@ -247,7 +253,9 @@ def _find_gone(
     ]
 
 
-def _hook_changes(hooks: Sequence[Entry], event: str, running: dict[str, Entry]) -> Iterator[Change]:
+def _hook_changes(
+    hooks: Sequence[Entry], event: str, running: dict[str, Entry]
+) -> Iterator[Change]:
     def weight(entry: Entry) -> tuple[int, str]:
         text = entry.annotation("helm.sh/hook-weight")
         return int(text) if text.removeprefix("-").isdecimal() else 0, entry.obj.metadata.name

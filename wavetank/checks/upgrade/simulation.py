@@ -81,7 +81,9 @@ class _Simulation:
         checker = Checker.of(self.layer, [invariant_named(self.layer, invariant)])
         return Run(self.layer, self.config, checker)
 
-    def _violations(self, invariant: str, steps: Iterable[Step]) -> Iterator[tuple[Change, Run[Any]]]:
+    def _violations(
+        self, invariant: str, steps: Iterable[Step]
+    ) -> Iterator[tuple[Change, Run[Any]]]:
         """Take the steps, and yield and undo each one that violates the invariant."""
         start = run = self._start(invariant)
         for change, action in steps:
@@ -90,7 +92,9 @@ class _Simulation:
                 run = after
                 continue
             alone = Run.resume(start)
-            is_enough = alone.follow([action]) and alone.findings[0].evidence == after.findings[0].evidence
+            is_enough = (
+                alone.follow([action]) and alone.findings[0].evidence == after.findings[0].evidence
+            )
             yield change, alone if is_enough else after
 
     def findings(self, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
@@ -179,7 +183,8 @@ class _Simulation:
             return
         for change, run in self._violations("nothing_in_use_is_deleted", self.cluster.steps):
             effect, fix = explain_removal(self.upgrade, change.entry)
-            yield _shown(run, types.REMOVED_IN_USE.id, change.entry.name, effect, fix)
+            found = _shown(run, types.REMOVED_IN_USE.id, change.entry.name, effect, fix)
+            yield evolve(found, place=change.entry.place)
 
     def _check_rollouts(self, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
         run = self._start("every_rollout_finishes")
@@ -193,7 +198,9 @@ class _Simulation:
             if name not in self.stuck and not is_unsure and not _is_reported(name, reported):
                 fix = next(fix for word, fix in _STALL_FIXES if word in why)
                 found = _shown(run, types.STALLS.id, name, "", fix)
-                yield evolve(found, story=(f"{lines[0]} in the upgrade", *lines[1:]), about_nodes=about_nodes)
+                yield evolve(
+                    found, story=(f"{lines[0]} in the upgrade", *lines[1:]), about_nodes=about_nodes
+                )
 
 
 _STALL_FIXES = (

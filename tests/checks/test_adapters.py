@@ -1,0 +1,192 @@
+"""Custom kinds in ``check``: the built-in adapters, a user's adapter, and kinds without one."""
+
+import pytest
+
+from tests.checks.upgrade_inputs import node, obj, service, template, workload, write
+from wavetank.checks.findings import Severity
+from wavetank.checks.locations import object_index
+from wavetank.checks.rules.custom_kinds import check_full_surge
+from wavetank.checks.runner import run_static_checks
+from wavetank.checks.stand_ins import restate_for_custom_kinds
+from wavetank.inventory.configuration import build_kube_config
+from wavetank.manifests import adapters, read_manifests
+from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.support.errors import BadInput
+
+GROUP = "gateway.networking.k8s.io"
+EDGE = {"namespace": "edge"}
+CPU = {"type": "cpu", "metricType": "Utilization", "metadata": {"value": "60"}}
+QUEUE = {"type": "rabbitmq", "metadata": {}}
+BLUE_GREEN = {"blueGreen": {"activeService": "web"}}
+BUDGET = obj(
+    "PodDisruptionBudget",
+    "web",
+    "policy/v1",
+    spec={"minAvailable": 2, "selector": {"matchLabels": {"app": "web"}}},
+)
+
+
+def rollout(strategy=None, **spec):
+    return workload(kind="Rollout", strategy=strategy or {"canary": {}}, **spec)
+
+
+def scaled(triggers=(CPU,), kind="Deployment", target="web", **spec):
+    usual = {
+        "scaleTargetRef": {"kind": kind, "name": target},
+        "triggers": list(triggers),
+        "minReplicaCount": 2,
+    }
+    return obj("ScaledObject", "auto", "keda.sh/v1alpha1", spec=usual | spec)
+
+
+def autoscaler(kind="Deployment"):
+    spec = {
+        "scaleTargetRef": {"apiVersion": "a/v1", "kind": kind, "name": "web"},
+        "minReplicas": 2,
+        "maxReplicas": 5,
+    }
+    return obj("HorizontalPodAutoscaler", "web", "autoscaling/v2", spec=spec)
+
+
+def gateway(meta=None, **listener):
+    listeners = [{"name": "http", "port": 80, "protocol": "HTTP"} | listener]
+    return obj("Gateway", "public", f"{GROUP}/v1", meta, spec={"listeners": listeners})
+
+
+def route(meta=None, parent=None, backend=None, kind="HTTPRoute", **spec):
+    spec["parentRefs"] = [{"name": "public", **(parent or {})}]
+    spec["rules"] = [{"backendRefs": [{"name": "web", "port": 80, **(backend or {})}]}]
+    return obj(kind, "web", f"{GROUP}/v1", meta, spec=spec)
+
+
+def grant(source="HTTPRoute", **to):
+    spec = {
+        "from": [{"group": GROUP, "kind": source, **EDGE}],
+        "to": [{"group": "", "kind": "Service"} | to],
+    }
+    return obj("ReferenceGrant", "edge", f"{GROUP}/v1beta1", spec=spec)
+
+
+WEB = [workload(), service()]
+ACROSS = [*WEB, gateway(EDGE), route(EDGE, backend={"namespace": "default"})]
+TLS = {"protocol": "HTTPS", "tls": {"certificateRefs": [{"name": "tls", "namespace": "default"}]}}
+CERTIFICATE = [obj("Secret", "tls"), gateway(EDGE, **TLS)]
+REFERENCE = {"template": None, "workloadRef": {"kind": "Deployment", "name": "base"}}
+
+FAULTS = {
+    "budget": ([rollout(), BUDGET], "pdb-blocks-drain", "pods of Rollout web"),
+    "strategy": ([rollout({"canary": {}} | BLUE_GREEN), service()], "argo-rollout-invalid", "two"),
+    "label": ([rollout(BLUE_GREEN), service(selector={"a": "b"})], "argo-rollout-invalid", "a=b"),
+    "Service": ([rollout(BLUE_GREEN), service("webb")], "argo-rollout-reference-missing", "'webb'"),
+    "minimum": ([workload(replicas=4), scaled(), BUDGET], "pdb-blocks-drain", "ScaledObject auto"),
+    "both": ([rollout(replicas=4), scaled(kind="Rollout"), BUDGET], "pdb-blocks-drain", "Rollout"),
+    "target": ([workload(), scaled(target="api")], "hpa-target-missing", "ScaledObject auto"),
+    "rival": ([workload(), scaled(), autoscaler()], "scaled-object-rejected", "already scaled"),
+    "zero": ([workload(), scaled(minReplicaCount=0)], "scaled-object-rejected", "from zero"),
+    "bounds": (
+        [workload(), scaled(maxReplicaCount=1)],
+        "scaled-object-rejected",
+        "maxReplicaCount",
+    ),
+    "grant": (ACROSS, "reference-grant-missing", "RefNotPermitted"),
+    "grant for another": ([*ACROSS, grant(name="api")], "reference-grant-missing", "500"),
+    "certificate": (CERTIFICATE, "reference-grant-missing", "Secret default/tls"),
+    "port": ([*WEB, route(backend={"port": 8080})], "route-backend-missing", "no port 8080"),
+    "section": (
+        [*WEB, gateway(), route(parent={"sectionName": "x"})],
+        "route-not-accepted",
+        "NoMatchingParent",
+    ),
+    "namespace": ([*WEB, gateway(EDGE), route(parent=EDGE)], "route-not-accepted", "from: Same"),
+    "parent": ([*WEB, gateway(EDGE), route()], "route-not-accepted", "one in edge"),
+    "kind": ([*WEB, gateway(), route(kind="TCPRoute")], "route-not-accepted", "TCPRoute"),
+    "host": (
+        [*WEB, gateway(hostname="*.a.org"), route(hostnames=["a.org"])],
+        "route-not-accepted",
+        "Hostname",
+    ),
+}
+
+SOUND = {
+    "blue-green": [rollout(BLUE_GREEN), service(), autoscaler("Rollout")],
+    "workloadRef": [workload("base", replicas=0), rollout(**REFERENCE), service()],
+    "canary labels": [
+        rollout(
+            {"canary": {"canaryService": "web", "canaryMetadata": {"labels": {"role": "new"}}}}
+        ),
+        service(selector={"app": "web", "role": "new"}),
+    ],
+    "worker": [workload(), scaled([QUEUE], minReplicaCount=0)],
+    "ScaledJob": [
+        obj("ScaledJob", "j", "keda.sh/v1alpha1", spec={"jobTargetRef": {"template": template()}})
+    ],
+    "grant": [*ACROSS, grant()],
+    "certificate": [*CERTIFICATE, grant("Gateway", kind="Secret")],
+    "wildcard": [*WEB, gateway(hostname="*.a.org"), route(hostnames=["x.y.a.org"])],
+    "Gateway elsewhere": [*WEB, route(parent=EDGE)],
+    "settings": [
+        *WEB,
+        node("a", 4),
+        obj("IngressClassParams", "p", "elbv2.k8s.aws/v1", spec={"size": 1}),
+    ],
+}
+
+
+def read(folder, objects):
+    return with_stand_ins(read_manifests([write(folder, "input", objects)]))
+
+
+def findings(manifests, check=run_static_checks):
+    found = check(manifests, build_kube_config(manifests)[0])
+    return list(restate_for_custom_kinds(found, manifests))
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_a_fault_names_the_custom_resource(name, tmp_path):
+    objects, expected, cause = FAULTS[name]
+    (found,) = [each for each in findings(read(tmp_path, objects)) if each.type.id == expected]
+    assert found.weight is Severity.WRONG
+    assert cause in " ".join(found.story)
+
+
+@pytest.mark.parametrize("name", SOUND)
+def test_a_sound_input_is_silent(name, tmp_path):
+    assert [each.story for each in findings(read(tmp_path, SOUND[name]))] == []
+
+
+@pytest.mark.parametrize(("cpu", "fits"), [(1.5, False), (2, True)])
+def test_blue_green_needs_room_for_a_second_set(cpu, fits, tmp_path):
+    manifests = read(tmp_path, [rollout(BLUE_GREEN), service(), node("a", cpu)])
+    found = findings(manifests, check_full_surge)
+    assert [each.about for each in found] == ["Rollout default/web"] * (not fits)
+    assert [object_index(manifests).locate(each).path for each in found] == ["spec.strategy"] * (
+        not fits
+    )
+
+
+@pytest.mark.parametrize(
+    ("others", "severity"), [([], Severity.NOTE), ([node("a", 4)], Severity.UNDECIDED)]
+)
+def test_unknown_pods_are_undecided_only_if_they_matter(others, severity, tmp_path):
+    database = obj("Database", "db", "example.com/v1", spec={"instances": 3})
+    assert [each.weight for each in findings(read(tmp_path, [*WEB, database, *others]))] == [
+        severity
+    ]
+
+
+def test_a_users_adapter_gives_its_own_terms_and_errors(tmp_path, monkeypatch):
+    monkeypatch.setattr(adapters, "_adapters", dict(adapters._adapters))
+
+    @adapters.adapter("Site.example.com", terms={"replicas": "servers"})
+    def site(resource, inputs):
+        yield workload(replicas=resource.get("spec.servers", 1))
+
+    def sized(servers):
+        return read(
+            tmp_path, [obj("Site", "web", "example.com/v1", spec={"servers": servers}), BUDGET]
+        )
+
+    (found,) = findings(sized(2))
+    assert "Site web" in found.story[0] and "servers" in found.suggestion
+    with pytest.raises(BadInput, match=r"\(Site web\), line 6: spec.servers: expected an integer"):
+        sized("two")

@@ -1,0 +1,63 @@
+"""NodePools add nodes in ``whatif``, and their disruption controls are reported."""
+
+import pytest
+
+from tests.checks.upgrade_inputs import node, obj, template, workload, write
+from wavetank.cli import main
+
+NODES = [node(name, 1, **{"karpenter.sh/nodepool": "pool"}) for name in "ab"]
+LARGE = template(resources={"requests": {"cpu": 1}})
+ARM = template(pod={"nodeSelector": {"kubernetes.io/arch": "arm64"}})
+TAINTS = [{"key": "gpu", "effect": "NoSchedule"}]
+
+
+def pool(spec=None, **node_spec):
+    return obj(
+        "NodePool",
+        "pool",
+        "karpenter.sh/v1",
+        spec={"template": {"spec": node_spec}, **(spec or {})},
+    )
+
+
+def arch(*values):
+    return pool(requirements=[{"key": "kubernetes.io/arch", "operator": "In", "values": values}])
+
+
+@pytest.mark.parametrize(
+    ("question", "objects", "code", "text"),
+    [
+        ("scale web=3", [pool(), workload(pods=LARGE)], 0, "NodePool pool adds pool-1"),
+        ("drain a", [pool(), workload(pods=LARGE)], 0, "NodePool pool adds pool-1"),
+        (
+            "scale web=3",
+            [pool({"limits": {"cpu": 2}}), workload(pods=LARGE)],
+            1,
+            "limits of NodePool",
+        ),
+        ("scale web=3", [pool(taints=TAINTS), workload(pods=LARGE)], 1, "no NodePool's"),
+        ("scale web=1", [arch("amd64", "arm64"), workload(pods=ARM, replicas=0)], 0, "adds"),
+        ("scale web=1", [arch("amd64"), workload(pods=ARM, replicas=0)], 1, "no NodePool's"),
+        (
+            "upgrade",
+            [pool({"disruption": {"budgets": [{"nodes": "0"}]}}), workload()],
+            0,
+            "no node",
+        ),
+    ],
+)
+def test_a_pool_decides(question, objects, code, text, tmp_path, capsys):
+    path = write(tmp_path, "cluster", [*NODES, *objects])
+    assert main(["whatif", *question.split(), path, "--no-save"]) == code
+    assert text in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("node_spec", "warns"), [({}, True), ({"terminationGracePeriod": "1h"}, False)]
+)
+def test_do_not_disrupt_is_a_warning(node_spec, warns, tmp_path, capsys):
+    pods = template()
+    pods["metadata"]["annotations"] = {"karpenter.sh/do-not-disrupt": "true"}
+    path = write(tmp_path, "cluster", [*NODES, pool(**node_spec), workload(pods=pods)])
+    assert main(["whatif", "upgrade", path, "--no-save"]) == 0
+    assert ("do-not-disrupt" in capsys.readouterr().out) is warns
