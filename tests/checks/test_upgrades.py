@@ -187,7 +187,8 @@ SOUND = {
     ),
     "address left out": ([service(clusterIP="10.0.0.7")], [service(type="NodePort")]),
     "no longer a node port": (
-        [service(meta=RELEASE, type="NodePort", ports=[{"port": 80, "nodePort": 30080}])], [service()],
+        [service(meta=RELEASE, type="NodePort", ports=[{"port": 80, "nodePort": 30080}])],
+        [service()],
     ),
     "ExternalName": ([service()], [service(type="ExternalName", externalName="a.org")]),
     "Recreate with a patch": ([workload()], [workload(strategy={"type": "Recreate"})]),

@@ -44,7 +44,9 @@ def patch_for(old: Entry, new: Entry, live: Any, *, is_server_side: bool) -> Obj
         previous, wanted = _masked(old.obj, old.obj), _masked(new.obj, old.obj)
     if live.kind == "Service" and not wanted.get("spec", {}).get("clusterIP"):
         # The real API server keeps allocated addresses that a manifest omits or leaves empty.
-        previous, wanted = (_without(each, "clusterIP", "clusterIPs") for each in (previous, wanted))
+        previous, wanted = (
+            _without(each, "clusterIP", "clusterIPs") for each in (previous, wanted)
+        )
     struct = struct_of_row(kind_named(live.kind)) if "." not in live.kind else None
     body = three_way_patch(previous, wanted, current, struct or "any")
     body = _without(body, RETAIN) if is_server_side else body
