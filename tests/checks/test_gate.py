@@ -8,11 +8,14 @@ from xml.etree import ElementTree as Xml
 
 import pytest
 
-from tests.checks.pairs import SERVICE, THREE, budget, job, shop
+from tests.checks.pairs import SERVICE, THREE, budget, job, nodes, shop
 from wavetank.checks import runner
+from wavetank.checks.claims import check_claims
+from wavetank.checks.dependencies import check_dependencies
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.formats import format_junit, format_sarif
 from wavetank.cli import main
+from wavetank.manifests.read import read_manifests_text
 from wavetank.model.evolve import evolve
 
 ONE_REPLICA = shop("replicas: 1") + SERVICE
@@ -46,7 +49,7 @@ def test_errors_come_first_and_only_their_traces_are_saved(check):
     assert lines[0].endswith("[pdb-blocks-drain]")
     assert "minAvailable" in text.splitlines()[int(lines[1].removeprefix("  app.yaml:")) - 1]
     (note,) = (line for line in lines if "[drain-outage]" in line)
-    assert note.startswith("note: app.yaml:") and "cart and 1 more" in note
+    assert note.startswith("note: app.yaml:") and "cart (and 1 more)" in note
     assert all(len(line) <= 120 for line in lines if "wavetank replay" not in line)
     (saved,) = Path("traces").iterdir()
     assert main(["replay", str(saved)]) == 1
@@ -70,6 +73,7 @@ def test_namespace_applies_to_objects_without_one(check):
     text = shop() + SERVICE.replace("{name: shop}", "{name: shop, namespace: demo}")
     assert check(text, "-n", "demo")[0] == 0
     assert "Service demo/lost" in check(DANGLING, "-n", "demo", "--json")[1]
+    assert "pass -n demo" in check(DANGLING + SERVICE.replace("shop}", "a, namespace: demo}", 1))[1]
     assert check(text, "-n", "No_Name")[0] == 2
 
 
@@ -210,3 +214,32 @@ def test_a_job_with_many_completions_is_simulated_with_few():
     (simulated,) = (obj for obj in checked.config.objects if obj.kind == "Job")
     assert 2 < simulated.spec.completions < 10
     assert not checked.problems and not checked.is_undecided
+
+
+@pytest.mark.parametrize(
+    ("cluster", "claim", "severity"),
+    [
+        (THREE, "", Severity.WRONG),
+        ("", "storageClassName: gp3,", Severity.WRONG),
+        (nodes(4), "", Severity.WARNING),
+        (THREE, "storageClassName: local-path,", Severity.WARNING),
+    ],
+    ids=["nodes", "disk", "one-node", "local"],
+)
+def test_a_rollout_deadlock_is_an_error_if_the_volume_must_move(cluster, claim, severity):
+    text = shop("replicas: 1", "volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]")
+    text += f"""
+{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: data}}, spec: {{{claim}
+  accessModes: [ReadWriteOnce], resources: {{requests: {{storage: 1Gi}}}}}}}}"""
+    (finding,) = check_claims(read_manifests_text([("app.yaml", cluster + text)]))
+    assert (finding.type.id, finding.weight) == ("rollout-blocked-by-volume", severity)
+
+
+@pytest.mark.parametrize(
+    ("namespace", "severity"), [(", namespace: demo", Severity.WRONG), ("", Severity.WARNING)]
+)
+def test_an_account_in_another_namespace_is_an_error_if_both_are_known(namespace, severity):
+    text = shop(pod="serviceAccountName: a").replace("{name: shop}", f"{{name: shop{namespace}}}")
+    text += "\n{apiVersion: v1, kind: ServiceAccount, metadata: {name: a, namespace: system}}"
+    (finding,) = check_dependencies(read_manifests_text([("app.yaml", text)]))
+    assert finding.weight is severity and "it is in namespace system" in finding.story[0]

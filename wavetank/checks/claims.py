@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from wavetank.checks.experiment import Experiment, fixed_actions, rollout_action
@@ -42,6 +43,11 @@ SINGLE_NODE_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 
 NO_PROVISIONER = "kubernetes.io/no-provisioner"
 """The provisioner of StorageClasses whose volumes are created manually."""
+
+UNATTACHED_STORAGE = re.compile(
+    "local|hostpath|host-path|lvm|zfs|nfs|efs|file|smb|cephfs|no-provis"
+)
+"""Matches the classes and provisioners whose volumes never have to be detached from a node."""
 
 
 def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -132,12 +138,39 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                     "new one is ready",
                 ),
                 "use strategy Recreate and accept a short outage, or use a ReadWriteMany volume",
-                Severity.WARNING,
+                Severity.WRONG if _must_move(manifests, workload, claims) else Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
                 experiment=_second_pod_experiment(
                     workload, claims, rollout_action(workload.template_of)
                 ),
             )
+
+
+def _must_move(
+    manifests: Manifests, workload: Workload, claims: Sequence[PersistentVolumeClaim]
+) -> bool:
+    """Return whether a volume has to be detached for a new pod, which is usually on another node.
+
+    That is unknown for a volume that is created manually, and untrue of local and NFS volumes.
+    """
+    if any("ReadWriteOncePod" in claim.spec.rest["accessModes"] for claim in claims):
+        return True
+    selector, affinity = workload.spec.node_selector.items(), workload.spec.affinity
+    nodes = manifests.of_kind("Node")
+    eligible = [n for n in nodes if all(n.metadata.labels.get(k) == v for k, v in selector)]
+    if (nodes and len(eligible) < 2) or (affinity is not None and affinity.pod_affinity):
+        return False
+    provisioners = {c.metadata.name: c.provisioner for c in manifests.of_kind("StorageClass")}
+    manual = {class_name(volume) for volume in manifests.of_kind("PersistentVolume")}
+
+    def is_attached(claim: PersistentVolumeClaim) -> bool:
+        name = class_name(claim)
+        if name == "" or name in manual or claim.spec.rest.get("volumeName"):
+            return False
+        described = provisioners.values() if name is None else (name, provisioners.get(name, ""))
+        return not any(map(UNATTACHED_STORAGE.search, described))
+
+    return any(map(is_attached, claims))
 
 
 def _report_shared_claim(

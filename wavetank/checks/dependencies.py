@@ -15,6 +15,7 @@ from attrs import evolve
 
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.locations import object_index
 from wavetank.invariants.operations.object_intent import pods_are_let_in, what_is_asked_for_runs
 from wavetank.inventory.installation import HELM_HOOK
 from wavetank.inventory.placeholders import (
@@ -75,7 +76,9 @@ def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
                 continue
             if each.name not in present:
                 reported.add(each.name)
-                yield _with_near_name(manifests, each, _report_missing(workload, each))
+                missing = _report_missing(workload, each)
+                misplaced = _as_misplaced(manifests, workload, each, missing)
+                yield misplaced or _with_near_name(manifests, each, missing)
             elif is_awaited and not _is_pre_install_hook(present[each.name]):
                 reported.add(each.name)
                 yield _report_hook_dependency(workload, each)
@@ -96,6 +99,32 @@ def _referenced(manifests: Manifests) -> set[str]:
     return optional | {
         each.name for w in all_pod_sources(manifests) for each in _dependencies_of(w)
     }
+
+
+def _as_misplaced(
+    manifests: Manifests, workload: Workload, needed: Reference, finding: ManifestFinding
+) -> ManifestFinding | None:
+    """Name the object if the manifests have it, unused, in another namespace. Else return None.
+
+    That is an error for an account or a claim. A controller may copy a Secret or a ConfigMap.
+    """
+    name, index = needed.key.rpartition("/")[2], object_index(manifests)
+    for obj in manifests.of_kind(needed.kind):
+        if obj.metadata.name != name or kind_and_key_of(obj) in _referenced(manifests):
+            continue
+        is_certain = all(map(index.has_known_namespace, (obj, workload.template_of)))
+        is_copied = needed.kind in ("ConfigMap", "Secret") or obj.metadata.uid
+        fix = f"put the {needed.kind} and the {workload.kind} in the same namespace"
+        return evolve(
+            finding,
+            story=(
+                f"the pods of {workload.title} cannot start without {needed.kind} {name} in "
+                f"namespace {workload.namespace}, but it is in namespace {obj.metadata.namespace}",
+            ),
+            suggestion=fix if is_certain else f"pass the install namespace with -n, or {fix}",
+            weight=Severity.WRONG if is_certain and not is_copied else finding.weight,
+        )
+    return None
 
 
 def _with_near_name(

@@ -45,6 +45,7 @@ USUAL_FIELDS = WORKLOAD_FIELDS | {
     "pdb-selects-no-pods": ("spec.selector",),
     "pods-unschedulable": _POD_SPEC,
     "probe-port-undeclared": _CONTAINERS,
+    "rollback-stuck": ("spec.podManagementPolicy",),
     "rollout-blocked-by-volume": _STRATEGY,
     "rollout-stuck": _STRATEGY,
     "selector-overlap": ("spec.selector",),
@@ -134,6 +135,13 @@ class ObjectIndex:
             if _is_set(place.tree, path):
                 return evolve(place, line=place.tree.line_of(path), path=path)
         return place
+
+    def has_known_namespace(self, obj: Any) -> bool:
+        """Return whether the manifest or ``--namespace`` says where the object is installed."""
+        place = self._places.get(id(obj))
+        if obj.metadata.namespace != "default" or place is None or place.tree is None:
+            return True
+        return _is_set(place.tree, "metadata.namespace")
 
     def locate(self, finding: ManifestFinding) -> SourceLocation | None:
         """Return the location of the finding, or None if the input has no objects."""

@@ -24,8 +24,8 @@ class RoutineNote(NamedTuple):
 
 
 ROUTINE_NOTES = {
-    "drain-outage": RoutineNote("one pod, down during a drain", "replicate if possible"),
-    "rollout-outage": RoutineNote("one pod, down during a rollout", "replicate if possible"),
+    "drain-outage": RoutineNote("one pod, down during a drain", "run 2 replicas"),
+    "rollout-outage": RoutineNote("one pod, down during a rollout", "run 2 replicas"),
     "rollout-drops-requests": RoutineNote("a rollout drops requests", "add a preStop sleep"),
     "rollback-stuck": RoutineNote("an unready pod blocks a rollback", "delete it by hand"),
     "drain-two-nodes-outage": RoutineNote("down if two nodes are drained", "add a PDB"),
@@ -42,7 +42,11 @@ def routine_note_of(finding: ManifestFinding) -> RoutineNote | None:
     """Return the one-line form of a routine finding, or None for other types."""
     note = ROUTINE_NOTES.get(finding.type.id)
     if note is not None and "readinessProbe" in finding.blames:
-        return note._replace(fix="add a readinessProbe and a preStop sleep")
+        return note._replace(fix="add a readinessProbe")
+    if note is not None and finding.suggestion.startswith("accept the short outage"):
+        return note._replace(fix="accept the short outage")
+    if finding.type.id == "rollout-outage" and "RollingUpdate" in finding.suggestion:
+        return RoutineNote("one pod, down during a rollout", "use RollingUpdate if possible")
     return note
 
 

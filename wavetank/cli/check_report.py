@@ -111,19 +111,37 @@ def _format_replay(trace: Trace, saved: SavedTraces) -> Iterator[str]:
 
 
 def _format_note(notes: Sequence[ManifestFinding], index: ObjectIndex) -> str:
-    """Format all notes of one type as one line, with the location of the first."""
+    """Format all notes of one type as one line, with the location and the fix of the first.
+
+    The first object's name is left out if the line would not fit otherwise.
+    """
     first = notes[0]
     place, obj = index.locate(first), index.to_change(first)
-    where = f"{format_location(place, with_template=False)}: " if place else ""
+    start = f"note: {format_location(place, with_template=False)}: " if place else "note: "
     changed = {id(index.to_change(each) or each) for each in notes}
     others = len(changed) + len({name for each in notes for name in each.others}) - 1
-    more = f" and {others:,} more" if others else ""
+    more = f" (and {others:,} more)" if others else ""
     short = routine_note_of(first)
-    if short is not None and obj is not None:
-        text = f"{obj.metadata.name}{more}: {short.problem}; {short.fix}"
-        return f"note: {where}{text} [{first.type.id}]"
-    text = f"{first.story[0]}{more and f' ({more.strip()})'}; fix: {first.suggestion}"
-    return wrap_line(f"note: {where}{text} [{first.type.id}]", WIDTH)
+    if short is None or obj is None:
+        line = f"{start}{first.story[0]}{more}; fix: {first.suggestion} [{first.type.id}]"
+        return wrap_line(line, WIDTH)
+    end = f"; {short.fix} [{first.type.id}]"
+    named = f"{start}{obj.metadata.name}{more}: {short.problem}{end}"
+    return named if len(named) <= WIDTH else wrap_line(f"{start}{short.problem}{more}{end}", WIDTH)
+
+
+def _suggest_namespace(checked: CheckResult) -> Iterator[str]:
+    """Suggest ``-n`` if some objects name no namespace, and the others all name the same one."""
+    objects = [obj for obj in checked.manifests.objects if obj.metadata.namespace]
+    index = object_index(checked.manifests)
+    unplaced = sum(not index.has_known_namespace(obj) for obj in objects)
+    named = {obj.metadata.namespace for obj in objects if index.has_known_namespace(obj)}
+    named -= {"kube-system"}
+    if unplaced and len(named) == 1 and (name := named.pop()) != "default":
+        yield (
+            f"hint: {format_count(unplaced, 'object')} without a namespace went into default; if "
+            f"you install into {name}, pass -n {name}"
+        )
 
 
 def _format_scope(checked: CheckResult) -> Iterator[str]:
@@ -142,6 +160,9 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
             if "Helm creates it only" not in line and f"{CONFIG_NAME}: " not in line:
                 yield f"skipped: {line}"
     yield from filter(None, (checked.upgrade, *checked.gaps))
+    if checked.problems or checked.warnings:
+        yield from _suggest_namespace(checked)
+    yield from checked.gaps
     if not (checked.not_hunted or days.is_at_rest or checked.result.interrupted):
         yield "no rollout or drain was simulated: the cluster did not converge"
     if days.parts:
